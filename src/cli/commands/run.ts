@@ -3,8 +3,9 @@ import { type Command, Option } from "commander";
 import { cleanText } from "../../util/base/clean-text.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { checkClient, connectionOptions } from "../config/client-options.ts";
-import { decimal, duration, integer, isBlank, text, type Values } from "../config/declare.ts";
+import { decimal, duration, integer, isBlank, onOff, text, type Values } from "../config/declare.ts";
 import { parseCores, parseMebibytes } from "../../util/base/units.ts";
+import { priorityOptions } from "../config/priority-options.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { parseConstraint } from "../run/constraints.ts";
 import { DETACHED_LABEL } from "../../core/model/labels.ts";
@@ -40,6 +41,8 @@ const runOptions = {
   user: text({ doc: "User that runs the task; default: the one that --separate-users assigns to you, otherwise the current one", group: task }),
   instances: integer({ doc: "Number of tasks to run", default: 1, min: 1, max: 10_000, group: task }),
   wait: duration({ doc: "Maximum time to wait for resources before the command gives up with exit code 124; default: no limit", min: 1, group: task }),
+  ...priorityOptions,
+  repeatPreempted: onOff({ doc: "Run the command again if its task is preempted", default: false, group: task }),
   ...healthOptions,
 };
 
@@ -119,8 +122,13 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
   if (isBlank(words) && (words.length > 0 || flags.image === undefined)) throw new UsageError("the command is empty (was a variable not set?)");
   const env = environment(flags.env);
   const volumes = parseRunVolumes(flags.persistentVolume ?? [], config.role);
-  const { name, cpus, mem, disk, gpus, cpuLimit } = config;
-  const taskOptions = { name, cpus, mem, disk, gpus, ...(words.length > 0 && { command: words.length === 1 ? words[0]! : words }), env, container: containerOptions(flags, volumes.mounts), uris: flags.uri ?? [], tty: flags.tty ?? false };
+  const { name, cpus, mem, disk, gpus, cpuLimit, priority, revocableCpus, repeatPreempted } = config;
+  if (revocableCpus && priority !== "batch") throw new UsageError("--revocable-cpus needs --priority batch");
+  if (repeatPreempted && flags.detach === true) {
+    throw new UsageError("--repeat-preempted cannot be combined with --detach", { remedy: "Use a job with retries: mesarch cron add." });
+  }
+  const revocable = revocableCpus ? (["cpus"] as const) : [];
+  const taskOptions = { name, cpus, mem, disk, gpus, priority, revocable, ...(words.length > 0 && { command: words.length === 1 ? words[0]! : words }), env, container: containerOptions(flags, volumes.mounts), uris: flags.uri ?? [], tty: flags.tty ?? false };
   const ports = parsePorts(flags.port ?? [], flags.publish ?? []);
   const extras: TaskExtras = { ports, secrets: await readSecrets(flags.secret ?? [], io), cpuLimit, health: { ...config, healthCmd: flags.healthCmd } };
   checkExtras(taskOptions, extras);
@@ -130,7 +138,9 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
   const note = (line: string): void => void (flags.quiet !== true && tell(line));
   const masters = { masters: config.masters, mastersFile: mastersCache(io.env), identity: userIdentity(config.identity, io.env), trace: traceOfEnvironment(io.env) };
   using operator = new OperatorClient({ ...masters, timeoutMs: config.timeout });
-  const credentials = await frameworkCredentials(operator, { ...masters, role: config.role, user: config.user });
+  // Only a certificate for all roles may raise a task above the priority of its role.
+  const certifiedRole = priority === undefined || priority === "batch" ? config.role : "%";
+  const credentials = await frameworkCredentials(operator, { ...masters, role: certifiedRole, user: config.user });
   const user = config.user ?? (await tenantUserOf(operator, masters.identity));
   const session = await connectScheduler({
     ...masters,
@@ -142,7 +152,11 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
       roles: [config.role],
       failoverTimeoutSeconds: flags.detach === true ? DETACHED_FAILOVER_SECONDS : ATTACHED_FAILOVER_SECONDS,
       ...(flags.detach === true && { labels: { [DETACHED_LABEL]: "run" } }),
-      capabilities: [...(config.gpus > 0 ? (["GPU_RESOURCES"] as const) : []), ...(volumes.uses.length > 0 ? VOLUME_CAPABILITIES : [])],
+      capabilities: [
+        ...(revocableCpus ? (["REVOCABLE_RESOURCES"] as const) : []),
+        ...(config.gpus > 0 ? (["GPU_RESOURCES"] as const) : []),
+        ...(volumes.uses.length > 0 ? VOLUME_CAPABILITIES : []),
+      ],
       ...(user !== undefined && { user }),
     },
   });
@@ -151,6 +165,7 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
     instances: config.instances,
     task: taskOptions,
     extras,
+    repeatPreempted,
     constraints,
     volumes: volumes.uses,
     note,

@@ -1,6 +1,7 @@
 /** The options of `mesarch cron serve` and `mesarch cron add`. */
 import { parseCores, parseMebibytes } from "../../util/base/units.ts";
 import { choice, decimal, duration, integer, list, text } from "./declare.ts";
+import { priorityOptions } from "./priority-options.ts";
 import { frameworkOptions, NETWORK_GROUP } from "./framework-options.ts";
 
 const [limits, when, task] = ["Limits", "When it runs", "Task"];
@@ -57,6 +58,7 @@ export const jobOptions = {
   mem: decimal({ doc: "Memory in MiB, or with a unit, for example 1GiB", default: 128, min: 0, parse: parseMebibytes, group: task }),
   disk: decimal({ doc: "Disk space in MiB, or with a unit, for example 1GiB", default: 0, min: 0, parse: parseMebibytes, group: task }),
   gpus: integer({ doc: "Number of GPUs", default: 0, min: 0, group: task }),
+  ...priorityOptions,
   role: text({ doc: "Role whose offers are used", default: "*", group: task }),
   user: text({ doc: "User that runs the task; default: the first one of your identity, or the agent's", group: task }),
   image: text({ doc: "Run the task in this container image", placeholder: "reference", group: task }),

@@ -56,6 +56,8 @@ export function jobOfOptions(name: string, words: readonly string[], options: Va
   const job = {
     ...{ name, schedule, overlap, catchUp, retries, cpus, mem, disk, gpus, role, serviceGroup },
     ...(words.length > 1 ? { command: words[0], shell: false, arguments: words } : { command: words[0] }),
+    priority: options.priority,
+    revocableCpus: options.revocableCpus || undefined,
     scheduleTimeZone: options.timeZone,
     parents: options.after,
     epsilon: epsilon && `PT${epsilon / 1_000}S`,

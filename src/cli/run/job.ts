@@ -5,7 +5,7 @@ import { attributesFromMesos } from "../../core/model/attributes.ts";
 import { networkRefusal } from "../../frameworks/common/cluster-network.ts";
 import { satisfies, type Constraint } from "./constraints.ts";
 import { EXIT_INTERRUPTED } from "../exit-codes.ts";
-import { exitStatus, isTerminal, taskStateName, type CommandTaskOptions } from "../../sdk/tasks/tasks.ts";
+import { exitStatus, isTerminal, taskStateName, wasPreempted, type CommandTaskOptions } from "../../sdk/tasks/tasks.ts";
 import type { SchedulerEvent } from "../../sdk/scheduler/events.ts";
 import type { SchedulerSession } from "../../sdk/scheduler/scheduler.ts";
 import { TaskTracker } from "../../sdk/tracker/task-tracker.ts";
@@ -24,6 +24,8 @@ export interface JobOptions {
   readonly constraints: readonly Constraint[];
   /** Persistent volumes that each instance uses. Default: none. */
   readonly volumes?: readonly VolumeUse[];
+  /** Whether a preempted instance runs again. Default: no. */
+  readonly repeatPreempted?: boolean;
   /** Launched, and whatever else people want to know; not output. */
   readonly note: (line: string) => void;
   /** What went wrong beside the command's own exit: said also when people want no progress. */
@@ -66,6 +68,8 @@ export class Job {
   readonly #instances: Map<string, Instance> = new Map();
   readonly #unplaced: Set<Instance> = new Set();
   readonly #unfinished: Set<Instance> = new Set();
+  readonly #desired: Map<string, DesiredTask> = new Map();
+  #isKilled: boolean = false;
   #exitCode: number = 0;
 
   constructor(session: SchedulerSession, options: JobOptions) {
@@ -87,8 +91,9 @@ export class Job {
         const task = buildTask({ ...options.task, name: label }, extras, chosen);
         return volumes.length === 0 ? task : planOnVolume(offer, task, volumes)!;
       };
-      this.#tracker.add({ key: label, resources, ports, placement, build });
+      this.#desired.set(label, { key: label, priority: options.task.priority, resources, ports, placement, build });
     }
+    for (const desired of this.#desired.values()) this.#tracker.add(desired);
     this.#driver = new TrackerDriver(session, this.#tracker, {
       onEvent: (event) => this.#onEvent(event),
       onChange: (change) => this.#onChange(change),
@@ -131,6 +136,7 @@ export class Job {
 
   /** Kills the launched instances. The others count as interrupted. */
   kill(): void {
+    this.#isKilled = true;
     for (const instance of this.#unfinished) {
       if (this.#tracker.get(instance.label)?.phase === "waiting") this.#finish(instance, EXIT_INTERRUPTED);
       this.#tracker.kill(instance.label);
@@ -172,7 +178,8 @@ export class Job {
   #show(instance: Instance, status: TaskStatus): void {
     const { note, tell, onOutput } = this.#options;
     const { state } = status;
-    if (state !== instance.state) (NOT_ITS_OWN.has(state) && !isExplained(status) ? tell : note)(`${instance.taskId}: ${describe(status)}`);
+    const isUnexpected = wasPreempted(status) || (NOT_ITS_OWN.has(state) && !isExplained(status));
+    if (state !== instance.state) (isUnexpected ? tell : note)(`${instance.taskId}: ${describe(status)}`);
     if (state === TaskState.TASK_RUNNING && status.healthy !== undefined && status.healthy !== instance.healthy) {
       note(`${instance.taskId}: ${status.healthy ? "healthy" : "unhealthy"}`);
       instance.healthy = status.healthy;
@@ -191,8 +198,17 @@ export class Job {
     await instance.output;
     this.#tracker.remove(instance.label);
     await this.#driver.flush();
-    this.#finish(instance, exitStatus(status) ?? (status.state === TaskState.TASK_FINISHED ? 0 : 1));
+    if (wasPreempted(status) && this.#options.repeatPreempted === true && !this.#isKilled) return this.#repeat(instance);
+    const code = exitStatus(status) ?? (status.state === TaskState.TASK_FINISHED ? 0 : 1);
+    // A command may exit with 0 on SIGTERM, although its work is incomplete.
+    this.#finish(instance, wasPreempted(status) ? code || 1 : code);
     this.onEnd();
+  }
+
+  #repeat(instance: Instance): void {
+    this.#options.note(`${instance.taskId}: running the command again when there is room`);
+    Object.assign(instance, { state: undefined, healthy: undefined, output: undefined });
+    this.#tracker.add(this.#desired.get(instance.label)!);
   }
 
   #finish(instance: Instance, exitCode: number): void {

@@ -1,5 +1,6 @@
 /** The normalized definition of a service, which Marathon calls an app. It is plain JSON data with all defaults filled in. */
 import type { FileAccess } from "../../../core/model/docker-annotations.ts";
+import type { Priority } from "../../../sdk/index.ts";
 import type { Constraint } from "../../common/constraints.ts";
 import type { Artifact } from "../../common/task-parts.ts";
 import type { Route } from "./routes.ts";
@@ -51,6 +52,8 @@ export interface App {
   readonly minReadySeconds?: number | undefined;
   /** Instances prefer different zones and hosts unless this is set. The default is not stored, so older definitions stay equal. */
   readonly spread?: false | undefined;
+  /** Absent: the priority of the role. */
+  readonly priority?: Priority | undefined;
   /** One instance runs on each agent that meets the constraints. `instances` is then 1, or 0 while the service is suspended. */
   readonly everyHost?: true | undefined;
   /** If this is set, even to an empty list, the labels publish nothing. */

@@ -6,6 +6,7 @@ import { labelRoutesOf } from "./label-routes.ts";
 import { limits } from "./limits.ts";
 import { readChecks } from "./read-checks.ts";
 import { readConstraints } from "../../common/read-constraints.ts";
+import { readPriority } from "../../common/read-priority.ts";
 import type { Artifact } from "../../common/task-parts.ts";
 import { readContainer } from "./read-container.ts";
 import { checkEveryHost, readHostUpgradeStrategy } from "./read-every-host.ts";
@@ -81,6 +82,7 @@ function readFields(fields: Fields, base: string): App {
     marathonVariables: fields.get("marathonVariables")?.boolean() === false ? false : undefined,
     startOrder: readStartOrder(fields.nonEmpty("startOrder"), hasVolumes),
     minReadySeconds: fields.get("minReadySeconds")?.number(SECONDS),
+    priority: readPriority(fields.nonEmpty("priority")),
     spread: fields.get("spread")?.boolean() === false ? false : undefined,
     everyHost,
     routes: readRoutes(fields.get("routes"), { networks, ports }),

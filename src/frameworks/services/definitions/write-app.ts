@@ -12,6 +12,7 @@ export const EXTENSION_FIELDS = [
   "startOrder",
   "minReadySeconds",
   "spread",
+  "priority",
   "everyHost",
   "routes",
   "labelRoutes",

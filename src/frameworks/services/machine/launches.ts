@@ -58,6 +58,7 @@ export function requestOffer(state: State, instance: Instance, reservesOnly: boo
     key: record.taskId,
     owner: service.record.owner.principal,
     role: roleOf(app),
+    priority: app.priority,
     ports: wantedHostPorts(app),
     buildCost: buildCostOf(app),
     relaunch: "never",

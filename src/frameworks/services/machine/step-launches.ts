@@ -21,6 +21,7 @@ export function requestStep(state: State, service: Service): void {
     key: taskId,
     owner: service.record.owner.principal,
     role: roleOf(app),
+    priority: app.priority,
     resources: scalarsOf(app).map((resource) => restricted(app, resource)),
     ports: wantedHostPorts(app),
     placement: stepPlacementOf(state, service, app),

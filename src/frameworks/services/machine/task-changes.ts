@@ -31,6 +31,11 @@ const MAY_NOT_HAVE_LAUNCHED: ReadonlySet<TaskState | undefined> = new Set([
   TaskState.TASK_UNKNOWN,
   TaskState.TASK_UNREACHABLE,
 ]);
+/** The instance did nothing wrong, so its replacement is not delayed. */
+const EVICTIONS: ReadonlySet<TaskStatus_Reason | undefined> = new Set([
+  TaskStatus_Reason.REASON_AGENT_DRAINING,
+  TaskStatus_Reason.REASON_CONTAINER_PREEMPTED,
+]);
 
 export function applyTaskChange(state: State, change: TaskChange): void {
   if (applyStepChange(state, change)) return;
@@ -99,7 +104,7 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   instance.silence = undefined;
   const hasFailed =
     record.stopReason === "reserving" ? service.volumes.get(record.index)?.isConfirmed !== true : (record.stopReason ?? "unhealthy") === "unhealthy";
-  const wasIntended = !hasFailed || status?.reason === TaskStatus_Reason.REASON_AGENT_DRAINING;
+  const wasIntended = !hasFailed || EVICTIONS.has(status?.reason);
   const isForgotten = status !== undefined && showsNoRecord(status);
   if (!wasIntended) fail(state, instance, taskState, isForgotten);
   else if (record.stopReason === "requested") recordInstanceEvent(state, instance, "restart", "stopped at a user's request");
