@@ -1,4 +1,6 @@
 /** Reads the field `routes`. */
+import { nearestName } from "../../../sdk/index.ts";
+import type { DocumentNode } from "../../common/documents/document.ts";
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { type App, usesHostNetwork } from "./app.ts";
 import { limits } from "./limits.ts";
@@ -8,14 +10,31 @@ import { hasOwnAddress, HTTP_PORTS, normalizeHost, normalizePath, portIndexOf, t
 type Networking = Pick<App, "networks" | "ports">;
 
 const PORT = { min: 1, max: 65_535 } as const;
+const SOURCES = ["host", "publicPort"];
 const FIELDS = ["host", "path", "tls", "publicPort", "port", "portIndex"];
 
 export function readRoutes(field: Field | undefined, networking: Networking): Route[] | undefined {
   if (field === undefined) return undefined;
+  if (isUnrelated(field)) {
+    field.warn("has no route with a host or a publicPort, and has no effect", "To publish the service, write routes: [{ host: shop.example }].");
+    return undefined;
+  }
   const entries = field.list(limits.routes);
   const routes = entries.map((entry) => entry.object((fields) => readRoute(fields, networking)));
   refuseDuplicates(entries, routes.map(routeKey), "route");
   return routes;
+}
+
+/** Earlier releases ignored `routes`, so a file may use the field for another tool. A misspelled route is still refused. */
+function isUnrelated({ node }: Field): boolean {
+  if (node.kind !== "list") return node.kind !== "object" || !SOURCES.some((name) => node.entries.has(name));
+  return node.items.length > 0 && !node.items.slice(0, limits.routes).some(resemblesRoute);
+}
+
+function resemblesRoute(node: DocumentNode): boolean {
+  if (node.kind !== "object") return false;
+  if (SOURCES.some((name) => node.entries.has(name))) return true;
+  return node.entries.size <= FIELDS.length && node.entries.keys().every((name) => nearestName(name.slice(0, 64), FIELDS) !== undefined);
 }
 
 function readRoute(fields: Fields, networking: Networking): Route {

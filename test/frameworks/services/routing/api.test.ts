@@ -21,10 +21,20 @@ for (const [route, message] of [
   [{ host: "*.a.example", tls: "auto" }, /wildcard/],
   [{ host: "a.example", port: 22 }, /no TCP port/],
   [{ host: "a.example", publicPort: 81 }, /cannot be combined/],
+  [{ hosts: "a.example", port: 80 }, /not a field of a route/],
   [{ publicPort: 443 }, /reserved/],
 ]) {
   test(`the route ${JSON.stringify(route)} is refused`, (t) => {
     t.throws(() => app({ routes: [route] }), { message });
+  });
+}
+
+for (const routes of ["/api", ["/api"], { "/api": "backend" }, [{ route: "shop.example" }], [{ path: "/api", upstream: "backend" }]]) {
+  test(`the unrelated routes ${JSON.stringify(routes)} get only a warning, as in release e87e5cc9`, async (t) => {
+    const { succeed } = await startApi(t);
+    const report = await succeed(APPLY, idle("web", { routes }));
+    t.is(report.routes, undefined);
+    t.regex(report.warnings.join(), /routes.*has no effect/);
   });
 }
 
