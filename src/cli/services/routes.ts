@@ -71,11 +71,12 @@ function defineGrants(command: Command, io: Io): void {
   clientCommand(list).action(() =>
     withClient(list, io, async (client) => client.list(grants, (await call(client, { path: `${API}/grants` })) as GrantView[])),
   );
-  const remove = command.command("remove <target>").alias("rm").description("remove a grant; existing routes stay");
-  clientCommand(remove).action((target: string) =>
+  const remove = command.command("remove <target>").alias("rm").description("remove a grant");
+  remove.addOption(remove.createOption("--routes <action>", "required if routes depend on the grant").choices(["remove", "keep"]));
+  clientCommand(remove).action((target: string, { routes: action = "" }: { routes?: string }) =>
     withClient(remove, io, async (client) => {
-      await call(client, { method: "DELETE", path: pathOf("grants", target) });
-      await client.done("remove", target, `the grant of ${target} is removed; existing routes stay, and mesarch service routes lists them`);
+      await call(client, { method: "DELETE", path: `${pathOf("grants", target)}?routes=${action}` });
+      await client.done("remove", target, `the grant of ${target} is removed`);
     }),
   );
 }

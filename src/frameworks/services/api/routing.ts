@@ -3,11 +3,14 @@ import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { MesarchError, type User } from "../../../sdk/index.ts";
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
+import { inTurns } from "../../common/turns.ts";
 import { FEED_PATH } from "../../routing/feed.ts";
 import { resolveId } from "../definitions/ids.ts";
-import type { AcmeRecord } from "../machine/records.ts";
+import type { AcmeRecord, GrantRecord } from "../machine/records.ts";
 import { disableAcme, enableAcme } from "../machine/routing/acme-orders.ts";
-import { addGrant, removeGrant } from "../machine/routing/grants.ts";
+import { addGrant, dependentRoutes, removeGrant, requireGrant } from "../machine/routing/grants.ts";
+import { unpublish } from "../machine/routing/unpublish.ts";
+import type { MachineAccess } from "../routing.ts";
 import { type ApiContext, isAdmin, visibleServices } from "./access.ts";
 import { bodyOf } from "./requests.ts";
 import { routingTable } from "./routing-table.ts";
@@ -31,9 +34,9 @@ export const routingRoutes: Routes<ApiContext> = {
     await services.routing.machine.command((state) => addGrant(state, target, principal), true);
     return { status: 204 };
   },
-  "DELETE /mesarch/v1/grants/:target": async ({ services }, { user }, target) => {
+  "DELETE /mesarch/v1/grants/:target": async ({ services }, { user, query }, target) => {
     await requireAdmin(user, "remove grants");
-    await services.routing.machine.command((state) => removeGrant(state, target));
+    await withdrawGrant(services.routing.machine, target, query.get("routes"));
     return { status: 204 };
   },
   "GET /mesarch/v1/acme": async ({ services }, { user }) => {
@@ -53,6 +56,32 @@ export const routingRoutes: Routes<ApiContext> = {
     return { status: 204 };
   },
 };
+
+/** The grant is removed last, so that an interrupted request can be repeated. */
+async function withdrawGrant(machine: MachineAccess, target: string, routes: string | null): Promise<void> {
+  const grant = machine.read((state) => requireGrant(state, target));
+  if (routes === "remove") {
+    for (const id of await inTurns(dependentServices(machine, grant))) {
+      await machine.command((state) => unpublish(state, id, dependentRoutes(state, id, grant)));
+    }
+  }
+  const ids = routes === "keep" ? [] : await inTurns(dependentServices(machine, grant));
+  if (ids.length > 0) {
+    throw new MesarchError("conflict", `routes of ${ids.slice(0, 5).join(", ")}${ids.length > 5 ? " and others" : ""} depend on this grant`, {
+      remedy: "Add --routes remove to take them off the ingress, or --routes keep to prevent only new claims.",
+    });
+  }
+  await machine.command((state) => removeGrant(state, grant));
+}
+
+function* dependentServices({ read }: MachineAccess, grant: GrantRecord): Generator<undefined, string[]> {
+  const ids: string[] = [];
+  for (const id of read(({ routing }) => routing.claimsByService.keys())) {
+    if (read((state) => dependentRoutes(state, id, grant)).length > 0) ids.push(id);
+    yield;
+  }
+  return ids;
+}
 
 async function requireAdmin(user: User, action: string): Promise<void> {
   if (!(await isAdmin(user))) throw new MesarchError("refused", `principal '${user.principal}' may not ${action}`, { remedy: "Ask an admin." });

@@ -38,7 +38,7 @@ for (const routes of ["/api", ["/api"], { "/api": "backend" }, [{ route: "shop.e
   });
 }
 
-test("a tenant claims only what is granted to it, and keeps its routes when the grant is removed", async (t) => {
+test("a tenant claims only what is granted to it, and may keep its routes when the grant is removed", async (t) => {
   const { call, succeed } = await startApi(t);
   await succeed("PUT /mesarch/v1/grants/shop.example", { principal: "ann" });
   await succeed("PUT /mesarch/v1/grants/pay.shop.example", { principal: "bob" });
@@ -49,11 +49,25 @@ test("a tenant claims only what is granted to it, and keeps its routes when the 
   }
   const web = routed("web", { host: "shop.example" }, { host: "*.shop.example" }, { publicPort: 7009 });
   await succeed(APPLY, web, "ann");
-  await succeed("DELETE /mesarch/v1/grants/shop.example");
+  await succeed("DELETE /mesarch/v1/grants/shop.example?routes=keep");
   await succeed(APPLY, { ...web, cmd: "other" }, "ann");
   t.like(await call(APPLY, routed("new", { host: "new.shop.example" }), "ann"), { code: "refused" });
   t.deepEqual(await call("GET /mesarch/v1/grants", undefined, "bob"), [{ target: "pay.shop.example", principal: "bob" }]);
   t.deepEqual(await call("GET /mesarch/v1/routes", undefined, "bob"), []);
+});
+
+test("removing a grant takes back the routes that only it allowed, and only on request", async (t) => {
+  const { call, succeed, queries } = await startApi(t);
+  for (const target of ["shop.example", "a.shop.example", "b.shop.example"]) await succeed(`PUT /mesarch/v1/grants/${target}`, { principal: "ann" });
+  const web = routed("web", { host: "a.shop.example" }, { host: "b.shop.example" });
+  const { version } = await succeed(APPLY, [web, idle("old", { labels })], "ann");
+  await succeed(APPLY, routed("admins", { host: "c.shop.example" }));
+  await succeed("DELETE /mesarch/v1/grants/a.shop.example");
+  t.regex((await call("DELETE /mesarch/v1/grants/shop.example")).message, /\/web.* depend on this grant/);
+  t.is(queries.routes("/old").length, 2);
+  await succeed("DELETE /mesarch/v1/grants/shop.example?routes=remove");
+  t.deepEqual(urlsOf(await call("GET /mesarch/v1/routes")).sort(), ["http://b.shop.example", "http://c.shop.example"]);
+  t.like(await call(`POST /mesarch/v1/rollback/web?version=${version}`, undefined, "ann"), { code: "refused" });
 });
 
 test("a host has one owner and a route has one service, also within a file and in a rollback", async (t) => {

@@ -7,11 +7,24 @@ import type { State } from "../state.ts";
 const MAX_GRANTS = 1_000;
 const MAX_PRINCIPAL_LENGTH = 255;
 
-/** For a host, the grant of the longest domain decides. */
-export function granteeOf({ routing: { grants } }: State, { host, publicPort = 0 }: Route): string | undefined {
-  if (host === undefined) return grants.values().find(({ ports }) => overlap(ports, [publicPort, publicPort]))?.principal;
-  const domains = host.split(".").map((_, index, labels) => labels.slice(index).join("."));
-  return domains.map((domain) => grants.get(domain)).find((grant) => grant !== undefined)?.principal;
+export function granteeOf(state: State, route: Route): string | undefined {
+  return grantsFor(state, route)[0]?.principal;
+}
+
+/** The first one decides. For a host, that is the grant of the longest domain. */
+function grantsFor({ routing: { grants } }: State, { host, publicPort = 0 }: Route): GrantRecord[] {
+  if (host === undefined) return [...grants.values()].filter(({ ports }) => overlap(ports, [publicPort, publicPort]));
+  return host.split(".").flatMap((_, index, labels) => grants.get(labels.slice(index).join(".")) ?? []);
+}
+
+/** Returns the routes of the service that its owner could not claim without this grant. */
+export function dependentRoutes(state: State, serviceId: string, grant: GrantRecord): Route[] {
+  const claims = state.routing.claimsByService.get(serviceId) ?? [];
+  const routes = claims.filter(({ principal }) => principal === grant.principal).map(({ route }) => route);
+  return routes.filter((route) => {
+    const [first, next] = grantsFor(state, route);
+    return first?.target === grant.target && next?.principal !== grant.principal;
+  });
 }
 
 export function addGrant(state: State, text: string, principal: string): void {
@@ -31,10 +44,15 @@ export function addGrant(state: State, text: string, principal: string): void {
   state.put("", keys.grant(grant.target), grant);
 }
 
-/** Existing routes stay. */
-export function removeGrant(state: State, text: string): void {
+export function requireGrant(state: State, text: string): GrantRecord {
   const { target } = parseTarget(text);
-  if (!state.routing.grants.delete(target)) throw new MesarchError("not_found", `there is no grant of ${target}`);
+  const grant = state.routing.grants.get(target);
+  if (grant === undefined) throw new MesarchError("not_found", `there is no grant of ${target}`);
+  return grant;
+}
+
+export function removeGrant(state: State, { target }: GrantRecord): void {
+  state.routing.grants.delete(target);
   state.delete(keys.grant(target));
 }
 
