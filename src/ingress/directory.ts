@@ -1,11 +1,13 @@
 /** Exclusive use of an ingress's directory. */
-import { access } from "node:fs/promises";
+import { access, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { MesarchError } from "../util/base/errors.ts";
 import { fileTrouble } from "../util/base/file-errors.ts";
 import { tryLockFile } from "../util/files/lock-file.ts";
 import { makeDirectory } from "../util/files/make-directory.ts";
+import { CONFIG_DIRECTORY } from "./haproxy/config.ts";
 import { Haproxy } from "./haproxy/process.ts";
+import { TABLE_FILE } from "./stored-table.ts";
 
 /** Creates the directory if needed, and locks it. */
 export async function openDirectory(directory: string): Promise<AsyncDisposable> {
@@ -26,6 +28,11 @@ export async function stopHaproxy(directory: string, graceMs: number): Promise<b
   }
   await using _lock = await lock(directory);
   return await new Haproxy(directory).stop(graceMs);
+}
+
+/** Deletes the files that contain TLS keys. HAProxy and the daemon must have stopped. */
+export async function deleteKeys(directory: string): Promise<void> {
+  for (const name of [CONFIG_DIRECTORY, TABLE_FILE]) await rm(join(directory, name), { recursive: true, force: true });
 }
 
 async function lock(directory: string): Promise<AsyncDisposable> {

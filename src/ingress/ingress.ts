@@ -22,6 +22,8 @@ export interface IngressOptions extends IngressSettings {
   readonly directory: string;
   readonly advertiseHost: string;
   readonly maxOldWorkers: number;
+  /** A route must not take these ports while the programs that own them restart. */
+  readonly reservedPorts?: readonly number[] | undefined;
   readonly log: Pick<Logger, "info" | "warn">;
   readonly now: () => number;
 }
@@ -32,6 +34,7 @@ type NoteProblem = (key: string) => boolean;
 /** Unavailable ports and failed reloads are tried again after this time. */
 export const RETRY_MS = 5_000;
 
+const routedPorts = (table: RoutingTable): number[] => poolsOf(table).flatMap(({ tcpPorts }) => tcpPorts);
 const serverNames = memoized(({ backends }: Plan) => new Set(backends.values().flatMap(({ servers }) => servers.keys())));
 
 export class Ingress {
@@ -134,7 +137,7 @@ export class Ingress {
 
   async #reconcile(): Promise<void> {
     const { log, now } = this.#options;
-    await this.#inspect();
+    const processes = await this.#inspect();
     this.#isAdopted = false;
     this.#retryAt = now() + RETRY_MS;
     const problems = new Set<string>();
@@ -148,7 +151,10 @@ export class Ingress {
     const certificates = await this.#certificates.usable(valid.certificates, (host, reason) => {
       if (isNew(`certificate ${host}`)) log.warn("HAProxy cannot use a certificate", { host, reason });
     });
-    const ports = await this.#availablePorts(valid, isNew);
+    const wanted = await this.#availablePorts(valid, isNew);
+    const ports = this.#postponesReload(wanted, processes, isNew) ? this.#ports : wanted;
+    const own = ownPorts(this.#options);
+    this.#failedPorts = routedPorts(valid).filter((port) => own.includes(port) || !ports.has(port));
     this.#problems = problems;
     await this.#change({ ...valid, certificates: ports.has(this.#options.httpsPort) ? certificates : new Map() }, ports);
     if (problems.size === 0) this.#retryAt = undefined;
@@ -157,17 +163,24 @@ export class Ingress {
 
   /** HAProxy refuses a whole configuration if it cannot bind one port, so each new port is tried first. */
   async #availablePorts(table: RoutingTable, isNew: NoteProblem): Promise<Set<number>> {
-    const { ip, log } = this.#options;
-    const own = ownPorts(this.#options);
-    const routed = poolsOf(table).flatMap(({ tcpPorts }) => tcpPorts);
+    const { ip, log, reservedPorts = [] } = this.#options;
+    const routed = routedPorts(table).filter((port) => !reservedPorts.includes(port));
     const ports = new Set<number>();
-    for (const port of new Set([...own, ...routed])) {
+    for (const port of new Set([...ownPorts(this.#options), ...routed])) {
       const reason = this.#ports.has(port) ? undefined : await listenError({ host: ip, port });
       if (reason === undefined) ports.add(port);
       else if (isNew(`port ${port}`)) log.warn("the ingress cannot listen on a port, and keeps trying", { port, reason });
     }
-    this.#failedPorts = routed.filter((port) => own.includes(port) || !ports.has(port));
     return ports;
+  }
+
+  /** Each old worker takes memory, and stopping one would drop its connections. So at the limit, a change of ports waits. */
+  #postponesReload(ports: ReadonlySet<number>, processes: Processes | undefined, isNew: NoteProblem): boolean {
+    const { maxOldWorkers, log } = this.#options;
+    const count = processes?.oldWorkers.length ?? 0;
+    if (this.#worker === undefined || count < maxOldWorkers || ports.symmetricDifference(this.#ports).size === 0) return false;
+    if (isNew("old workers")) log.warn("a change of public ports waits until an old HAProxy worker has finished", { count });
+    return true;
   }
 
   async #change(table: RoutingTable, ports: ReadonlySet<number>): Promise<void> {
@@ -203,8 +216,8 @@ export class Ingress {
     this.#worker = new Worker(this.#haproxy.control, worker!, plan);
     this.#ports = plan.ports;
     log.info("started an HAProxy worker", { worker, ports: plan.ports.size, routes: plan.maps.routes.size });
-    // The worker that was just replaced does not count, because it usually exits immediately.
-    for (const pid of oldWorkers.slice(0, -maxOldWorkers - 1)) {
+    // The reloads that cannot wait are rare, but their workers need a bound too.
+    for (const pid of oldWorkers.slice(0, -2 * maxOldWorkers)) {
       log.warn("too many old HAProxy workers have connections, so the oldest is stopped", { worker: pid });
       this.#haproxy.signal("SIGTERM", pid);
     }

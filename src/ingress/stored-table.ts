@@ -6,7 +6,7 @@ import { systemClock } from "../util/async/clock.ts";
 import { inTurns } from "../util/async/in-turns.ts";
 import { replaceFile } from "../util/files/replace-file.ts";
 
-const FILE = "table.jsonl";
+export const TABLE_FILE = "table.jsonl";
 const KINDS = ["services", "certificates"] as const;
 const TURN_MS = 5;
 
@@ -21,12 +21,12 @@ export async function saveTable(directory: string, table: RoutingTable): Promise
       lines.push(Buffer.from(`${JSON.stringify({ kind, key, value })}\n`));
     });
   }
-  await replaceFile(join(directory, FILE), Buffer.concat(lines), { mode: 0o600, isDurable: true });
+  await replaceFile(join(directory, TABLE_FILE), Buffer.concat(lines), { mode: 0o600, isDurable: true });
 }
 
 /** Returns undefined if no table was saved. */
 export async function loadTable(directory: string): Promise<RoutingTable | undefined> {
-  const path = join(directory, FILE);
+  const path = join(directory, TABLE_FILE);
   const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => (error.code === "ENOENT" ? undefined : Promise.reject(error)));
   if (text === undefined) return undefined;
   const table = emptyTable();

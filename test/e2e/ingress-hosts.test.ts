@@ -49,6 +49,7 @@ test("setup warns about a port in use, and the ingress takes it later, without r
   await h2.sh(out.trim().split("\n").at(-1)!);
   await until("readiness", () => client.sh(`curl -sS --fail http://${h1.address}:8089/readyz`));
   t.is(await h1.sh(`grep ^Uid /proc/${await haproxyOf(h1)}/status | cut -f2`), await h1.sh("id -u mesarch-ingress"));
+  t.regex(await h1.sh("cat /etc/mesarch/ingress.yaml"), /^reserved-ports:\W+22\b.*\b5050\b.*\b8080\b/ms);
   t.deepEqual(JSON.parse(await h1.sh("cat /etc/mesarch/host.json")).daemons, ["etcd", "master", "agent", "services"], "earlier releases can read it");
 });
 
@@ -93,4 +94,11 @@ test("without a master, an ingress starts from its saved table, and no new reque
   t.is(await respondents(h2.address), "h2");
   await until("the address on h2", () => hasFloating(h2));
   t.is(await until("a response", () => respondents(floating)), "h2");
+});
+
+test("an agent's host removes its ingress with its keys, and may repeat that", async (t) => {
+  await h2.sh("mesarch host remove-ingress && mesarch host remove-ingress");
+  await t.throwsAsync(respondents(h2.address), { message: /exited with 7/ });
+  t.deepEqual((await h2.run("mesarch host status")).out.match(/^[a-z]+/gm), ["agent"]);
+  t.is(await h2.sh("find /var/lib/mesarch/ingress -name '*.pem' -o -name table.jsonl"), "");
 });

@@ -45,6 +45,7 @@ export const define: Define = (command, io) => {
   });
   defineStatus(command.command("status").description("show this host's daemons; the exit code is 1 unless all are running"), io);
   defineAddIngress(command.command("add-ingress").description("run an ingress on this host from now on"), io);
+  defineRemoveIngress(command.command("remove-ingress").description("stop this host's ingress and its HAProxy, and delete their keys"), io);
   defineMembers(command.command("members").description("list the members of etcd; run it on a master's host"), io);
   defineRemove(
     command.command("remove <member>").description("remove a lost or retired host from etcd, by its name or id; run it on a master's host"),
@@ -94,6 +95,17 @@ function defineAddIngress(command: Command, io: Io): void {
     await using _lock = await lockHost(host.paths);
     await (await import("../host/ingress.ts")).addIngress(host, values.token);
     host.note("ingress is running");
+  });
+}
+
+function defineRemoveIngress(command: Command, io: Io): void {
+  addOptions(command, rootOptions, sources).action(async () => {
+    const { values } = await compileOptions(command, rootOptions, io, () => [], sources);
+    const { lockHost, openHost } = await import("../host/preflight.ts");
+    const host = await openHost(values.root, io, START_TIMEOUT_MS);
+    await using _lock = await lockHost(host.paths);
+    await (await import("../host/ingress.ts")).removeIngress(host);
+    host.note("this host has no ingress now");
   });
 }
 

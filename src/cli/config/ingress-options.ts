@@ -20,6 +20,12 @@ export const ingressOptions = {
   healthPort: integer({ doc: "Port of /livez and /readyz, for load balancers", default: 8089, ...port, min: 1 }),
   metricsPort: integer({ doc: "Port of /metrics, which has no authentication; 0: none", default: 0, ...port }),
   metricsIp: text({ doc: "Address on which metrics-port listens", default: "127.0.0.1", ...address }),
+  reservedPorts: list({
+    doc: "Ports that no route gets, because other programs of this host need them; setup lists those of SSH and its daemons",
+    check: (given) => (/^\d{1,5}$/.test(given) && Number(given) <= port.max ? undefined : `"${given}" is not a port`),
+    placeholder: "ports",
+    group: NETWORK_GROUP,
+  }),
   stateDir: path({ doc: "Directory for the last routing table, TLS keys and HAProxy's files", default: "/var/lib/mesarch/ingress/proxy", group }),
   haproxy: path({ doc: "The HAProxy program; default: the first on PATH, or the one that scripts/setup unpacked", group }),
   connectTimeout: duration({ doc: "Time after which a connection attempt moves to the next instance", default: "500ms", min: 10, group }),
@@ -31,7 +37,7 @@ export const ingressOptions = {
     group,
   }),
   maxOldWorkers: integer({
-    doc: "Maximum number of earlier HAProxy workers that stay for their open connections",
+    doc: "Number of earlier HAProxy workers with open connections at which changes of public ports wait",
     default: 32,
     min: 1,
     max: 128,

@@ -36,6 +36,7 @@ export async function runIngress(config: IngressConfig, { signal, onHangup }: Da
     connectTimeoutMs: config.connectTimeout,
     responseTimeoutMs: config.responseTimeout,
     trustedProxies: config.trustedProxies ?? [],
+    reservedPorts: config.reservedPorts?.map(Number),
     program,
     directory,
     advertiseHost,

@@ -102,7 +102,8 @@ export class DevCluster {
     await Promise.all(hosts.map(({ ip }, i) => checkFree(agentPort(options, i), ip)));
     const http = await httpPorts(ports);
     const frameworks = options.frameworks ? await devFrameworks(masterAddresses(options), options.basePort, [...ports, ...http]) : [];
-    const ingress = options.frameworks && options.ingress ? await devIngress(options, masterAddresses(options), [...ports, ...http]) : undefined;
+    const taken = [...ports, ...http, ...frameworks.flatMap((framework) => framework.ports)];
+    const ingress = options.frameworks && options.ingress ? await devIngress(options, masterAddresses(options), taken) : undefined;
     if (ingress !== undefined) frameworks.push(ingress);
     const network = { grpcPorts: ports, httpPorts: http, agentHosts: hosts, forwarder: new PortForwarder(), frameworks };
     const directory = options.dataDir ?? (await mkdtemp(join(tmpdir(), "mesarch-dev-")));

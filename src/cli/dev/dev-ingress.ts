@@ -23,5 +23,6 @@ export async function devIngress(
   const ports: number[] = [];
   for (const usual of Object.values(PORTS)) ports.push(await usualOrFreePort(usual, basePort, reserved));
   const flags = Object.keys(PORTS).map((flag, i) => `--${flag}=${ports[i]}`);
+  flags.push(`--reserved-ports=${reserved.join(",")}`);
   return { name: INGRESS, ports, args: ["ingress", `--masters=${masters.join(",")}`, `--ip=${LOOPBACK}`, `--haproxy=${program}`, ...flags] };
 }

@@ -1,8 +1,10 @@
 /** The ingress of a host. It is optional: a missing HAProxy or a port in use never fails `setup` or `join`. */
+import { existsSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { type Grant, readGrant } from "../../core/model/caller.ts";
 import { INGRESS_PRINCIPAL } from "../../frameworks/routing/table.ts";
-import { stopHaproxy } from "../../ingress/directory.ts";
+import { deleteKeys, stopHaproxy } from "../../ingress/directory.ts";
 import { Haproxy } from "../../ingress/haproxy/process.ts";
 import { findHaproxy } from "../../ingress/haproxy/program.ts";
 import { claimsOf } from "../../security/authority.ts";
@@ -13,16 +15,17 @@ import { listenError } from "../../util/net/ports.ts";
 import { connectionOptions } from "../config/client-options.ts";
 import { compile } from "../config/compile.ts";
 import { readConfigFile } from "../config/file.ts";
+import { ingressOptions } from "../config/ingress-options.ts";
 import { readToken } from "../security/join-token.ts";
 import { frameworkSettings } from "./configs.ts";
 import { installIdentity, ownIdentity } from "./daemons.ts";
 import type { Host } from "./host.ts";
 import { HOST_DAEMONS } from "./layout.ts";
-import { recordText } from "./record.ts";
 
-/** The kind with the fewest rights that can find the services framework. */
+/** The masters give this principal fewer rights than other viewers. */
 const GRANT: Grant = { kind: "viewer", principal: INGRESS_PRINCIPAL };
 const TOKEN_REMEDY = `Create one on a master's host with mesarch token create viewer ${INGRESS_PRINCIPAL}, and pass it with --token.`;
+const SSH_PORT = "22";
 const STOP_GRACE_MS = 10_000;
 
 /** Returns the host without the ingress if it has no HAProxy. */
@@ -45,14 +48,27 @@ export async function startIngress(host: Host): Promise<void> {
 
 /** Adds the ingress to a host that has been set up. Only a host without a master needs the token. */
 export async function addIngress(host: Host, token: string | undefined): Promise<void> {
-  const { record, paths, files } = host;
+  const { record } = host;
   await programOf(host);
   const isAgent = record.role === "agent";
   const masters = isAgent ? await agentMasters(host) : [await host.address("master")];
   const identity = await (isAgent ? enrol(masters, token) : ownIdentity(host, "ingress", GRANT));
   const daemons = HOST_DAEMONS.filter((daemon) => daemon === "ingress" || record.daemons.includes(daemon));
-  await files.write(paths.record, recordText({ ...record, daemons }), { mode: 0o644 });
+  await host.withRecord({ daemons }).writeRecord();
   await start(host, masters, identity);
+}
+
+/** Also deletes its identity and its copies of the TLS keys. Its configuration stays. */
+export async function removeIngress(host: Host): Promise<void> {
+  const { record, supervisor, paths } = host;
+  if (record.daemons.includes("ingress")) {
+    await supervisor.disable("ingress");
+    await supervisor.stop("ingress");
+  }
+  await stopProxy(host);
+  await deleteKeys(await directoryOf(host));
+  await rm(paths.identity("ingress"), { force: true });
+  await host.withRecord({ daemons: record.daemons.filter((daemon) => daemon !== "ingress") }).writeRecord();
 }
 
 /** The daemon must have stopped. */
@@ -73,11 +89,20 @@ async function enrol(masters: readonly string[], given: string | undefined): Pro
 async function start(host: Host, masters: readonly string[], identity: Identity): Promise<void> {
   const directory = await directoryOf(host);
   const { managed, defaults } = frameworkSettings(host.record, await installIdentity(host, "ingress", identity), masters);
-  await host.configure("ingress", { managed, defaults: { ...defaults, "state-dir": directory, haproxy: await programOf(host) } });
+  await host.configure("ingress", { managed: { ...managed, "reserved-ports": await reservedPorts(host) }, defaults: { ...defaults, "state-dir": directory, haproxy: await programOf(host) } });
   const isRunning = (await new Haproxy(directory).processes()) !== undefined;
   const unavailable = isRunning ? [] : await reportPorts(host);
   await host.supervisor.start("ingress");
   if (!unavailable.includes("health-port")) await host.untilListening("ingress");
+}
+
+/** Keeps the ports that an operator has listed. */
+async function reservedPorts(host: Host): Promise<string[]> {
+  const path = host.paths.config("ingress");
+  const options = { reservedPorts: ingressOptions.reservedPorts };
+  const listed = existsSync(path) ? compile(options, { file: await readConfigFile(path) }).values.reservedPorts : undefined;
+  const used = await Promise.all(host.record.daemons.filter((daemon) => daemon !== "ingress").map((daemon) => host.ports(daemon)));
+  return [...new Set([...(listed ?? [SSH_PORT]), ...used.flat().map(({ port }) => String(port))])];
 }
 
 /** Returns the options whose ports are unavailable. */

@@ -194,11 +194,39 @@ for (const victim of ["master", "worker"]) {
   });
 }
 
-test("the oldest worker is stopped when too many have connections", async (t) => {
+test("a route does not get a reserved port, even while that is free", async (t) => {
+  const [port] = await freePorts(1);
+  const rig = await openRig(t, { reservedPorts: [port] });
+  await rig.apply({ web: service([port], await rig.instance("web")) });
+  t.deepEqual(rig.ingress.status().failedPorts, [port]);
+  t.false(await acceptsConnections({ host: LOOPBACK, port }));
+});
+
+test("at the limit of old workers, a new port waits, other changes continue, and no connection is dropped", async (t) => {
+  const rig = await openRig(t, { maxOldWorkers: 1 });
+  const web = await rig.instance("web");
+  const ports = await freePorts(2);
+  const untilNoOldWorker = () => eventually("no old worker", async () => (await rig.haproxy.processes()).oldWorkers.length === 0);
+  await rig.apply({ web: service(["a.test"], web) });
+  await untilNoOldWorker();
+  const socket = await rig.webSocket("a.test");
+  await rig.apply({ web: service(["a.test", ports[0]], web) });
+  await rig.apply({ web: service(["b.test", ...ports], web) });
+  t.deepEqual(rig.ingress.status().failedPorts, [ports[1]]);
+  t.deepEqual([await rig.get("b.test"), await socket.echo("open")], ["web", "open"]);
+  socket.close();
+  await untilNoOldWorker();
+  rig.now += RETRY_MS;
+  await rig.ingress.maintain();
+  t.is(await rig.get("any", { port: ports[1] }), "web");
+});
+
+test("the oldest worker is stopped when restarts of the daemon have doubled the limit", async (t) => {
   const rig = await openRig(t, { maxOldWorkers: 1 });
   const web = await rig.instance("web");
   const [workers, sockets] = [[], []];
   for (const port of await freePorts(4)) {
+    await rig.startDaemon();
     await rig.apply({ web: service([port], web) });
     workers.push(await rig.worker());
     sockets.push(await rig.webSocket("any", port));

@@ -39,7 +39,7 @@ function tcpView(state: State, { route: { publicPort = 0 } }: Claim, ingresses: 
   if (ingresses.length === 0) return { url, problem: noIngress(state, "TCP") };
   const failed = ingresses.find(({ failedPorts }) => failedPorts?.includes(publicPort) === true);
   if (failed === undefined) return { url };
-  return { url, problem: { code: "port_unavailable", message: `the ingress on ${failed.host} cannot listen on this port. Choose another one` } };
+  return { url, problem: { code: "port_unavailable", message: `the ingress on ${failed.host} cannot listen on this port. Choose another one, or see its log and its reserved-ports` } };
 }
 
 function httpView(state: State, { route }: Claim, ingresses: readonly Ingress[]): Omit<RouteView, "serviceId"> {
@@ -60,7 +60,7 @@ function httpView(state: State, { route }: Claim, ingresses: readonly Ingress[])
 
 function noIngress(state: State, protocol: string): RouteProblem | undefined {
   if (!areIngressesKnown(state)) return undefined;
-  return { code: "no_ingress", message: `no ingress serves ${protocol}. Run mesarch ingress on a host, or see its log` };
+  return { code: "no_ingress", message: `no ingress serves ${protocol}. Install HAProxy and run mesarch host add-ingress, or see the ingress's log` };
 }
 
 function secretStatus(state: State, principal: string, secret: string, host: string): CertificateStatus {
