@@ -6,6 +6,8 @@ cpus: 0.1
 mem: 64
 portDefinitions:
   - name: http
+routes:
+  - host: web.localhost
 healthChecks:
   - path: /
     intervalSeconds: 2

@@ -12,6 +12,10 @@ export interface Problem {
 
 export interface ForwarderState {
   servers: readonly KnownServer[];
+  /** One of the servers has responded to this host, so no firewall is in the way. */
+  hasReachedServer?: boolean;
+  /** The addresses of the cluster network, if it is enabled. */
+  clusterRange?: string | undefined;
   /** The subnets that may send queries, by the names of their container networks. */
   readonly subnets: Record<string, readonly string[]>;
   /** The keys are `forwarder`, `host`, and those of `subnets`. */

@@ -4,6 +4,7 @@
  * It starts no process and no timer until the cluster has a services framework, and a container or the host's resolver needs it.
  */
 import type { JoinedNetworks } from "../../core/interfaces/networks.ts";
+import { hostPort } from "../../core/model/host-port.ts";
 import { validDnsServer } from "../../core/model/service-dns.ts";
 import { abortable, delay } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
@@ -17,7 +18,7 @@ import { attachHostResolver, detachHostResolver, readResolvConf, resolvConfChang
 import { resolveServers, ServerList } from "./known-servers.ts";
 import { unboundConfig } from "./unbound-config.ts";
 import { Unbound, unboundUser } from "./unbound.ts";
-import { chooseUpstreams, hostServers, probeZone } from "./upstreams.ts";
+import { chooseUpstreams, DEFAULT_SERVER, hostServers, isResponse, probeZone } from "./upstreams.ts";
 
 export interface ForwarderOptions {
   /** With `off`, an Unbound that was started earlier is left running for the containers that use it. */
@@ -62,6 +63,7 @@ export class Forwarder {
   receive({ body }: MasterMessage): void {
     const { clock, mode } = this.#options;
     if (body?.$case === "ping") this.#list.expire(clock.now());
+    if (body?.$case === "network") this.#state.clusterRange = body.value.settings?.range;
     if (body?.$case !== "serviceDns") return;
     const servers = body.value.servers.flatMap((server) => validDnsServer(server) ?? []);
     this.#list.announce(servers, clock.now());
@@ -77,7 +79,7 @@ export class Forwarder {
     if ("forwarder" in this.#state.problems) return undefined;
     this.#needed.resolve();
     return this.#serialized(async () => {
-      if (!(await this.#attempt("forwarder", () => this.#configure()))) return undefined;
+      if ("forwarder" in this.#state.problems || !(await this.#attempt("forwarder", () => this.#configure()))) return undefined;
       if (joined === undefined) return addresses.loopback;
       const key = `network ${joined.networks.map(({ name }) => name).join(", ")}`;
       if (this.#isDue(key, joined.hostAddress)) await this.#attempt(key, () => this.#admit(key, joined));
@@ -115,12 +117,37 @@ export class Forwarder {
         remedy: "Use another --dns-port, and leave 53 out of the agent's ports. Or set --service-names off.",
       });
     }
+    await this.#requireReachedServer();
     const all = hostServers(await readResolvConf());
-    if (String(all) !== String(this.#upstreams.all)) this.#upstreams = { all, chosen: all.slice(0, 1) };
+    if (String(all) !== String(this.#upstreams.all)) {
+      this.#upstreams = { all, chosen: String(all) === DEFAULT_SERVER ? await this.#chooseUpstreams(all) : all.slice(0, 1) };
+    }
     const subnets = [...new Set(Object.values(state.subnets).flat())];
+    const privateRanges = [state.clusterRange ?? [], state.subnets["network bridge"] ?? []].flat();
     await this.#save();
-    await this.#unbound.run(unboundConfig({ addresses, user: await unboundUser(), subnets, servers, upstreams: this.#upstreams.chosen }));
+    await this.#unbound.run(
+      unboundConfig({ addresses, user: await unboundUser(), subnets, privateRanges, servers, upstreams: this.#upstreams.chosen }),
+    );
     if (subnets.length > 0) await addLocalAddress(addresses.linkLocal, signal);
+  }
+
+  /**
+   * The firewall of an upgraded cluster may block the framework's DNS port. Containers search its domain first, so they would lose
+   * the host's short names. The mode `host` is an explicit request for the forwarder.
+   */
+  async #requireReachedServer(): Promise<void> {
+    const { mode, signal } = this.#options;
+    const state = this.#state;
+    if (mode !== "host" && state.hasReachedServer !== true) {
+      const outcomes = await Promise.all(state.servers.map(({ ip, port, domains }) => probeZone(hostPort(ip, port), domains[0]!, signal)));
+      signal.throwIfAborted();
+      if (!outcomes.some(isResponse)) {
+        throw new MesarchError("unavailable", "no DNS server of the services framework has responded to this host yet", {
+          remedy: "Open its --dns-port to the agents for UDP and TCP, and restart the containers.",
+        });
+      }
+    }
+    state.hasReachedServer = true;
   }
 
   /** A container that cannot reach the forwarder would resolve no name at all, so the path is tested. */
@@ -152,8 +179,12 @@ export class Forwarder {
   /** An idle host sends no probes. */
   async #checkUpstreams(): Promise<void> {
     const { all, chosen } = this.#upstreams;
-    if (all.length < 2 || (String(chosen) === all[0] && !(await this.#unbound.hasQueried(all[0])))) return;
-    this.#upstreams = { all, chosen: await chooseUpstreams(all, (server) => probeZone(server, ".", this.#options.signal)) };
+    if (String(chosen) === all[0] && (all.length < 2 || !(await this.#unbound.hasQueried(all[0])))) return;
+    this.#upstreams = { all, chosen: await this.#chooseUpstreams(all) };
+  }
+
+  #chooseUpstreams(all: readonly string[]): Promise<readonly string[]> {
+    return chooseUpstreams(all, (server) => probeZone(server, ".", this.#options.signal));
   }
 
   #isDue(step: string, input: unknown): boolean {

@@ -1,4 +1,5 @@
 /** Composes Unbound's configuration. */
+import { addressText, parseRange } from "../../core/model/cluster-network.ts";
 import type { ForwarderAddresses } from "./addresses.ts";
 import type { KnownServer } from "./known-servers.ts";
 
@@ -8,10 +9,15 @@ export interface UnboundSettings {
   readonly user: string;
   /** The subnets of this host's containers. */
   readonly subnets: readonly string[];
+  /** Ranges of container addresses. No other server knows them, so reverse lookups are denied here, without a delay. */
+  readonly privateRanges: readonly string[];
   readonly servers: readonly KnownServer[];
-  /** The servers for all other names. With an empty list, Unbound would query the root servers. */
+  /** The servers for all other names. With an empty list, those names fail immediately. */
   readonly upstreams: readonly string[];
 }
+
+/** Unbound may not query this address. Without any address, it would query the root servers. */
+const NO_SERVER = "127.53.0.0";
 
 /** Unbound starts in its directory. This name for it needs no quoting, and is short enough for a socket. */
 export const OWN_DIRECTORY = "/proc/self/cwd";
@@ -46,9 +52,10 @@ const TRANSPARENCY = `
   local-zone: "onion." nodefault
   local-zone: "home.arpa." nodefault`;
 
-export function unboundConfig({ addresses, user, subnets, servers, upstreams }: UnboundSettings): string {
+export function unboundConfig({ addresses, user, subnets, privateRanges, servers, upstreams }: UnboundSettings): string {
   const domains = [...new Set(servers.flatMap((server) => server.domains))].sort();
   const serversOf = (domain: string): string[] => servers.filter((each) => each.domains.includes(domain)).map(({ ip, port }) => `${ip}@${port}`);
+  const localZones = privateRanges.flatMap(reverseZones).map((zone) => `  local-zone: "${zone}" always_nxdomain`);
   return `server:
   interface: ${addresses.loopback}
   interface: ${addresses.linkLocal}
@@ -58,6 +65,8 @@ export function unboundConfig({ addresses, user, subnets, servers, upstreams }: 
   outgoing-num-tcp: 30
   access-control: 0.0.0.0/0 deny
 ${["127.0.0.0/8", ...subnets].map((subnet) => `  access-control: ${subnet} allow`).join("\n")}
+${localZones.join("\n")}
+  do-not-query-address: ${NO_SERVER}/32
   username: "${user}"
   chroot: "${OWN_DIRECTORY}"
   directory: "${OWN_DIRECTORY}"
@@ -67,9 +76,18 @@ remote-control:
   control-enable: yes
   control-interface: "${OWN_DIRECTORY}/control"
 ${domains.map((domain) => forwardZone(domain, serversOf(domain).sort())).join("\n")}
-${forwardZone(".", upstreams)}
+${forwardZone(".", upstreams.length > 0 ? upstreams : [NO_SERVER])}
   forward-no-cache: yes
 `;
+}
+
+/** Zones end at whole bytes, so 10.208.0.0/15 needs 208.10.in-addr.arpa and 209.10.in-addr.arpa. */
+function reverseZones(range: string): string[] {
+  const { start, size } = parseRange(range) ?? { start: 0, size: 0 };
+  const hostBytes = Math.floor(Math.log2(size || 1) / 8);
+  const zoneSize = 256 ** hostBytes;
+  const addresses = Array.from({ length: size / zoneSize }, (_, index) => addressText(start + index * zoneSize));
+  return addresses.map((address) => [...address.split(".").reverse().slice(hostBytes), "in-addr.arpa."].join("."));
 }
 
 function forwardZone(name: string, servers: readonly string[]): string {

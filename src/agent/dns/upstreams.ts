@@ -10,10 +10,12 @@ import { isForwarderAddress } from "./addresses.ts";
 /** The C libraries ignore further servers. */
 export const MAX_NAME_SERVERS = 3;
 
+export const DEFAULT_SERVER = "127.0.0.1";
+
 /** Leaves out forwarders, which would make a loop. The default is that of the C libraries. */
 export function hostServers(resolvConf: string): string[] {
   const servers = parseResolver(resolvConf).nameservers!.filter((server) => isIP(server) !== 0 && !isForwarderAddress(server));
-  return servers.length > 0 ? servers.slice(0, MAX_NAME_SERVERS) : ["127.0.0.1"];
+  return servers.length > 0 ? servers.slice(0, MAX_NAME_SERVERS) : [DEFAULT_SERVER];
 }
 
 /** Returns all servers if none responds. One that rejects the probe may still know internal names, so it is used with the later ones. */
@@ -21,9 +23,15 @@ export async function chooseUpstreams(servers: readonly string[], probe: (server
   for (const [index, server] of servers.entries()) {
     const outcome = await probe(server);
     if (["ESERVFAIL", "EREFUSED"].includes(outcome)) return servers.slice(index);
-    if (!["ETIMEOUT", "ECONNREFUSED"].includes(outcome)) return [server];
+    if (isResponse(outcome)) return [server];
+    // This host has no name server. Its own lookups fail immediately, whereas Unbound would wait for a timeout.
+    if (outcome === "ECONNREFUSED" && String(servers) === DEFAULT_SERVER) return [];
   }
   return servers;
+}
+
+export function isResponse(outcome: string): boolean {
+  return !["ETIMEOUT", "ECONNREFUSED"].includes(outcome);
 }
 
 /** Queries the SOA record of a zone. Returns "ok" or an error code of `node:dns`. */

@@ -55,7 +55,11 @@ class NameFileComposer {
     const extra = extraHosts.map(({ name, address }) => `${address === HOST_GATEWAY ? gateway : address} ${name}\n`).join("");
     if (joined === undefined) {
       const own = (await this.#read("etc/hosts")) || LOOPBACK_HOSTS;
-      return `${own}${own.endsWith("\n") ? "" : "\n"}${extra}`;
+      const text = `${own}${own.endsWith("\n") ? "" : "\n"}${extra}`;
+      // No name server knows a short name that the task has chosen for itself.
+      const { hostname } = request;
+      const isUnknown = hostname !== undefined && !hostname.includes(".") && !text.split(/\s+/).includes(hostname);
+      return isUnknown ? `${text}${this.#options.hostIp} ${namesOf(request).join(" ")}\n` : text;
     }
     const addresses = addressesOf(joined);
     // Many programs fail to start unless their own name resolves, also without a network.

@@ -4,7 +4,7 @@ import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { clientOptions } from "../config/client-options.ts";
 import { type Examination, examine, examineOptions } from "../diagnostics/examine.ts";
-import type { Finding } from "../diagnostics/finding.ts";
+import { affectsExitCode, type Finding } from "../diagnostics/finding.ts";
 import { Exit } from "../exit-codes.ts";
 import { colors, type Colors } from "../output/color.ts";
 import { counted } from "../output/render.ts";
@@ -13,7 +13,10 @@ const TITLES: Readonly<Record<string, string>> = { host: "This host", etcd: "etc
 
 export const define: Define = (command, io) => {
   clientCommand(command, clientOptions, examineOptions)
-    .addHelpText("after", "\nThe exit code is 5 if there are warnings or failures. As root on a master's host, it can make every check.")
+    .addHelpText(
+      "after",
+      "\nThe exit code is 5 if there are failures, or warnings other than about names and the cluster network.\nAs root on a master's host, it can make every check.",
+    )
     .action(() =>
       withClient(
         command,
@@ -25,7 +28,7 @@ export const define: Define = (command, io) => {
           if (output === "json" || output === "yaml") await client.document({ kind: "FindingList", items: findings });
           // Written as bytes, because text would lose its colours.
           else io.stdout.write(Buffer.from(report(sections, colors(color, io))));
-          if (findings.some(({ status }) => status === "warning" || status === "failure")) throw new Exit(5);
+          if (findings.some(affectsExitCode)) throw new Exit(5);
         },
         examineOptions,
       ),

@@ -39,6 +39,13 @@ export const warning = (check: Check, message: string, remedy: string): Finding 
 export const failure = (check: Check, message: string, remedy: string): Finding => ({ check, status: "failure", message, remedy });
 export const skipped = (check: Check, message: string, remedy: string): Finding => ({ check, status: "skipped", message, remedy });
 
+/** A host that passed with release e87e5cc9 must still pass without the optional programs and settings that these checks warn about. */
+const OPTIONAL_CHECKS: readonly Check[] = ["service-names", "host-resolver", "network"];
+
+export function affectsExitCode({ check, status }: Finding): boolean {
+  return status === "failure" || (status === "warning" && !OPTIONAL_CHECKS.includes(check));
+}
+
 export function orElse(problems: readonly Finding[], fine: Finding): readonly Finding[] {
   return problems.length > 0 ? problems : [fine];
 }

@@ -89,7 +89,10 @@ async function enrol(masters: readonly string[], given: string | undefined): Pro
 async function start(host: Host, masters: readonly string[], identity: Identity): Promise<void> {
   const directory = await directoryOf(host);
   const { managed, defaults } = frameworkSettings(host.record, await installIdentity(host, "ingress", identity), masters);
-  await host.configure("ingress", { managed: { ...managed, "reserved-ports": await reservedPorts(host) }, defaults: { ...defaults, "state-dir": directory, haproxy: await programOf(host) } });
+  await host.configure("ingress", {
+    managed: { ...managed, "reserved-ports": await reservedPorts(host) },
+    defaults: { ...defaults, "state-dir": directory, haproxy: await programOf(host) },
+  });
   const isRunning = (await new Haproxy(directory).processes()) !== undefined;
   const unavailable = isRunning ? [] : await reportPorts(host);
   await host.supervisor.start("ingress");

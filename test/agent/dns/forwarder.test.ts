@@ -1,6 +1,7 @@
 /** The forwarder with a real Unbound. */
 import { lstatSync } from "node:fs";
 import test, { type ExecutionContext } from "ava";
+import { affectsExitCode } from "../../../src/cli/diagnostics/finding.ts";
 import { eventually } from "../../support/eventually.ts";
 import { missingUnless } from "../../support/prerequisites.ts";
 import type * as Host from "./forwarder-host.ts";
@@ -102,6 +103,33 @@ onHost("other names go to the first of the host's servers that responds", async 
   await until("wiki.corp.test", "10.2.0.1");
   await host.sh("echo nameserver 10.77.0.3 > /etc/resolv.conf");
   await until("wiki.corp.test", "10.3.0.1");
+});
+
+onHost("reverse lookups of containers do not wait for the host's server, and no lookup waits if the host has none", async (t) => {
+  const { host, until } = await start(t);
+  await host.sh("iptables -A INPUT -d 10.77.0.2 -p udp --dport 53 -j DROP");
+  await host.enableNetwork("10.208.0.0/12");
+  await host.startContainer();
+  await until("9.255.223.10.in-addr.arpa", "ENOTFOUND");
+  await host.sh(": > /etc/resolv.conf");
+  await host.startContainer();
+  t.notRegex(await host.sh("cat /var/lib/mesarch/agent/dns/unbound/unbound.conf"), /forward-addr: 127\.0\.0\.1/);
+  await until("9.0.224.10.in-addr.arpa", "ESERVFAIL");
+  await until(WEB, "10.1.0.1");
+  await host.serve("127.0.0.1", 53, { "wiki.corp.test": "10.4.0.1" });
+  await until("wiki.corp.test", "10.4.0.1");
+});
+
+onHost("containers keep the host's servers until the framework has been reached, and doctor keeps its exit code", async (t) => {
+  const { host } = await start(t);
+  await host.sh("iptables -A INPUT -p udp --dport 8051:8053 -j REJECT");
+  t.is(await host.startContainer(), undefined);
+  const [finding] = await host.doctor();
+  t.is(finding.status, "warning");
+  t.regex(finding.remedy, /--dns-port/);
+  t.deepEqual([finding, { ...finding, status: "failure" }, { ...finding, check: "limits" }].map(affectsExitCode), [false, true, true]);
+  await host.sh("iptables -F INPUT");
+  t.is(await eventually("the forwarder", () => host.startContainer()), LOOPBACK);
 });
 
 test.serial.skipIf(PrivateHost.missing)("containers do without the forwarder if it is off, or if port 53 is taken or meant for tasks", async (t) => {

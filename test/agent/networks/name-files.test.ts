@@ -99,3 +99,9 @@ test("the forwarder is a container's only name server unless it asks for others,
   t.deepEqual(Object.keys(await filesOf(sharing)), ["resolv.conf"]);
   t.deepEqual(await (await hostWith(t, files)).filesOf(sharing), {});
 });
+
+test("on the host's network a container resolves its own name without a name server", async (t) => {
+  const { filesOf } = await hostWith(t, { "etc/hosts": "127.0.1.1 node1\n" });
+  t.like(await filesOf({ joined: undefined }), { hosts: "127.0.1.1 node1\n10.9.0.1 web\n" });
+  t.like(await filesOf({ joined: undefined, hostname: "node1" }), { hosts: "127.0.1.1 node1\n" });
+});

@@ -39,7 +39,13 @@ function tcpView(state: State, { route: { publicPort = 0 } }: Claim, ingresses: 
   if (ingresses.length === 0) return { url, problem: noIngress(state, "TCP") };
   const failed = ingresses.find(({ failedPorts }) => failedPorts?.includes(publicPort) === true);
   if (failed === undefined) return { url };
-  return { url, problem: { code: "port_unavailable", message: `the ingress on ${failed.host} cannot listen on this port. Choose another one, or see its log and its reserved-ports` } };
+  return {
+    url,
+    problem: {
+      code: "port_unavailable",
+      message: `the ingress on ${failed.host} cannot listen on this port. Choose another one, or see its log and its reserved-ports`,
+    },
+  };
 }
 
 function httpView(state: State, { route }: Claim, ingresses: readonly Ingress[]): Omit<RouteView, "serviceId"> {
