@@ -8,3 +8,6 @@ scrape_configs:
   - job_name: mesarch
     static_configs:
       - targets: [master1:5050, master2:5050, master3:5050, agent1:5051, agent2:5051]
+      # Every instance of the services framework, and of cron.
+      - targets: [master1:8080, master2:8080, master3:8080]
+      - targets: [master1:4400, master2:4400, master3:4400]

@@ -205,3 +205,100 @@ tests:
                 summary: "m1 uses 95% of its heap, and ends when that is full",
                 runbook_url: "docs/troubleshooting.md#busy-process",
               }
+
+  - name: workloads alert through a takeover and changes of state, but not when suspended or briefly down
+    interval: 1m
+    input_series:
+      - series: 'mesarch_service_instances_ready{job="mesarch",service="/web"}'
+        values: 0x20
+      - series: 'mesarch_service_instances_desired{job="mesarch",service="/web"}'
+        values: 2x20
+      - series: 'mesarch_service_instances_ready{job="mesarch",service="/api"}'
+        values: 9 9 0 0 9x16
+      - series: 'mesarch_service_instances_desired{job="mesarch",service="/api"}'
+        values: 9x20
+      - series: 'mesarch_service_instances_ready{job="mesarch",service="/idle"}'
+        values: 0x20
+      - series: 'mesarch_service_instances_desired{job="mesarch",service="/idle"}'
+        values: 0x20
+      - series: 'mesarch_service_health{job="mesarch",service="/web",state="down",instance="a"}'
+        values: 1x2 stale
+      - series: 'mesarch_service_health{job="mesarch",service="/web",state="failing",instance="b"}'
+        values: _x3 1x17
+      - series: 'mesarch_service_health{job="mesarch",service="/idle",state="suspended"}'
+        values: 1x20
+      - series: 'mesarch_service_restarts_total{job="mesarch",service="/web"}'
+        values: 0+1x20
+      - series: 'mesarch_service_restarts_total{job="mesarch",service="/api"}'
+        values: 0 0 9x18
+      - series: 'mesarch_service_rollout{job="mesarch",service="/web",state="rolled_back"}'
+        values: _x3 1x17
+      - series: 'mesarch_service_rollout{job="mesarch",service="/api",state="rolling"}'
+        values: 1x20
+      - series: 'mesarch_job_health{job="mesarch",cron_job="backup",state="failing"}'
+        values: _x3 1x17
+      - series: 'mesarch_job_health{job="mesarch",cron_job="report",state="waiting"}'
+        values: 1x20
+      - series: 'mesarch_job_health{job="mesarch",cron_job="mail",state="healthy"}'
+        values: 1x20
+      - series: 'mesarch_workloads{job="mesarch",kind="service",state="down"}'
+        values: 0x20
+      - series: 'mesarch_workloads{job="mesarch",kind="job",state="down"}'
+        values: 0x12 stale
+    alert_rule_test:
+      - { eval_time: 1m, alertname: MesarchServiceDown }
+      - eval_time: 3m
+        alertname: MesarchServiceDown
+        exp_alerts:
+          - exp_labels: { job: mesarch, service: /web, severity: critical }
+            exp_annotations:
+              summary: /web has no ready instance
+              runbook_url: docs/troubleshooting.md#unhealthy-workloads
+      - { eval_time: 4m, alertname: MesarchServiceUnhealthy }
+      - eval_time: 6m
+        alertname: MesarchServiceUnhealthy
+        exp_alerts:
+          - exp_labels: { job: mesarch, service: /web, severity: warning }
+            exp_annotations:
+              summary: /web has been unhealthy for five minutes
+              runbook_url: docs/troubleshooting.md#unhealthy-workloads
+      - { eval_time: 2m, alertname: MesarchServiceRestarting }
+      - eval_time: 10m
+        alertname: MesarchServiceRestarting
+        exp_alerts:
+          - exp_labels: { job: mesarch, service: /web, severity: warning }
+            exp_annotations:
+              summary: The instances of /web have restarted repeatedly within an hour
+              runbook_url: docs/troubleshooting.md#unhealthy-workloads
+      - { eval_time: 2m, alertname: MesarchRolloutFailed }
+      - eval_time: 3m
+        alertname: MesarchRolloutFailed
+        exp_alerts:
+          - exp_labels: { job: mesarch, service: /web, severity: warning }
+            exp_annotations:
+              summary: The latest rollout of /web has failed
+              runbook_url: docs/troubleshooting.md#unhealthy-workloads
+      - { eval_time: 2m, alertname: MesarchJobFailing }
+      - eval_time: 3m
+        alertname: MesarchJobFailing
+        exp_alerts:
+          - exp_labels: { job: mesarch, cron_job: backup, severity: warning }
+            exp_annotations:
+              summary: The job backup has failed, or cannot run
+              runbook_url: docs/troubleshooting.md#unhealthy-workloads
+      - { eval_time: 9m, alertname: MesarchJobLate }
+      - eval_time: 11m
+        alertname: MesarchJobLate
+        exp_alerts:
+          - exp_labels: { job: mesarch, cron_job: report, severity: warning }
+            exp_annotations:
+              summary: A run of report is delayed, or was missed
+              runbook_url: docs/troubleshooting.md#unhealthy-workloads
+      - { eval_time: 14m, alertname: MesarchWorkloadsUnknown }
+      - eval_time: 16m
+        alertname: MesarchWorkloadsUnknown
+        exp_alerts:
+          - exp_labels: { job: mesarch, kind: job, severity: critical }
+            exp_annotations:
+              summary: No active framework reports the health of jobs
+              runbook_url: docs/troubleshooting.md#unhealthy-workloads

@@ -93,3 +93,58 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its heap, and ends when that is full"
           runbook_url: docs/troubleshooting.md#busy-process
+
+  - name: mesarch-workloads
+    rules:
+      - alert: MesarchServiceDown
+        expr: >-
+          max by (job, service) (mesarch_service_instances_ready) == 0
+          and max by (job, service) (mesarch_service_instances_desired) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.service }} has no ready instance"
+          runbook_url: docs/troubleshooting.md#unhealthy-workloads
+      - alert: MesarchServiceUnhealthy
+        expr: max by (job, service) (mesarch_service_health{state=~"down|failing|degraded|waiting"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.service }} has been unhealthy for five minutes"
+          runbook_url: docs/troubleshooting.md#unhealthy-workloads
+      - alert: MesarchServiceRestarting
+        expr: >-
+          sum by (job, service) (increase(mesarch_service_restarts_total[1h]))
+          / (max by (job, service) (mesarch_service_instances_desired) > 0) > 2.5
+        labels: { severity: warning }
+        annotations:
+          summary: "The instances of {{ $labels.service }} have restarted repeatedly within an hour"
+          runbook_url: docs/troubleshooting.md#unhealthy-workloads
+      - alert: MesarchRolloutFailed
+        expr: max by (job, service) (mesarch_service_rollout{state=~"failed|rolling_back|rolled_back"})
+        labels: { severity: warning }
+        annotations:
+          summary: "The latest rollout of {{ $labels.service }} has failed"
+          runbook_url: docs/troubleshooting.md#unhealthy-workloads
+      - alert: MesarchJobFailing
+        expr: max by (job, cron_job) (mesarch_job_health{state=~"down|failing"})
+        labels: { severity: warning }
+        annotations:
+          summary: "The job {{ $labels.cron_job }} has failed, or cannot run"
+          runbook_url: docs/troubleshooting.md#unhealthy-workloads
+      - alert: MesarchJobLate
+        expr: max by (job, cron_job) (mesarch_job_health{state=~"degraded|waiting"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A run of {{ $labels.cron_job }} is delayed, or was missed"
+          runbook_url: docs/troubleshooting.md#unhealthy-workloads
+      - alert: MesarchWorkloadsUnknown
+        expr: >-
+          max by (job, kind) (last_over_time(mesarch_workloads[1d]))
+          unless max by (job, kind) (mesarch_workloads)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "No active framework reports the health of {{ $labels.kind }}s"
+          runbook_url: docs/troubleshooting.md#unhealthy-workloads

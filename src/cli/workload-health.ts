@@ -1,5 +1,5 @@
 /** Reads the health of the caller's services and jobs from their frameworks, and shows it. */
-import { byUrgency, HEALTH_STATES, type HealthReport, isUnhealthy, unhealthyCount, type WorkloadHealth } from "../frameworks/common/health.ts";
+import { byUrgency, HEALTH_STATES, type HealthReport, isUnhealthy, unhealthyCount, type WorkloadHealth } from "../core/model/workload-health.ts";
 import { toMesarchError } from "../util/base/errors.ts";
 import { printable } from "../util/base/printable.ts";
 import type { Client } from "./client.ts";

@@ -145,6 +145,11 @@ async function startMetrics(
   const exporters = await createExporters(metricExporters, configuration.metrics, {}, complainer("metrics", log));
   if (exporters.length === 0) return undefined;
   const [sdk, { exportMetrics }] = await Promise.all([import("@opentelemetry/sdk-metrics"), import("./metrics/metering.ts")]);
+  for (const exporter of exporters) {
+    // With cumulative temporality, the SDK keeps exporting a gauge's series after it has ended, such as a service's earlier state.
+    const select = exporter.selectAggregationTemporality?.bind(exporter) ?? (() => sdk.AggregationTemporality.CUMULATIVE);
+    exporter.selectAggregationTemporality = (type) => (type === sdk.InstrumentType.OBSERVABLE_GAUGE ? sdk.AggregationTemporality.DELTA : select(type));
+  }
   const readers = exporters.map((exporter) => new sdk.PeriodicExportingMetricReader({ exporter, ...configuration.metricInterval }));
   const provider = new sdk.MeterProvider({ resource, readers });
   exportMetrics(provider.getMeter("mesarch", version), metrics);

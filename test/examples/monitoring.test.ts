@@ -96,7 +96,7 @@ test.skipIf(Prometheus.missing)("Prometheus scrapes the page and evaluates the r
   serveMetrics({ host: "127.0.0.1", port: page }, () => prometheusPage(all, {}), new LogRecorder());
   const directory = mkdtempSync(join(tmpdir(), "mesarch-prometheus-"));
   const configuration = read("prometheus.yml")
-    .replace(/targets: .*/, `targets: ["127.0.0.1:${page}"]`)
+    .replace(/targets: .*/s, `targets: ["127.0.0.1:${page}"]`)
     .replaceAll("10s", "1s")
     .replace("rules.yml", join(folder, "rules.yml"));
   writeFileSync(join(directory, "prometheus.yml"), configuration);

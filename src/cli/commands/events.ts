@@ -10,6 +10,7 @@ import { amountsText } from "../output/roles.ts";
 import { agentRow, frameworkRow } from "../output/views.ts";
 import { taskRow } from "../output/tasks.ts";
 import { operationRow } from "../resources/views.ts";
+import { type WorkloadEvent, workloadEvents } from "../workload-events.ts";
 
 const MAX_TASKS = 100_000;
 
@@ -17,13 +18,15 @@ export const define: Define = (command, io) => {
   clientCommand(command)
     .option("-f, --follow", "print changes as they are committed, until Ctrl-C")
     .option("--snapshot", "with --follow: begin with the current agents, frameworks and tasks")
+    .option("--workloads", "print the health of services and jobs instead")
     .addHelpText("after", "\nWithout --follow, the current agents, frameworks and tasks are printed. With -o json, each line is one JSON object.\nAfter a failover, --follow prints the current state again.")
-    .action(({ follow = false, snapshot = false }: { follow?: boolean; snapshot?: boolean }) =>
+    .action(({ follow = false, snapshot = false, workloads = false }: { follow?: boolean; snapshot?: boolean; workloads?: boolean }) =>
       withClient(command, io, async (client) => {
         using stop = stopSignal(io);
         const print = printer(client, stop.signal);
         try {
-          if (follow) await followChanges(client, snapshot, print, stop.signal);
+          if (workloads) for await (const event of workloadEvents(client, follow, stop.signal)) await print(event);
+          else if (follow) await followChanges(client, snapshot, print, stop.signal);
           else for await (const change of present(client, stop.signal)) await print(change);
         } catch (error) {
           throw stop.signal.aborted ? stop.signal.reason : error;
@@ -66,9 +69,10 @@ async function followChanges({ operator, note }: Client, snapshot: boolean, prin
   }
 }
 
-type Change = Exclude<OperatorNews, { type: "connected" | "disconnected" }>;
+type Change = Exclude<OperatorNews, { type: "connected" | "disconnected" }> | WorkloadEvent;
 
 function record(news: Change): object {
+  if ("health" in news) return news;
   const at = { type: news.type, epoch: epochText(news.epoch), revision: news.revision };
   if (news.type === "task") return { ...at, task: taskRow(news.task) };
   if (news.type === "agent") return { ...at, agent: agentRow(news.agent) };
@@ -85,6 +89,7 @@ function line(news: Change): string {
 }
 
 function words(news: Change): string {
+  if ("health" in news) return `${news.time}  ${news.type.padEnd(7)}  ${news.name}  ${news.health.state}: ${news.health.reason}`;
   const at = `${String(news.revision).padStart(8)}  ${news.type.padEnd(9)}  `;
   if (news.type === "task") {
     const task = taskRow(news.task);

@@ -1,10 +1,15 @@
 /** Connects a built-in framework to the process's telemetry and audit log. */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { errorTable, toMesarchError } from "../../util/base/errors.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
 import type { Reporting } from "../../frameworks/common/framework.ts";
+import { type Sample, WORKLOAD_METRICS } from "../../frameworks/common/workload-metrics.ts";
+import type { Gauge, Instruments } from "../../telemetry/metrics/instruments.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 
 const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"]);
+/** The metrics of one collection share a reading. */
+const CACHE_MS = 1_000;
 
 export function frameworkReporting(telemetry: Telemetry, audit: ServerSecurity["audit"]): Reporting {
   const { log, instruments } = telemetry;
@@ -15,6 +20,7 @@ export function frameworkReporting(telemetry: Telemetry, audit: ServerSecurity["
       instruments.frameworkObjects.observe((report) => {
         for (const [kind, state, count] of read()) report(count, { kind, state });
       }),
+    observeWorkloads: (read) => observeWorkloads(instruments, read),
     metricsPage: () => telemetry.metricsPage(),
     async request({ method: given, path, headers, user, address }, handle) {
       const method = METHODS.has(given) ? given : "OTHER";
@@ -39,4 +45,17 @@ export function frameworkReporting(telemetry: Telemetry, audit: ServerSecurity["
       }
     },
   };
+}
+
+function observeWorkloads(instruments: Instruments, read: () => Promise<readonly Sample[]>): () => void {
+  let reading: Promise<readonly Sample[]> | undefined;
+  const expire = (): void => void setTimeout(() => (reading = undefined), CACHE_MS).unref();
+  const stops = WORKLOAD_METRICS.map((name) =>
+    (instruments[name] as Gauge<string>).observe(async (report) => {
+      const samples = await (reading ??= read().finally(expire));
+      await nextTurn();
+      for (const [metric, value, attributes] of samples) if (metric === name) report(value, attributes);
+    }),
+  );
+  return () => stops.forEach((stop) => stop());
 }

@@ -1,6 +1,7 @@
 /** Tasks as rows. The field names are those of `-o json`, and must not change. */
 import { amounts, exitStatus, rangesIn, taskStateName } from "../../sdk/tasks/tasks.ts";
 import { NO_RANGES, pairsOf } from "../../core/model/resources/ranges.ts";
+import { instanceOf } from "../../core/model/task-name.ts";
 import type { TaskDetails, TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { age, type Kind } from "./render.ts";
 
@@ -13,6 +14,8 @@ export interface TaskRow {
   readonly id: string;
   readonly launchId: string;
   readonly name: string;
+  /** For an instance of a service: its name, such as `/shop/web #0`. */
+  readonly instance?: string;
   readonly state: string;
   readonly finished: boolean;
   readonly frameworkId: string;
@@ -39,10 +42,12 @@ export function taskRow({ record, shownState, finished, agentAddress, agentHostn
   const resources = record?.info?.resources ?? [];
   const bounds = pairsOf(rangesIn({ resources }).get("ports") ?? NO_RANGES);
   const ports = Array.from({ length: bounds.length / 2 }, (_, i): PortRange => ({ begin: bounds[2 * i]!, end: bounds[2 * i + 1]! }));
+  const instance = instanceOf(record?.info);
   return {
     id: record?.info?.taskId?.value ?? "",
     launchId: record?.launchId ?? "",
     name: record?.info?.name ?? "",
+    ...(instance !== undefined && { instance }),
     state: taskStateName(shownState),
     finished,
     frameworkId: record?.frameworkId ?? "",
@@ -75,7 +80,7 @@ export const tasks: Kind<TaskRow> = {
   name: "Task",
   columns: [
     { header: "ID", value: (row) => row.id },
-    { header: "NAME", value: (row) => row.name },
+    { header: "NAME", value: (row) => row.instance ?? row.name },
     { header: "STATE", value: (row) => row.state },
     { header: "HOST", value: (row) => row.hostname || row.agentId },
     { header: "FRAMEWORK", value: (row) => row.frameworkName || row.frameworkId },

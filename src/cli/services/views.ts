@@ -1,6 +1,6 @@
 /** How services, their instances and their changes are shown to people. */
+import { isUnhealthy } from "../../core/model/workload-health.ts";
 import { printable } from "../../util/base/printable.ts";
-import { isUnhealthy } from "../../frameworks/common/health.ts";
 import type { ChangeReport, ServiceDetails } from "../../frameworks/services/api/native.ts";
 import type { InstanceView, ServiceView } from "../../frameworks/services/views.ts";
 import { age, type Column, type Kind, table } from "../output/render.ts";

@@ -39,3 +39,6 @@ export function labelOf(message: Labelled | undefined, key: string): string | un
   const label = message?.labels?.labels.find((each) => each.key === key);
   return label && (label.value ?? "");
 }
+
+/** A task label with the name of a service's instance, such as `/shop/web #0`. The task's own name has Marathon's form, for Mesos-DNS. */
+export const INSTANCE_LABEL = "mesarch.instance";

@@ -15,12 +15,13 @@ export function taskDetails(row: TaskRecord): TaskDetails {
 function taskTimes({ call, status, past, runningSince }: TaskRecord): TaskTimes {
   const called = call && { calledMs: call.receivedUs / 1_000, decidedMs: (call.receivedUs + call.waitedUs) / 1_000, epoch: call.epoch };
   const states = [...(past?.states ?? []), ...(status?.state === undefined ? [] : [{ state: status.state, timestamp: status.timestamp ?? 0 }])];
-  const since = runningSince ?? states.find(({ state }) => state === TaskState.TASK_RUNNING)?.timestamp;
+  const running = states.findIndex(({ state }) => state === TaskState.TASK_RUNNING);
+  const since = runningSince ?? states[running]?.timestamp;
   return {
     epoch: undefined,
     ...called,
     ...(since !== undefined && { runningMs: since * 1_000 }),
-    states: states.map(({ state, timestamp }) => ({ state, atMs: timestamp * 1_000 })),
+    states: states.map(({ state, timestamp }, i) => ({ state, atMs: (i === running ? since! : timestamp) * 1_000 })),
   };
 }
 

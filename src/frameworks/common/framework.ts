@@ -1,6 +1,7 @@
 /** What a built-in framework implements, and what its process provides. `host.ts` connects the two. */
 import type { ApiRequest, ApiResponse, FrameworkCapability, Term } from "../../sdk/index.ts";
 import type { SnapshotCache } from "./waiting/snapshot.ts";
+import type { Sample } from "./workload-metrics.ts";
 
 export interface Log {
   debug(message: string, fields?: Readonly<Record<string, unknown>>): void;
@@ -16,6 +17,8 @@ export interface Reporting {
   count(event: string): void;
   /** Registers the source of the current counts. Returns a function that removes it. */
   observe(read: () => Iterable<ObjectCount>): () => void;
+  /** The same for the metrics of each service or job. */
+  observeWorkloads(read: () => Promise<readonly Sample[]>): () => void;
   /** Traces, measures and audits one request. `handle` receives the traceparent for the work that the request causes. */
   request(request: ApiRequest, handle: (traceparent: string | undefined) => Promise<ApiResponse>): Promise<ApiResponse>;
   /** All metrics of the process, in Prometheus' format. */
@@ -41,6 +44,7 @@ export interface ActiveFramework {
   readonly done: Promise<void>;
   handle(request: ApiRequest, traceparent: string | undefined): Promise<ApiResponse>;
   counts(): Iterable<ObjectCount>;
+  measure(): Promise<readonly Sample[]>;
 }
 
 export interface Framework {

@@ -1,5 +1,5 @@
+import { type Health, HEALTH_STATES, type HealthReport, type HealthState, isUnhealthy } from "../../core/model/workload-health.ts";
 import { systemClock } from "../../sdk/index.ts";
-import { type Health, HEALTH_STATES, type HealthReport, type HealthState, isUnhealthy } from "./health.ts";
 import { pacer } from "./machine-runner.ts";
 
 export interface Survey<Workload> extends Pick<HealthReport, "counts"> {

@@ -101,6 +101,8 @@ export async function hostFramework(framework: Framework, options: HostOptions):
   const stopObserving = reporting.observe(() => [["process", "active", active === undefined ? 0 : 1], ...(active?.framework.counts() ?? [])]);
   const cluster = new SnapshotCache(operator, systemClock, () => active !== undefined && !isCutOff(active));
   const context: FrameworkContext = { log, cluster, count: (event) => reporting.count(event), principal: options.principal, url };
+  // A standby may have taken over from an instance that is cut off.
+  const stopMeasuring = reporting.observeWorkloads(async () => (active === undefined || isCutOff(active) ? [] : active.framework.measure()));
   try {
     for await (const term of joined) {
       await runTerm(term, {
@@ -112,6 +114,7 @@ export async function hostFramework(framework: Framework, options: HostOptions):
     }
   } finally {
     stopObserving();
+    stopMeasuring();
     signal.removeEventListener("abort", stop);
     await joined.close();
   }

@@ -1,6 +1,6 @@
 /** Searches, filters, sorts and pages the summaries of services or jobs, so that a browser never loads all of them. */
+import { type Health, isUnhealthy } from "../../core/model/workload-health.ts";
 import { MesarchError, systemClock } from "../../sdk/index.ts";
-import { type Health, isUnhealthy } from "./health.ts";
 import { pacer } from "./machine-runner.ts";
 
 export interface ListPage<Row> {

@@ -1,5 +1,5 @@
 /** Decides the health of a job from its view. The first rule that applies gives the state and the reason. */
-import type { Health } from "../common/health.ts";
+import type { Health } from "../../core/model/workload-health.ts";
 import type { HistoryEntry, Outcome } from "./machine/records.ts";
 import type { JobView } from "./machine/views.ts";
 

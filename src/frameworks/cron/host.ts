@@ -5,6 +5,7 @@ import { hostFramework, type HostOptions } from "../common/host.ts";
 import { handleRequest } from "./api/api.ts";
 import { Cron, cronInfo } from "./cron.ts";
 import type { Settings } from "./machine/settings.ts";
+import { measureJobs } from "./metrics.ts";
 import { scheduleOf } from "./schedules/schedule.ts";
 import { accessReader, type ReadAccess } from "./services-client.ts";
 
@@ -21,7 +22,12 @@ function cronFramework(settings: Partial<Settings>, readAccess: ReadAccess): Fra
     ...cronInfo,
     async start(term, { log, count, url, cluster }) {
       const cron = await Cron.start(term, { log, count, settings, readAccess });
-      return { done: cron.done, counts: () => cron.counts(), handle: (request) => handleRequest({ cron, url, log, readAccess, cluster }, request) };
+      return {
+        done: cron.done,
+        counts: () => cron.counts(),
+        measure: () => measureJobs(cron),
+        handle: (request) => handleRequest({ cron, url, log, readAccess, cluster }, request),
+      };
     },
   };
 }

@@ -1,20 +1,50 @@
 /** Decides the health of a service from its view. The first rule that applies gives the state and the reason. */
-import type { Health } from "../common/health.ts";
+import type { Health } from "../../core/model/workload-health.ts";
+import { isStep } from "./definitions/app.ts";
 import type { Failure, Notice, ServiceView } from "./views.ts";
 
 type Facts = Omit<ServiceView, "health">;
 
 export function withHealth<View extends Facts>(view: View): View & { readonly health: Health } {
-  const health = inactive(view) ?? failing(view) ?? (view.status === "deploying" ? duringRollout(view) : outsideRollout(view));
+  const health =
+    removing(view) ??
+    failedRollout(view) ??
+    duringStep(view) ??
+    withoutInstances(view) ??
+    crashLoop(view) ??
+    (view.status === "deploying" ? duringRollout(view) : outsideRollout(view));
   return { ...view, health };
 }
 
-function inactive({ status, desired }: Facts): Health | undefined {
-  if (status === "removing") return { state: "removing", reason: "its instances are being stopped" };
-  return desired === 0 ? { state: "suspended", reason: "it is scaled to 0 instances" } : undefined;
+function removing({ status }: Facts): Health | undefined {
+  return status === "removing" ? { state: "removing", reason: "its instances are being stopped" } : undefined;
 }
 
-function failing({ unstable: { crashing }, lastFailure, counts }: Facts): Health | undefined {
+function failedRollout({ rollout, waiting }: Facts): Health | undefined {
+  if (rollout?.failure === undefined || rollout.state === "rolled_back") return undefined;
+  const { message, code } = rollout.failure;
+  if (rollout.state === "rolling_back") return { state: "failing", reason: `${message}; it is being rolled back` };
+  const wait = code === "deadline" ? waiting.find((each) => each.code === "offers" && !message.includes(each.message)) : undefined;
+  return { state: "failing", reason: wait === undefined ? message : `${message}; ${wait.message}` };
+}
+
+function duringStep({ rollout, releaseStep, waiting }: Facts): Health | undefined {
+  if (rollout?.state !== "step") return undefined;
+  if (releaseStep?.state !== "waiting") return { state: "deploying", reason: "the release step is running" };
+  return { state: "waiting", reason: `the release step has not started: ${waiting[0]?.message ?? releaseStep.message}` };
+}
+
+function withoutInstances({ app, desired, rollout, releaseStep }: Facts): Health | undefined {
+  if (desired > 0 || rollout?.state === "blocked") return undefined;
+  if (isStep(app)) {
+    const hasFailed = releaseStep?.state === "failed" || releaseStep?.state === "unknown";
+    return hasFailed ? { state: "failing", reason: releaseStep.message } : { state: "healthy", reason: "the step has completed" };
+  }
+  if (app.everyHost === true && app.instances > 0) return { state: "waiting", reason: "no agent meets its constraints" };
+  return { state: "suspended", reason: "it is scaled to 0 instances" };
+}
+
+function crashLoop({ unstable: { crashing }, lastFailure, counts }: Facts): Health | undefined {
   if (crashing.length === 0 || lastFailure === undefined) return undefined;
   const subject = crashing.length === 1 ? `instance #${crashing[0]} keeps` : `${crashing.length} instances keep`;
   const serving = counts.ready > counts.updated ? "; the earlier version is serving" : "";
@@ -33,8 +63,9 @@ function duringRollout(view: Facts): Health {
 }
 
 function outsideRollout(view: Facts): Health {
-  const { counts, desired, waiting, routes = [] } = view;
+  const { counts, desired, waiting, rollout, routes = [] } = view;
   if (counts.ready < desired) return shortage(view, waiting[0]?.message ?? lostHosts(view) ?? failingCheck(view) ?? restarting(view));
+  if (rollout?.failure !== undefined) return { state: "degraded", reason: `the last change was rolled back: ${rollout.failure.message}` };
   const broken = routes.find(({ problem }) => problem !== undefined && problem.code !== "certificate_pending");
   if (broken !== undefined) return { state: "degraded", reason: `${broken.url}: ${broken.problem!.message}` };
   // Without routes, a local proxy may serve a program that listens on loopback.

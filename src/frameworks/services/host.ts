@@ -10,6 +10,7 @@ import { resolve, type Zones } from "./dns/answers.ts";
 import { Discovery } from "./dns/discovery.ts";
 import { serveDns } from "./dns/server.ts";
 import { type NameEntry, ServiceNames } from "./dns/service-names.ts";
+import { measureServices } from "./metrics.ts";
 import { Services, servicesInfo } from "./services.ts";
 
 export interface ServicesHostOptions {
@@ -57,7 +58,12 @@ function servicesFramework(
       signal.addEventListener("abort", () => (discovery.names = undefined), { once: true });
       startIssuer(services.routing, log, signal);
       const context = { services, names, url, principal, signal, frameworkId: session.frameworkId, cronPrincipal: () => findCronPrincipal(operator) };
-      return { done: services.done, counts: () => services.queries.counts(), handle: (request) => handleRequest(context, request) };
+      return {
+        done: services.done,
+        counts: () => services.queries.counts(),
+        measure: () => measureServices(services.queries),
+        handle: (request) => handleRequest(context, request),
+      };
     },
   };
 }

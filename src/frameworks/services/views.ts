@@ -1,7 +1,7 @@
 /** The views and events of the services framework. Times are milliseconds since 1970; versions are ISO 8601 times, as in Marathon. */
+import type { Health, HealthState } from "../../core/model/workload-health.ts";
 import type { Owner, Silence, TaskStateName } from "../../sdk/index.ts";
 import type { Cause } from "../common/waiting/explanation.ts";
-import type { Health, HealthState } from "../common/health.ts";
 import type { App } from "./definitions/app.ts";
 import type { FieldChange } from "./definitions/difference.ts";
 

@@ -189,6 +189,20 @@ export const frameworkMetrics = Object.freeze({
     "mesarch.framework.request.duration", "s", "Time until the API begins its response",
     START_SECONDS, { method: [], status: [] },
   ),
+  workloads: gauge("mesarch.workloads", "{workload}", "Services and jobs by health state", { kind: [], state: [] }),
+  // The frameworks limit the number of services and jobs that have these series.
+  serviceHealth: gauge("mesarch.service.health", "{service}", "1 for the service's health state", { service: [], state: [] }),
+  serviceReady: gauge("mesarch.service.instances.ready", "{instance}", "Ready instances of any version", { service: [] }),
+  serviceDesired: gauge("mesarch.service.instances.desired", "{instance}", "Instances that the service should have", { service: [] }),
+  serviceRestarts: total("mesarch.service.restarts", "{restart}", "Instances that ended unexpectedly", { service: [] }),
+  serviceRollout: gauge(
+    "mesarch.service.rollout", "{service}", "1 for the state of the latest rollout: `blocked`, `step`, `rolling`, `done`, `failed`, `rolling_back` or `rolled_back`",
+    { service: [], state: [] },
+  ),
+  jobHealth: gauge("mesarch.job.health", "{job}", "1 for the job's health state", { cron_job: [], state: [] }),
+  jobLastSuccess: gauge("mesarch.job.last_success.timestamp", "s", "End of the last successful run, since 1970; 0 if there was none", { cron_job: [] }),
+  jobLastDuration: gauge("mesarch.job.last_success.duration", "s", "Duration of the last successful run", { cron_job: [] }),
+  jobFailures: total("mesarch.job.failures", "{run}", "Runs that started and did not succeed, after their retries", { cron_job: [] }),
 });
 
 /** Only services with routes have series, which end when their routes are removed. */

@@ -207,6 +207,8 @@ function taken(tx: Tx, row: TaskRecord, update: TaskUpdate, status: TaskStatus, 
     status: kept,
     past: pastStates(row, next),
     ...(row.call !== undefined && next === TaskState.TASK_RUNNING && { runningSince: row.runningSince ?? status.timestamp }),
+    // The result of a check replaces the status that had the time of the start.
+    ...(next === TaskState.TASK_RUNNING && row.status?.state === next && { runningSince: row.runningSince ?? row.status.timestamp }),
   };
   const { bytes, elements } = measure(kept);
   if (bytes + elements <= SMALL_STATUS) return record;

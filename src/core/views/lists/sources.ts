@@ -17,6 +17,7 @@ import { launchKeys } from "../launch-order.ts";
 import type { LiveFacts } from "../live-facts.ts";
 import { candidates } from "../task-list.ts";
 import { isTaskVisible, type ViewFilter } from "../view-filter.ts";
+import { displayName, instanceOf } from "../../model/task-name.ts";
 import { type ListSource, searchText, sortName } from "./scan.ts";
 
 /** Ids that are read from an index at a time. */
@@ -37,7 +38,7 @@ export function taskSource(tables: Tables, request: ListTasks, filter: ViewFilte
     states: Object.keys(TaskState).filter((name) => name.startsWith("TASK_")),
     sorts: {
       launched: ({ record }) => record.launchedAt,
-      name: ({ record }) => sortName(record.info?.name || taskIdOf(record)),
+      name: ({ record }) => sortName(displayName(record.info) || taskIdOf(record)),
       state: ({ state }) => stateName(state),
       host: (row) => sortName(hostOf(row)),
     },
@@ -60,7 +61,7 @@ export function taskSource(tables: Tables, request: ListTasks, filter: ViewFilte
     text(row, launchId) {
       const { record } = row;
       const frameworkName = filter.framework(record.frameworkId) ? tables.frameworks.get(record.frameworkId)?.info?.name : undefined;
-      return searchText(taskIdOf(record), record.info?.name, launchId, hostOf(row), frameworkName);
+      return searchText(taskIdOf(record), record.info?.name, instanceOf(record.info), launchId, hostOf(row), frameworkName);
     },
   };
 }

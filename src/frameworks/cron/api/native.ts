@@ -1,6 +1,6 @@
 /** The endpoints of `mesarch cron`, for what Chronos' API cannot express: history, reasons, warnings and pausing. */
+import type { HealthReport } from "../../../core/model/workload-health.ts";
 import { MesarchError, type User } from "../../../sdk/index.ts";
-import type { HealthReport } from "../../common/health.ts";
 import { reportedOf, surveyHealth } from "../../common/health-survey.ts";
 import { json, jsonList, type RouteHandler, type Routes } from "../../common/routes.ts";
 import type { HistoryEntry } from "../machine/records.ts";

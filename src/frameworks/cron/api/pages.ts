@@ -1,5 +1,5 @@
 /** The endpoints of the web UI: a paged list, and a job with the caller's permissions and its next due times. */
-import { rankOf } from "../../common/health.ts";
+import { rankOf } from "../../../core/model/workload-health.ts";
 import { listPage, type ListRules } from "../../common/list-page.ts";
 import { json, type Routes } from "../../common/routes.ts";
 import type { HistoryEntry } from "../machine/records.ts";

@@ -1,7 +1,7 @@
 /** Jobs and runs as the APIs show them. */
+import type { Health } from "../../../core/model/workload-health.ts";
 import type { Owner } from "../../../sdk/index.ts";
 import type { Cause } from "../../common/waiting/explanation.ts";
-import type { Health } from "../../common/health.ts";
 import { withHealth } from "../health.ts";
 import type { JobSpec } from "../jobs/job.ts";
 import { dialectWarning } from "../schedules/dialects.ts";

@@ -1,6 +1,6 @@
 /** The health of the caller's services, and the history of one. */
+import type { HealthReport } from "../../../core/model/workload-health.ts";
 import type { User } from "../../../sdk/index.ts";
-import type { HealthReport } from "../../common/health.ts";
 import { reportedOf, surveyHealth } from "../../common/health-survey.ts";
 import { json, type Routes } from "../../common/routes.ts";
 import type { ServiceView } from "../views.ts";

@@ -1,6 +1,6 @@
 /** The endpoints of the web UI: a paged list, and a service with the caller's permissions and its versions. */
+import { rankOf } from "../../../core/model/workload-health.ts";
 import { systemClock } from "../../../sdk/index.ts";
-import { rankOf } from "../../common/health.ts";
 import { listPage, type ListRules } from "../../common/list-page.ts";
 import { pacer } from "../../common/machine-runner.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";

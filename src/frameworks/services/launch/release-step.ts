@@ -30,7 +30,7 @@ export function stepAppOf(app: App): App {
 /** The agent enforces the timeout, so it also holds while the host is cut off. */
 export function stepTaskOf(launch: Launch): TaskInfo {
   return {
-    ...taskInfoOf(launch),
+    ...taskInfoOf(launch, `${launch.app.id} (release step)`),
     name: `${taskName(launch.app.id)} (release step)`,
     discovery: undefined,
     maxCompletionTime: { nanoseconds: BigInt(stepTimeoutMs(launch.app)) * 1_000_000n },

@@ -1,4 +1,6 @@
 /** Builds the task of an instance from its service's definition. */
+import { INSTANCE_LABEL } from "../../../core/model/labels.ts";
+import { instanceName } from "../../../core/model/task-name.ts";
 import { DiscoveryInfo_Visibility, type LaunchRequest, type TaskInfo } from "../../../sdk/index.ts";
 import { scalarsOf, urisOf } from "../../common/task-parts.ts";
 import { type App, isStateful, type Limit, roleOf } from "../definitions/app.ts";
@@ -11,7 +13,7 @@ import { loopbackRequestOf } from "./loopback.ts";
 import { withTemplates } from "./templates.ts";
 
 /** The task has its scalar resources, without roles, ports or volumes. The offer decides those. */
-export function taskInfoOf(launch: Launch): TaskInfo {
+export function taskInfoOf(launch: Launch, shownName: string = instanceName(launch.app.id, launch.index)): TaskInfo {
   const { app, taskId } = launch;
   const grace = app.taskKillGracePeriodSeconds;
   const task: TaskInfo = {
@@ -24,7 +26,7 @@ export function taskInfoOf(launch: Launch): TaskInfo {
     container: containerOf(launch),
     ...checksOf(launch),
     killPolicy: grace === undefined ? undefined : { gracePeriod: { nanoseconds: BigInt(Math.round(grace * 1e3)) * 1_000_000n } },
-    labels: labelsOf({ ...app.labels, ...loopbackRequestOf(launch) }),
+    labels: labelsOf({ [INSTANCE_LABEL]: shownName, ...app.labels, ...loopbackRequestOf(launch) }),
     discovery: discoveryOf(launch),
   };
   return withTemplates(task, launch);

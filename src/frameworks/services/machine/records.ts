@@ -17,8 +17,8 @@
  *     acme/settings              AcmeRecord, encrypted
  *     certificate/<host>         CertificateRecord, encrypted; written before each order, and after it
  */
+import type { HealthState } from "../../../core/model/workload-health.ts";
 import type { LaunchOrigin, Owner, Silence } from "../../../sdk/index.ts";
-import type { HealthState } from "../../common/health.ts";
 import type { Certificate } from "../../routing/table.ts";
 import type { App, Group } from "../definitions/app.ts";
 import type { Action, GrantView, HistoryEvent, RolloutFailure, StepView, StopReason } from "../views.ts";

@@ -1,7 +1,7 @@
 /** The state of the services machine, and the output that its handlers collect. */
+import type { HealthState } from "../../../core/model/workload-health.ts";
 import { Deadlines, type PipelineChange, type Placement, type Silence, SilentHosts, TaskTracker, type TaskStatus } from "../../../sdk/index.ts";
 import { ConstraintChecker } from "../../common/constraints.ts";
-import type { HealthState } from "../../common/health.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import { Roles } from "../../common/roles.ts";
 import type { App } from "../definitions/app.ts";
