@@ -25,7 +25,8 @@ import { HOST_DAEMONS } from "./layout.ts";
 /** The masters give this principal fewer rights than other viewers. */
 const GRANT: Grant = { kind: "viewer", principal: INGRESS_PRINCIPAL };
 const TOKEN_REMEDY = `Create one on a master's host with mesarch token create viewer ${INGRESS_PRINCIPAL}, and pass it with --token.`;
-const SSH_PORT = "22";
+/** SSH, and the usual HTTP ports of a master and an agent, which `Host.ports` omits. */
+const USUAL_RESERVED_PORTS = ["22", "5050", "5051"];
 const STOP_GRACE_MS = 10_000;
 
 /** Returns the host without the ingress if it has no HAProxy. */
@@ -105,7 +106,7 @@ async function reservedPorts(host: Host): Promise<string[]> {
   const options = { reservedPorts: ingressOptions.reservedPorts };
   const listed = existsSync(path) ? compile(options, { file: await readConfigFile(path) }).values.reservedPorts : undefined;
   const used = await Promise.all(host.record.daemons.filter((daemon) => daemon !== "ingress").map((daemon) => host.ports(daemon)));
-  return [...new Set([...(listed ?? [SSH_PORT]), ...used.flat().map(({ port }) => String(port))])];
+  return [...new Set([...(listed ?? USUAL_RESERVED_PORTS), ...used.flat().map(({ port }) => String(port))])];
 }
 
 /** Returns the options whose ports are unavailable. */

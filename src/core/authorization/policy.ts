@@ -44,8 +44,13 @@ export interface ActionTarget {
 const NO_TARGET: ActionTarget = Object.freeze({});
 /** The role and the user that a framework may use if its credential lists none. */
 const COMMON = { role: "*", user: "nobody" } as const;
-/** An ingress faces the internet, so its viewer may only find the services framework. It cannot see tasks, definitions or the registry. */
-const INGRESS = { principal: "mesarch-ingress", actions: new Set<Action>(["watchLeader", "viewCluster"]) } as const;
+/** An ingress faces the internet, so it may only find the services framework. It cannot see tasks, definitions or the registry. */
+const INGRESS_ACTIONS: readonly Action[] = ["watchLeader", "viewCluster"];
+
+/** It is no kind of its own, because masters of earlier releases would reject its certificate. */
+export function isIngress({ kind, principal }: Caller): boolean {
+  return kind === "viewer" && principal === "mesarch-ingress";
+}
 
 /** Returns a human-readable reason if the caller may not perform the action, and otherwise undefined. */
 export function denial(policy: Policy, caller: Caller, action: Action, about: ActionTarget = NO_TARGET): string | undefined {
@@ -55,7 +60,7 @@ export function denial(policy: Policy, caller: Caller, action: Action, about: Ac
   if (isExec === true && policy.operatorExec === false && (caller.kind === "operator" || caller.kind === "viewer")) {
     return `${nameOf(caller)} may not ${what}: this agent runs with --no-operator-exec, so ask an admin or the task's owner`;
   }
-  if (caller.kind === "viewer" && caller.principal === INGRESS.principal && !INGRESS.actions.has(action)) {
+  if (isIngress(caller) && !INGRESS_ACTIONS.includes(action)) {
     return `${nameOf(caller)} may not ${what}: this identity is only for the ingress`;
   }
   if (orBy !== undefined && policy[orBy] === true) return undefined;

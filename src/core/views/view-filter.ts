@@ -1,5 +1,5 @@
 /** Decides which objects a caller may see. Hidden objects are omitted from lists, and a lookup by id does not find them. */
-import { type ActionTarget, denial, type Policy } from "../authorization/policy.ts";
+import { type ActionTarget, denial, isIngress, type Policy } from "../authorization/policy.ts";
 import type { Tables } from "../registry/tables.ts";
 import type { Caller } from "../model/caller.ts";
 import { ownerOfTask } from "../model/task-owner.ts";
@@ -78,8 +78,8 @@ export function viewFilterKey(policy: Policy, caller: Caller): string {
   return seesAll(policy, caller) ? "" : JSON.stringify(caller);
 }
 
-function seesAll({ acls }: Policy, { kind }: Caller): boolean {
-  return acls === undefined && kind !== "framework";
+function seesAll({ acls }: Policy, caller: Caller): boolean {
+  return acls === undefined && caller.kind !== "framework" && !isIngress(caller);
 }
 
 /** Returns the target to attach to an event about the framework. */

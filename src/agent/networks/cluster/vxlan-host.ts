@@ -116,7 +116,7 @@ export class VxlanHost implements NetworkHost {
 
   /** A host that fails only this check still reaches the containers of the others, as an ingress must. */
   async #checkContainers(): Promise<void> {
-    if (!this.#options.runsContainers) throw new Error("it cannot run containers");
+    if (!this.#options.runsContainers) throw new Error("it cannot run containers, which need runc and control groups");
     await requirePackage("containernetworking-plugins", ["bridge", "host-local", "firewall"], this.#options.plugins);
   }
 
