@@ -1,0 +1,40 @@
+import test from "ava";
+import { followRollout } from "../../src/cli/services/rollout.ts";
+import { SimulatedCluster } from "../frameworks/services/driver.ts";
+
+const operator = {
+  async *logs(taskId, { stream }) {
+    yield { data: Buffer.from(`${stream} of ${taskId.includes(".release-") ? "the step" : "an instance"}\n`) };
+  },
+};
+
+/** Updates a running service, and returns what `apply` prints. Each poll passes three seconds. */
+async function update(fields) {
+  const cluster = new SimulatedCluster(1);
+  cluster.apply({});
+  cluster.run(3_000);
+  const { changes } = cluster.apply({ minReadySeconds: 0, ...fields });
+  const call = async ({ path }) => {
+    cluster.run(3_000);
+    return { body: path.startsWith("/mesarch/v1/services?") ? [cluster.service()] : cluster.service() };
+  };
+  const lines = [];
+  const note = (line) => lines.push(line);
+  const report = { changes, steps: changes.filter(({ runsStep }) => runsStep).map(({ id }) => id) };
+  const options = { waitMs: Infinity, signal: new AbortController().signal, note, operator };
+  await followRollout({ call }, report, options).catch(({ code, message }) => note(`${code}: ${message}`));
+  return lines.join("\n");
+}
+
+test("apply shows both streams of a failed step, and says that the old version serves", async (t) => {
+  t.regex(await update({ releaseStep: "crash" }), /stdout of the step\n.*stderr of the step[^]*conflict: .*earlier version keeps serving.*status 1$/);
+});
+
+test("apply shows the output of a step that has succeeded before its first poll", async (t) => {
+  t.regex(await update({ releaseStep: "exit 0" }), /release step succeeded.*\n.*stdout of the step[^]*1\/1 ready$/);
+});
+
+test("apply waits for an automatic rollback, and then fails with the cause", async (t) => {
+  const output = await update({ cmd: "crash", autoRollback: true, progressDeadlineSeconds: 14 });
+  t.regex(output, /stderr of an instance[^]*conflict: .*was rolled back: no progress for 14 s/);
+});
