@@ -12,6 +12,7 @@ import { epochText } from "../util/base/epoch.ts";
 import { MesarchError } from "../util/base/errors.ts";
 import type { Random } from "../util/base/random.ts";
 import { needsScanBefore } from "../core/agent/checks.ts";
+import { needsOtherPorts } from "../core/agent/diagnosis.ts";
 import type { Input } from "../core/agent/input.ts";
 import { AgentMachine } from "../core/agent/machine.ts";
 import { executorGraceOf, graceOf } from "../core/agent/launches.ts";
@@ -442,7 +443,13 @@ export class Agent implements Component {
   async #scan(task: TaskAccepted): Promise<void> {
     const { run, host } = this.state.tasks.get(task.launchId) ?? {};
     const sockets = await this.#ports.checks.listeningSockets?.(run?.networks && networkRunIdOf(task, host?.id), this.#scope.signal);
-    if (sockets !== undefined) this.#mailbox.deliver({ kind: "scanned", launchId: task.launchId, sockets });
+    if (sockets === undefined) return;
+    let otherPorts: readonly number[] | undefined;
+    if (needsOtherPorts(this.state, this.state.tasks.get(task.launchId), sockets)) {
+      // On the host's network, most of the sockets belong to other programs.
+      otherPorts = run?.networks ? sockets.map(({ port }) => port) : await this.#ports.containers.portsOf?.(runIdOf(task)).catch(() => []);
+    }
+    this.#mailbox.deliver({ kind: "scanned", launchId: task.launchId, sockets, otherPorts });
   }
 
   /** Rejects only when the agent stops. Its next process repeats the changes. */

@@ -48,6 +48,11 @@ test.after.always(async () => {
   await secured?.[Symbol.asyncDispose]();
 });
 
+test.serial("6.11 a framework learns which roles its user may see", async (t) => {
+  const user = await users.authenticate({ authorization: `Basic ${btoa("pat:password")}` });
+  t.deepEqual(await user.mayViewRoles(["*", "bob"]), [true, false]);
+});
+
 const apiOf = (name) =>
   new ApiClient({ name: "services", operator: secured.operatorOf(name), identity: secured.file(name), timeoutMs: WAIT_TIMEOUT_MS });
 const define = async (name, options = {}) => (await apiOf(name).call({ method: "POST", path: "/define", body: options })).body as any;

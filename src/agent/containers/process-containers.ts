@@ -35,10 +35,10 @@ import { effectiveLimits } from "./oci/resource-overrides.ts";
 import { OpenProcessRuns } from "./io/open-process-runs.ts";
 import { append, ledgerPath, readLedger } from "./monitor/ledger.ts";
 import { killOrphanedCommands } from "./orphaned-commands.ts";
-import { Listeners } from "./statistics/listeners.ts";
+import { Listeners, portsOfProcesses } from "./statistics/listeners.ts";
 import { defaultLogBounds, LogRotation, type LogBounds } from "./io/log-rotation.ts";
 import { prepareLedger, prepareRun } from "./monitor/prepare-run.ts";
-import { bootId, isRunning } from "./host/process-identity.ts";
+import { bootId, descendants, isRunning } from "./host/process-identity.ts";
 import { hasProcfs } from "./host/process-table.ts";
 import { openRunFiles } from "./io/run-files.ts";
 import { RunWatch } from "./monitor/run-watch.ts";
@@ -257,6 +257,13 @@ export class ProcessContainers implements Containers, InnerCommands {
   async listeningPorts(runIds: readonly string[]): Promise<ReadonlyMap<string, readonly number[]>> {
     const groups = this.#options.controlGroups;
     return groups === undefined ? new Map() : this.#listeners.of(runIds, (runId) => groups.processesIn(runId));
+  }
+
+  async portsOf(runId: string): Promise<readonly number[]> {
+    const state = await this.inspect(runId);
+    if (state.kind !== "running" || !hasProcfs) return [];
+    const groups = this.#options.controlGroups;
+    return portsOfProcesses(groups?.has(runId) === true ? groups.processesIn(runId) : [state.pid, ...descendants(state.pid)]);
   }
 
   limitDisk(limitOf: (runId: string) => number | undefined): void {

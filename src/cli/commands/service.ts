@@ -18,9 +18,10 @@ import { frameworkApi } from "../framework-api.ts";
 import { readInput } from "../input-file.ts";
 import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
+import { noteWaits, troubleOutput } from "../services/causes.ts";
 import { chooseInstance } from "../services/choose-instance.ts";
 import { defineEventsCommand } from "../services/events.ts";
-import { printServiceLogs } from "../services/logs.ts";
+import { chosenStreams, printServiceLogs } from "../services/logs.ts";
 import { API, call, details, pathOf } from "../services/requests.ts";
 import { followRollout } from "../services/rollout.ts";
 import { defineRouteCommands, noteRoutes } from "../services/routes.ts";
@@ -79,7 +80,7 @@ export const define: Define = (command, io) => {
   clientCommand(status).action((id: string) =>
     withClient(status, io, async (client) => {
       const found = await details(client, id);
-      if (isForPeople(client)) io.stdout.write(statusText(found));
+      if (isForPeople(client)) io.stdout.write(statusText(found, await troubleOutput(client, found)));
       else await client.document({ kind: "Service", ...found });
     }),
   );
@@ -89,14 +90,15 @@ export const define: Define = (command, io) => {
   const logs = command.command("logs <id>").description("print the output of a service's instances");
   clientCommand(logs, connectionOptions, logOptions)
     .option("-f, --follow", "print new output, also of instances that start later")
-    .option("--stderr", "print standard error instead of standard output")
-    .action((id: string, { follow = false, stderr = false }: { follow?: boolean; stderr?: boolean }) =>
+    .option("--stdout", "print standard output; default: both streams on a terminal, and otherwise this one")
+    .option("--stderr", "print standard error")
+    .action((id: string, { follow = false, ...flags }: { follow?: boolean; stdout?: boolean; stderr?: boolean }) =>
       withClient(
         logs,
         io,
         async (client, { instance, tail = "all" }) => {
           using stop = stopSignal(io);
-          const options = { index: instance, stream: stderr ? "stderr" : "stdout", tail: parseTail(tail)!, follow, signal: stop.signal } as const;
+          const options = { index: instance, streams: chosenStreams(flags, io), tail: parseTail(tail)!, follow, signal: stop.signal };
           await printServiceLogs(client, () => details(client, id), options);
         },
         logOptions,
@@ -187,6 +189,7 @@ function defineChange(
           for (const warning of report.warnings) client.note(`warning: ${warning}`);
           if (isForPeople(client)) io.stdout.write(changesText(report));
           else await client.document({ kind: "ServiceChange", ...report });
+          if (flags.dryRun !== true && flags.detach === true) await noteWaits(client, report);
           if (flags.dryRun === true || flags.detach === true) return noteRoutes(client, report);
           using stop = stopSignal(io);
           await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note, operator: client.operator });

@@ -1,4 +1,5 @@
 /** Adds to a job's history what its table has no room for: a remedy for a wait, and the last output of a failed run. */
+import { withRemedy } from "../../frameworks/common/waiting/explanation.ts";
 import { printable } from "../../util/base/printable.ts";
 import type { Client } from "../client.ts";
 import { lastOutput, outputLines } from "../task/last-output.ts";
@@ -13,6 +14,6 @@ export async function causeLines({ operator }: Client, rows: readonly RunRow[]):
   return [...(waiting ? [waitText(waiting)] : []), ...(output.length > 0 ? [`last output of run ${ended!.run}:`, ...output] : [])];
 }
 
-export function waitText({ run, message, remedy = "" }: RunRow): string {
-  return printable(`run ${run} is waiting: ${message}. ${remedy}`.trim());
+export function waitText(row: RunRow): string {
+  return printable(`run ${row.run} is waiting: ${withRemedy(row)}`);
 }

@@ -1,15 +1,16 @@
 /** Prints the output of a service's instances, each line with the index of its instance. */
+import type { OutputStream } from "../../core/model/last-output.ts";
 import { delay } from "../../util/async/abort.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import type { ServiceDetails } from "../../frameworks/services/api/native.ts";
 import type { Client } from "../client.ts";
-import { writeOn } from "../io.ts";
+import { type Io, writeOn } from "../io.ts";
 import { startOf, type Tail } from "../task/tail.ts";
 
 export interface ServiceLogOptions {
   /** Default: all instances. */
   readonly index: number | undefined;
-  readonly stream: "stdout" | "stderr";
+  readonly streams: readonly OutputStream[];
   readonly tail: Tail;
   readonly follow: boolean;
   readonly signal: AbortSignal;
@@ -19,6 +20,14 @@ const POLL_MS = 1_000;
 const MAX_FOLLOWED = 50;
 /** A longer line is printed in parts. */
 const MAX_LINE_BYTES = 64 * 1024;
+
+/** A script gets only standard output unless it asks for more, because it may parse that. */
+export function chosenStreams(flags: Readonly<Partial<Record<OutputStream, boolean>>>, io: Io): OutputStream[] {
+  const both: OutputStream[] = ["stdout", "stderr"];
+  const named = both.filter((stream) => flags[stream] === true);
+  if (named.length > 0) return named;
+  return io.stdout.isTTY === true ? both : ["stdout"];
+}
 
 /** An instance that is not running is represented by the service's last failure. With `follow`, replacements are picked up. */
 export async function printServiceLogs(client: Client, details: () => Promise<ServiceDetails>, options: ServiceLogOptions): Promise<void> {
@@ -35,16 +44,24 @@ export async function printServiceLogs(client: Client, details: () => Promise<Se
       throw new MesarchError("invalid", `${id} has more than ${MAX_FOLLOWED} instances`, { remedy: "Follow one with --instance." });
     for (const { taskId, index } of tasks.filter((task) => !seen.has(task.taskId))) {
       seen.add(taskId);
-      const printing = print(client, taskId, options.index === undefined ? `${index} | ` : "", options).catch((error: unknown) => {
-        if (!signal.aborted) client.note(`instance ${index}: ${toMesarchError(error).message}`);
-      });
-      if (!follow) await printing;
+      for (const stream of options.streams) {
+        const printing = print(client, taskId, stream, options.index === undefined ? `${index} | ` : "", options).catch((error: unknown) => {
+          if (!signal.aborted) client.note(`instance ${index}: ${toMesarchError(error).message}`);
+        });
+        if (!follow) await printing;
+      }
     }
     if (follow) await delay(POLL_MS, signal);
   } while (follow);
 }
 
-async function print({ operator, io }: Client, taskId: string, prefix: string, { stream, tail, follow, signal }: ServiceLogOptions): Promise<void> {
+async function print(
+  { operator, io }: Client,
+  taskId: string,
+  stream: OutputStream,
+  prefix: string,
+  { tail, follow, signal }: ServiceLogOptions,
+): Promise<void> {
   const offset = await startOf(tail, (from) => operator.logs(taskId, { stream, signal, offset: from }));
   // Latin-1 maps each byte to one character, so the output stays as it is.
   const write = (lines: readonly string[]): Promise<unknown> =>

@@ -4,7 +4,7 @@ import { errorTable, MesarchError, toMesarchError } from "../../util/base/errors
 import { printable } from "../../util/base/printable.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import { isStep } from "../../frameworks/services/definitions/app.ts";
-import type { Notice, ServiceChange, ServiceView } from "../../frameworks/services/views.ts";
+import type { Failure, Notice, ServiceChange, ServiceView } from "../../frameworks/services/views.ts";
 import type { ApiClient } from "../../sdk/delegation/api-client.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { age } from "../output/render.ts";
@@ -25,6 +25,7 @@ const STEP_OUTPUT_LINES = 40;
 const MAX_FAILURES = 3;
 /** A program may open its published address a little later than its loopback address. */
 const LOOPBACK_WAIT_MS = 15_000;
+const PORT_WAIT_MS = 3_000;
 /** More ids than these do not fit a URL. */
 const MAX_NAMED = 20;
 
@@ -44,34 +45,35 @@ export async function followRollout(api: ApiClient, { changes, steps = [] }: Cha
       const views = new Map((reply.body as ServiceView[]).map((view) => [view.id, view]));
       for (const [id, watch] of watches) {
         await watch.showStep(views.get(id));
+        await watch.showProgress(views.get(id));
         if (watch.isDone(views.get(id))) watches.delete(id);
       }
-      await throwIfFailed(
+      throwIfFailed(
         [...watches.keys()].flatMap((id) => views.get(id) ?? []),
         performance.now() > deadline,
-        options,
       );
     }
     const [late] = watches.keys();
     if (late === undefined) return;
-    if (performance.now() > deadline)
-      throw new MesarchError("timed_out", `${late} is not ready after ${age(waitMs)}; its rollout continues`, { remedy: remedyFor(late) });
+    if (performance.now() > deadline) {
+      const { reason } = watches.get(late)!;
+      const message = `${late} is not ready after ${age(waitMs)}; its rollout continues${reason === undefined ? "" : `: ${printable(reason)}`}`;
+      throw new MesarchError("timed_out", message, { remedy: remedyFor(late) });
+    }
     await delay(POLL_MS * Math.ceil(watches.size / 100), signal);
   }
 }
 
 /** Waits for automatic rollbacks to end. Dependencies come first in `views`, so the first failure is the cause of the others. */
-async function throwIfFailed(views: readonly ServiceView[], isLate: boolean, { operator, note }: RolloutOptions): Promise<void> {
+function throwIfFailed(views: readonly ServiceView[], isLate: boolean): void {
   const failed = views.find(({ rollout }) => rollout?.failure !== undefined);
   if (failed === undefined || (!isLate && views.some(({ rollout }) => rollout?.state === "rolling_back"))) return;
-  const failure = failed.rollout!.failure!;
-  const { lastFailure } = failed;
-  if (lastFailure !== undefined && lastFailure.version >= failure.runVersion)
-    for (const line of outputLines(await lastOutput(operator, lastFailure.taskId))) note(line);
-  throw rolloutError(failed, failure);
+  throw rolloutError(failed, failed.rollout!.failure!);
 }
 
 class Watch {
+  /** Why it is not ready, if that is known. */
+  reason: string | undefined;
   readonly #id: string;
   readonly #action: ServiceChange["action"];
   readonly #note: RolloutOptions["note"];
@@ -83,6 +85,9 @@ class Watch {
   #version: string | undefined;
   #updated = 0;
   #heldSince: number | undefined;
+  #readySince: number | undefined;
+  #readTaskId: string | undefined;
+  #explainedFailure: string | undefined;
 
   constructor(id: string, action: ServiceChange["action"], runsStep: boolean, { note, operator }: RolloutOptions) {
     this.#id = id;
@@ -105,13 +110,24 @@ class Watch {
     if (hasEnded(step)) for (const each of outputLines(await lastOutput(this.#operator, step.taskId, STEP_OUTPUT_LINES))) this.#note(each);
   }
 
-  /** Prints what is new. Throws if the rollout keeps failing, and the framework will not end it. */
+  /** Prints what is new, with the output of a failed instance unless the one before it failed in the same way. */
+  async showProgress(view: ServiceView | undefined): Promise<void> {
+    const lines = view === undefined ? ["removed"] : linesOf(view);
+    for (const line of lines) if (!this.#shown.includes(line)) this.#note(printable(`${this.#id}: ${line}`));
+    this.#shown = lines;
+    this.reason = view?.health?.state === "deploying" ? view.notices?.[0]?.message : view?.health?.reason;
+    const failure = view && failureDuringRollout(view);
+    if (failure === undefined || failure.taskId === this.#readTaskId || failure.message === this.#explainedFailure) return;
+    this.#readTaskId = failure.taskId;
+    const output = outputLines(await lastOutput(this.#operator, failure.taskId));
+    for (const line of output) this.#note(line);
+    if (output.length > 0) this.#explainedFailure = failure.message;
+  }
+
+  /** Throws if the rollout keeps failing, and the framework will not end it. */
   isDone(view: ServiceView | undefined): boolean {
     const id = this.#id;
     if (view === undefined && this.#action !== "stop") throw new MesarchError("conflict", `${id} was removed during its rollout`);
-    const lines = view === undefined ? ["removed"] : linesOf(view);
-    for (const line of lines) if (!this.#shown.includes(line)) this.#note(printable(`${id}: ${line}`));
-    this.#shown = lines;
     if (view === undefined) return true;
 
     const { status, counts, lastFailure, runVersion, version, rollout } = view;
@@ -125,10 +141,16 @@ class Watch {
       this.#failures.add(lastFailure.taskId);
     if (this.#failures.size >= MAX_FAILURES) {
       const serving = counts.ready > counts.updated ? "; the earlier version keeps serving" : "";
-      throw new MesarchError("conflict", `${id} keeps failing${serving}: ${lastFailure!.message}`, { remedy: remedyFor(id) });
+      throw new MesarchError("conflict", `${id} keeps failing${serving}: ${lastFailure!.message}`, { remedy: lastFailure!.remedy ?? remedyFor(id) });
     }
     this.#checkNotices(view);
-    return status === "running" || status === "suspended";
+    return status === "suspended" || (status === "running" && !this.#awaitsPort(view));
+  }
+
+  /** An instance without checks is ready before its agent can report that it listens on the wrong port or address. */
+  #awaitsPort({ notices = [] }: ServiceView): boolean {
+    this.#readySince ??= performance.now();
+    return this.#action === "start" && notices.some(({ code }) => code === "port_closed") && performance.now() - this.#readySince < PORT_WAIT_MS;
   }
 
   /** Throws if the rollout will not finish by itself. */
@@ -141,6 +163,11 @@ class Watch {
       remedy: `Make it listen on 0.0.0.0 and apply it again, or run mesarch service rollback ${id}.`,
     });
   }
+}
+
+/** After an automatic rollback, the failure belongs to the version that was given up. */
+function failureDuringRollout({ lastFailure, rollout, version }: ServiceView): Failure | undefined {
+  return lastFailure !== undefined && lastFailure.at >= Date.parse(rollout?.failure?.runVersion ?? version) ? lastFailure : undefined;
 }
 
 function linesOf(view: ServiceView): string[] {

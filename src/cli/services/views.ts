@@ -1,6 +1,7 @@
 /** How services, their instances and their changes are shown to people. */
 import { isUnhealthy } from "../../core/model/workload-health.ts";
 import { printable } from "../../util/base/printable.ts";
+import { withRemedy } from "../../frameworks/common/waiting/explanation.ts";
 import type { ChangeReport, ServiceDetails } from "../../frameworks/services/api/native.ts";
 import type { InstanceView, ServiceView } from "../../frameworks/services/views.ts";
 import { age, type Column, type Kind, table } from "../output/render.ts";
@@ -32,7 +33,7 @@ const instanceColumns: readonly Column<InstanceView>[] = [
   { header: "RESTARTS", value: ({ restarts }) => restarts, align: "right" },
 ];
 
-export function statusText(service: ServiceDetails): string {
+export function statusText(service: ServiceDetails, output: readonly string[] = []): string {
   const { id, status, health, owner, versions, instances, routes = [] } = service;
   const lines = [
     `${id}: ${health?.state ?? status}, ${progressOf(service)}`,
@@ -42,6 +43,7 @@ export function statusText(service: ServiceDetails): string {
     `versions: ${versions.slice(0, 5).join(", ")}${versions.length > 5 ? ", …" : ""}`,
     ...releaseLines(service),
     ...problemsOf(service),
+    ...output,
     ...routes.flatMap(({ url, problem }) => (problem === undefined ? [] : [`warning (${url}): ${problem.message}`])),
   ];
   return `${lines.map((line) => printable(line)).join("\n")}\n${instances.length === 0 ? "" : `\n${table(instanceColumns, instances)}`}`;
@@ -62,13 +64,17 @@ export function progressOf({ status, counts, app, desired = app.instances }: Ser
 
 /** Why instances wait, the notices, and the last failure unless it is older than `since`. */
 export function problemsOf({ waiting, notices = [], lastFailure: failure }: ServiceView, since: number = 0): string[] {
-  const which = (indexes: readonly number[]): string => (indexes.length === 1 ? `instance ${indexes[0]}` : `${indexes.length} instances`);
+  const which = (indexes: readonly number[]): string => {
+    if (indexes.length === 0) return "";
+    return indexes.length === 1 ? ` (instance ${indexes[0]})` : ` (${indexes.length} instances)`;
+  };
   const lines = [
-    ...waiting.map(({ indexes, message }) => (indexes.length === 0 ? message : `waiting (${which(indexes)}): ${message}`)),
-    ...notices.map(({ code, indexes, message }) => (code === "min_ready" ? message : `warning (${which(indexes)}): ${message}`)),
+    ...waiting.map((wait) => (wait.indexes.length === 0 ? wait.message : `waiting${which(wait.indexes)}: ${withRemedy(wait)}`)),
+    ...notices.map(({ code, indexes, message }) => (code === "min_ready" ? message : `warning${which(indexes)}: ${message}`)),
   ];
   if (failure === undefined || failure.at < since) return lines;
-  return [...lines, `last failure: ${failure.taskId} on ${failure.host}, ${failure.state}: ${failure.message}`];
+  const place = failure.host === "" ? "" : ` on ${failure.host}`;
+  return [...lines, `last failure: ${failure.taskId}${place}, ${failure.state}: ${withRemedy(failure)}`];
 }
 
 export function changesText({ changes, steps = [] }: ChangeReport): string {

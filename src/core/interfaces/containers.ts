@@ -219,6 +219,9 @@ export interface Containers extends AsyncDisposable {
   /** TCP ports of the host at which anything in these runs listens, by run. Nothing is known where there are no control groups. */
   listeningPorts?(runIds: readonly string[]): Promise<ReadonlyMap<string, readonly number[]>>;
 
+  /** The same for one run, also without control groups. It may miss ports, so it serves only to explain a failure. */
+  portsOf?(runId: string): Promise<readonly number[]>;
+
   /**
    * Called with the present state of every run, then with each change, once; never again after disposal. States may be
    * skipped (a short command goes from `starting` to `exited`). One listener; a second call is a bug.

@@ -30,6 +30,9 @@ export const CHECK_FAILURE_LABEL = "mesarch.check_failure";
 /** The TCP ports on which the task listens while none of its published ports is open, separated by commas. */
 export const OTHER_PORTS_LABEL = "mesarch.other_ports";
 
+/** The agent sends these status labels only when they change, so the masters repeat them in reconciliation. */
+export const RECONCILED_LABELS: readonly string[] = [LOOPBACK_ONLY_LABEL, HEALTH_FAILURE_LABEL, CHECK_FAILURE_LABEL, OTHER_PORTS_LABEL];
+
 interface Labelled {
   readonly labels?: { readonly labels: readonly { readonly key?: string | undefined; readonly value?: string | undefined }[] } | undefined;
 }

@@ -45,7 +45,7 @@ function servicesFramework(
 ): Framework {
   return {
     ...servicesInfo,
-    async start(term, { log, count, principal, url }) {
+    async start(term, { log, count, principal, url, cluster }) {
       const { signal, session } = term;
       const dnsServer = dnsPort === 0 ? undefined : `${new URL(url).hostname}:${dnsPort}`;
       const dnsDomain = dnsPort === 0 ? undefined : domains[0];
@@ -57,7 +57,16 @@ function servicesFramework(
       });
       signal.addEventListener("abort", () => (discovery.names = undefined), { once: true });
       startIssuer(services.routing, log, signal);
-      const context = { services, names, url, principal, signal, frameworkId: session.frameworkId, cronPrincipal: () => findCronPrincipal(operator) };
+      const context = {
+        services,
+        names,
+        cluster,
+        url,
+        principal,
+        signal,
+        frameworkId: session.frameworkId,
+        cronPrincipal: () => findCronPrincipal(operator),
+      };
       return {
         done: services.done,
         counts: () => services.queries.counts(),

@@ -131,6 +131,8 @@ export interface Notice {
     | "not_listening"
     | "check_failing"
     | "wrong_port"
+    | "port_closed"
+    | "dependency_unhealthy"
     | "loopback"
     | "loopback_holds_rollout"
     | "restart_delayed"
@@ -166,6 +168,7 @@ export interface CheckResult {
   readonly isPassing: boolean;
   /** Such as `GET /health: 404`. */
   readonly result: string;
+  readonly remedy?: string | undefined;
 }
 
 export interface Failure {

@@ -1,8 +1,10 @@
 /** Finds the TCP ports of the host on which each run listens, using `/proc`. */
-import { readdir, readFile, readlink } from "node:fs/promises";
+import { open, readdir, readlink } from "node:fs/promises";
 
 /** The state of a listening socket in /proc/net/tcp. */
 const TCP_LISTEN = "0A";
+const MAX_PROCESSES = 16;
+const MAX_DESCRIPTORS = 256;
 
 export class Listeners {
   /** Maps the inode of each listening socket at the last scan to the run that owns it, if any. */
@@ -26,10 +28,24 @@ export class Listeners {
   }
 }
 
+/** The host's ports on which these processes listen. Only the first processes and their first descriptors are examined. */
+export async function portsOfProcesses(pids: readonly number[]): Promise<number[]> {
+  const own = new Set(await socketsOf(pids.slice(0, MAX_PROCESSES), MAX_DESCRIPTORS));
+  const sockets = own.size === 0 ? [] : (await Promise.all(["tcp", "tcp6"].map(readTable))).flat();
+  return sockets.filter(([inode]) => own.has(inode)).map(([, port]) => port);
+}
+
+/** The kernel lists listening sockets first, so the connections of a busy host are not read. */
 async function readTable(name: string): Promise<[inode: string, port: number][]> {
   // A host may have no IPv6.
-  const text = await readFile(`/proc/self/net/${name}`, "latin1").catch(() => "");
-  return listening(text);
+  await using file = await open(`/proc/self/net/${name}`).catch(() => undefined);
+  const sockets: [inode: string, port: number][] = [];
+  for await (const row of file?.readLines() ?? []) {
+    const [socket] = listening(row);
+    if (socket !== undefined) sockets.push(socket);
+    else if (!row.includes("local_address")) break;
+  }
+  return sockets;
 }
 
 /** Returns the listening sockets of a table in the format of /proc/net/tcp. */
@@ -41,12 +57,12 @@ export function listening(table: string): [inode: string, port: number][] {
 }
 
 /** Inodes of the sockets that these processes have open. */
-async function socketsOf(processes: Iterable<number>): Promise<string[]> {
+async function socketsOf(processes: Iterable<number>, maxDescriptors: number = Infinity): Promise<string[]> {
   const found: string[] = [];
   for (const pid of processes) {
     // The process may have exited.
     const files = await readdir(`/proc/${pid}/fd`).catch(() => []);
-    const links = await Promise.all(files.map((file) => readlink(`/proc/${pid}/fd/${file}`).catch(() => "")));
+    const links = await Promise.all(files.slice(0, maxDescriptors).map((file) => readlink(`/proc/${pid}/fd/${file}`).catch(() => "")));
     found.push(...links.flatMap((link) => /^socket:\[(\d+)\]$/.exec(link)?.[1] ?? []));
   }
   return found;

@@ -1,6 +1,6 @@
 /** Builds the statuses that only a master says: without uuid, so nobody acknowledges them (Mesos 8.2). */
 import { fromMilliseconds } from "../../model/duration.ts";
-import { LOOPBACK_ONLY_LABEL } from "../../model/labels.ts";
+import { RECONCILED_LABELS } from "../../model/labels.ts";
 import { limits } from "../../model/limits.ts";
 import { stateFor } from "../../model/task-state.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
@@ -50,7 +50,7 @@ function truncated(message: string): string {
 
 /**
  * The master's answer about a task it has a row of: its last status under the state shown, without uuid, data and
- * labels (Mesos 9). The agent's loopback label stays, because it is the result of a check.
+ * labels (Mesos 9). The labels that hold the results of the agent's checks stay.
  */
 export function reconciledStatus(state: MasterState, now: number, record: TaskRecord, verdict: Verdict): TaskStatus {
   const last = record.status;
@@ -61,14 +61,14 @@ export function reconciledStatus(state: MasterState, now: number, record: TaskRe
     { ...verdict, reason: Reason.REASON_RECONCILIATION },
   );
   if (last === undefined) return answer;
-  const loopback = last.labels?.labels.find(({ key }) => key === LOOPBACK_ONLY_LABEL);
+  const labels = RECONCILED_LABELS.flatMap((key) => last.labels?.labels.find((label) => label.key === key) ?? []);
   return {
     ...answer,
     ...(last.timestamp === undefined ? {} : { timestamp: last.timestamp }),
     ...(last.executorId === undefined ? {} : { executorId: last.executorId }),
     ...(last.healthy === undefined ? {} : { healthy: last.healthy }),
     ...(last.checkStatus === undefined ? {} : { checkStatus: last.checkStatus }),
-    ...(loopback === undefined ? {} : { labels: { labels: [loopback] } }),
+    ...(labels.length === 0 ? {} : { labels: { labels } }),
     ...(last.containerStatus === undefined ? {} : { containerStatus: last.containerStatus }),
   };
 }

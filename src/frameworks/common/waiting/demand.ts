@@ -1,6 +1,7 @@
 /** What a task needs from an agent, and what keeps an agent from providing it. */
 import { assign, generalPurpose } from "../../../core/model/resources/fits.ts";
 import { pairsOf } from "../../../core/model/resources/ranges.ts";
+import { isRevocable } from "../../../core/model/resources/resource-traits.ts";
 import { Resources } from "../../../core/model/resources/resources.ts";
 import { THOUSANDTHS } from "../../../core/model/resources/scalars.ts";
 import { type Offer, type Resource, Value_Type } from "../../../sdk/index.ts";
@@ -40,6 +41,12 @@ export interface Obstacle {
   readonly quota?: { readonly role: string; readonly limit: number };
 }
 
+interface Capacity {
+  readonly id: string;
+  readonly total: Resources;
+  readonly free: Resources;
+}
+
 const MAX_RANGES_SHOWN = 3;
 
 export function constraintObstacle(constraint: Constraint, offer: Offer): Obstacle {
@@ -54,7 +61,18 @@ export function wantedBy({ scalars, ports }: Pick<Demand, "scalars" | "ports">):
 }
 
 /** Returns the resources that the task would take, or the most lasting reason why it cannot. */
-export function fit(demand: Demand, wanted: Resources, agent: { id: string; total: Resources; free: Resources }): Resources | Obstacle {
+export function fit(demand: Demand, wanted: Resources, agent: Capacity): Resources | Obstacle {
+  const revocable = wanted.filter(isRevocable);
+  const taken = fitOrdinary(demand, wanted.subtract(revocable)!, agent);
+  if (!(taken instanceof Resources)) return taken;
+  const spare = agent.free.filter(isRevocable);
+  const name = revocable.entries.find((entry) => spare.scalar(entry.name) < revocable.scalar(entry.name))?.name;
+  return name === undefined
+    ? taken.add(revocable)
+    : { code: "revocable", subject: name, needed: revocable.scalar(name), available: spare.scalar(name) };
+}
+
+function fitOrdinary(demand: Demand, wanted: Resources, agent: Capacity): Resources | Obstacle {
   const { role, onlyFrom } = demand;
   const usable = (all: Resources): Resources => all.usableBy(role).filter((entry) => entry.role === (onlyFrom ?? entry.role));
   const free = usable(agent.free);

@@ -14,8 +14,8 @@ interface Facts extends Pick<Obstacle, "quota" | "isAboutSiblings"> {
   /** The most that any of the agents has. Undefined if the caller may not see the role that this depends on. */
   readonly available: string | undefined;
   readonly examples: string;
-  /** No agent has another cause. */
-  readonly isOnlyCause: boolean;
+  /** How to refer to the agent that has `available`. */
+  readonly largest: string;
 }
 
 /** For a task that waits although the trial has placed it. */
@@ -52,16 +52,20 @@ const TEXTS: Readonly<Record<Cause["code"], (facts: Facts) => [message: string, 
     `not enough free ${noun}: needs ${needed}${available === undefined ? "" : `, with at most ${available} free`}`,
     "Request less, stop other tasks, or add an agent.",
   ],
+  revocable: ({ noun, needed, available }) => [
+    `not enough revocable ${noun}: needs ${needed}${available === undefined ? "" : `, with at most ${available} free`}`,
+    "Request ordinary resources, or give agents more with their option --revocable-resources.",
+  ],
   reserved: ({ noun, needed, available }) => [
-    `reservations leave it too little of the ${noun}: needs ${needed}${available === undefined ? "" : `; it may use at most ${available} on one agent`}`,
+    `too much is reserved: needs ${needed} ${noun}${available === undefined ? "" : `, and may use at most ${available} on one agent`}`,
     "Request less, use another role, or change the reservations; see mesarch reserve list.",
   ],
   port_not_offered: ({ subject, examples }) => [
     `port ${subject} is outside the range that agents offer: ${examples}`,
     `Choose a port in that range, or ${ANY_PORT}. To serve clients on port ${subject}, give a service routes, such as routes: [{ ${routeFor(subject)} }].`,
   ],
-  too_small: ({ subject, noun, needed, available, isOnlyCause }) => [
-    `not enough ${noun}: needs ${needed}${available === undefined ? "" : `; the largest ${isOnlyCause ? "agent" : "of these agents"} has ${available}`}`,
+  too_small: ({ subject, noun, needed, available, largest }) => [
+    `not enough ${noun}: needs ${needed}${available === undefined ? "" : `; ${largest} has ${available}`}`,
     `Lower ${subject}${subject === "mem" || subject === "disk" ? ", which is in MiB" : ""}, or add a larger agent.`,
   ],
   placement: ({ subject, examples }) => [`cannot run on ${examples}: ${subject}`, ""],
@@ -86,11 +90,12 @@ export async function describeFor(user: User, shortfall: Shortfall): Promise<Exp
   return describe(shortfall, (role) => role === "*" || decisions[roles.indexOf(role)] === true);
 }
 
-export function describe({ role, obstacles, isPartial }: Shortfall, mayView: (role: string) => boolean = () => true): Explanation {
+export function describe({ role, obstacles, isPartial, isPinned }: Shortfall, mayView: (role: string) => boolean = () => true): Explanation {
   const keyOf = ({ code, subject, quota, isAboutSiblings }: Obstacle): string => `${code} ${subject} ${quota?.role} ${isAboutSiblings}`;
   const groups: Obstacle[][] = obstacles.length === 0 ? [[]] : [...Map.groupBy(obstacles, keyOf).values()];
+  const largest = isPinned ? "that agent" : `the largest ${groups.length === 1 ? "agent" : "of these agents"}`;
   const causes = groups
-    .map((group) => causeOf(group, groups.length === 1, mayView(group[0]?.quota?.role ?? role)))
+    .map((group) => causeOf(group, largest, mayView(group[0]?.quota?.role ?? role)))
     .sort((a, b) => CAUSE_CODES.indexOf(a.code) - CAUSE_CODES.indexOf(b.code) || b.agents - a.agents)
     .slice(0, MAX_CAUSES);
   const main = causes.slice(0, CAUSES_IN_MESSAGE);
@@ -100,7 +105,7 @@ export function describe({ role, obstacles, isPartial }: Shortfall, mayView: (ro
   return { message: counted.join("; "), remedy: causes[0]!.remedy, causes };
 }
 
-function causeOf(group: readonly Obstacle[], isOnlyCause: boolean, showsAmounts: boolean): Cause {
+function causeOf(group: readonly Obstacle[], largest: string, showsAmounts: boolean): Cause {
   const { code = "no_agents", subject = "", needed = 0, quota, isAboutSiblings } = group[0] ?? {};
   const examples = [...new Set(group.map(({ example = "" }) => example.slice(0, MAX_TEXT_LENGTH)))].sort();
   const most = Math.max(0, ...group.map(({ available = 0 }) => available));
@@ -110,7 +115,7 @@ function causeOf(group: readonly Obstacle[], isOnlyCause: boolean, showsAmounts:
     needed: amountText(subject, needed, Math.ceil),
     available: showsAmounts ? amountText(subject, most) : undefined,
     examples: examples.slice(0, MAX_EXAMPLES).join(", ") + (examples.length > MAX_EXAMPLES ? ", …" : ""),
-    isOnlyCause,
+    largest,
     quota,
     isAboutSiblings,
   });

@@ -8,6 +8,7 @@ export const CAUSE_CODES = [
   "port_held_by_sibling",
   "port_in_use",
   "in_use",
+  "revocable",
   "reserved",
   "port_not_offered",
   "too_small",
@@ -32,4 +33,8 @@ export interface Explanation {
   readonly message: string;
   readonly remedy: string;
   readonly causes: readonly Cause[];
+}
+
+export function withRemedy({ message = "", remedy }: { readonly message?: string | undefined; readonly remedy?: string | undefined }): string {
+  return remedy ? `${message}. ${remedy}` : message;
 }

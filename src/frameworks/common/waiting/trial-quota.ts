@@ -1,4 +1,5 @@
 /** Applies quota limits, and the guarantees of other roles, to the placements of a trial (16.3). */
+import { isRevocable } from "../../../core/model/resources/resource-traits.ts";
 import type { Resources } from "../../../core/model/resources/resources.ts";
 import { THOUSANDTHS } from "../../../core/model/resources/scalars.ts";
 import { countsAgainst } from "../../../core/model/role-consumption.ts";
@@ -7,7 +8,7 @@ import type { QuotaView } from "../../../sdk/index.ts";
 import type { Obstacle } from "./demand.ts";
 import type { ClusterSnapshot } from "./snapshot.ts";
 
-/** Stands for the whole cluster in `#added`. */
+/** Stands for the whole cluster, against which only unreserved resources count. */
 const CLUSTER = "";
 
 export class TrialQuota {
@@ -32,7 +33,7 @@ export class TrialQuota {
         const available = Math.max(0, limit - this.#consumed(quota, name));
         if (needed > available) return { code: "quota_limit", subject: name, needed, available, quota: { role: quota.role, limit } };
       }
-      if (this.#isHeldBack(own, name, taken.unreserved().scalar(name))) return { code: "quota_guarantees", subject: name };
+      if (this.#isHeldBack(own, name, amountAgainst(CLUSTER, taken, name))) return { code: "quota_guarantees", subject: name };
     }
     return undefined;
   }
@@ -57,7 +58,7 @@ export class TrialQuota {
   #unusedOf(name: string): number {
     if (!this.#unused.has(name)) {
       const active = this.#snapshot.agents.filter(({ outage }) => outage === undefined);
-      const unused = active.reduce((sum, { total, used }) => sum + total.unreserved().scalar(name) - used.unreserved().scalar(name), 0);
+      const unused = active.reduce((sum, { total, used }) => sum + amountAgainst(CLUSTER, total, name) - amountAgainst(CLUSTER, used, name), 0);
       this.#unused.set(name, unused);
     }
     return this.#unused.get(name)!;
@@ -78,7 +79,7 @@ export class TrialQuota {
 
 /** A role's own reservations count against its quota already, whether or not a task uses them. */
 function amountAgainst(role: string, taken: Resources, name: string): number {
-  return taken.filter((entry) => countsAgainst(role, entry.role)).scalar(name);
+  return taken.filter((entry) => !isRevocable(entry) && countsAgainst(role, entry.role)).scalar(name);
 }
 
 function scalarNames({ entries }: Resources): Set<string> {

@@ -18,6 +18,8 @@ export interface Shortfall {
   /** One for each agent, for the first task that does not fit. */
   readonly obstacles: readonly Obstacle[];
   readonly isPartial: boolean;
+  /** The task can run on only one agent. */
+  readonly isPinned: boolean;
 }
 
 /** `unknown`: the trial has used up its comparisons, or does not know the task's agent. */
@@ -59,7 +61,7 @@ export class Trial {
         obstacles = [];
       } else obstacles.push(result);
     }
-    return { role: demand.role, placed, obstacles, isPartial: this.#snapshot.isPartial && demand.agentId === undefined };
+    return { role: demand.role, placed, obstacles, isPartial: this.#snapshot.isPartial, isPinned: demand.agentId !== undefined };
   }
 
   /** Frees the resources of a task that would be stopped. */

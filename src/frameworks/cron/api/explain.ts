@@ -3,7 +3,7 @@ import { Resources } from "../../../core/model/resources/resources.ts";
 import type { User } from "../../../sdk/index.ts";
 import { inTurns } from "../../common/turns.ts";
 import { describeFor, LAUNCH_PENDING } from "../../common/waiting/describe.ts";
-import type { Explanation } from "../../common/waiting/explanation.ts";
+import { type Explanation, withRemedy } from "../../common/waiting/explanation.ts";
 import { Trial } from "../../common/waiting/trial.ts";
 import { withHealth } from "../health.ts";
 import type { JobView } from "../machine/views.ts";
@@ -44,6 +44,6 @@ function wasMissed({ runs, last }: JobView): boolean {
   return runs.length === 0 && last?.outcome === "missed";
 }
 
-function warningOf({ message, remedy }: Explanation): string {
-  return `its runs would wait: ${message}. ${remedy}`.trim();
+function warningOf(explanation: Explanation): string {
+  return `its runs would wait: ${withRemedy(explanation)}`;
 }

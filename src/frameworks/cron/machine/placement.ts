@@ -3,10 +3,9 @@ import { type Offer, type Placement, timeWindowOf } from "../../../sdk/index.ts"
 import { networkRefusal } from "../../common/cluster-network.ts";
 import { type Constraint, describeConstraint } from "../../common/constraints.ts";
 import { regionRefusal } from "../../common/regions.ts";
-import { scalarsOf } from "../../common/task-parts.ts";
 import { constraintObstacle, type Demand } from "../../common/waiting/demand.ts";
 import { type JobSpec, roleOf } from "../jobs/job.ts";
-import { hostPortsOf } from "../jobs/task-info.ts";
+import { hostPortsOf, resourcesOf } from "../jobs/task-info.ts";
 import type { State } from "./state.ts";
 
 export function placementOf(state: State, spec: JobSpec): Placement {
@@ -29,7 +28,7 @@ export function demandOf(state: State, spec: JobSpec, now: number): Demand {
     const refusal = locationRefusal(state, spec, constraints, offer);
     return refusal === undefined ? undefined : { code: "placement", subject: refusal };
   };
-  return { role: roleOf(spec), scalars: scalarsOf(spec), ports: hostPortsOf(spec), rules };
+  return { role: roleOf(spec), scalars: resourcesOf(spec), ports: hostPortsOf(spec), rules };
 }
 
 function constraintsOf({ constraints = [] }: JobSpec): Constraint[] {

@@ -1,6 +1,7 @@
 /** Applies a caller's permissions to what the API shows and changes. The masters make each decision. */
 import { MesarchError, type OwnedTarget, type Owner, type User } from "../../../sdk/index.ts";
 import { takeTurn } from "../../common/turns.ts";
+import type { SnapshotCache } from "../../common/waiting/snapshot.ts";
 import { type App, isStateful } from "../definitions/app.ts";
 import { differences } from "../definitions/difference.ts";
 import { resolveId, ROOT } from "../definitions/ids.ts";
@@ -16,6 +17,8 @@ import { ownersAffectedBy } from "./id-owners.ts";
 export interface ApiContext {
   readonly services: Services;
   readonly names: ServiceNames;
+  /** Without it, waiting instances have only the task tracker's reason. */
+  readonly cluster?: SnapshotCache;
   /** The URL of this instance, which is the active one. */
   readonly url: string;
   readonly frameworkId: string;

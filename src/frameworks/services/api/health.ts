@@ -5,11 +5,12 @@ import { reportedOf, surveyHealth } from "../../common/health-survey.ts";
 import { json, type Routes } from "../../common/routes.ts";
 import type { ServiceView } from "../views.ts";
 import { type ApiContext, visibleService, visibleServices } from "./access.ts";
+import { explainServices } from "./explain.ts";
 
 export const healthRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/health": async (context, { user, query }) => {
     const survey = await surveyHealth(await visibleViews(context, user));
-    const views = reportedOf(survey, query);
+    const views = await explainServices(context, user, reportedOf(survey, query));
     return json({ counts: survey.counts, workloads: views.map(({ id, health }) => ({ name: id, health })) } satisfies HealthReport);
   },
   "GET /mesarch/v1/events/*": async (context, { user }, name) => {

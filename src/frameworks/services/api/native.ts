@@ -2,11 +2,14 @@
 import { type ApiRequest, type ApiResponse, MesarchError, type User } from "../../../sdk/index.ts";
 import { describeProblem } from "../../common/documents/document.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
+import type { Steps } from "../../common/steps.ts";
+import { inTurns } from "../../common/turns.ts";
 import { resolveId } from "../definitions/ids.ts";
 import type { Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, RouteView, ServiceChange, ServiceView } from "../views.ts";
 import { type ApiContext, applyAs, changeAs, notFound, requireOnServices, type Visible, visibleService, visibleServices } from "./access.ts";
 import { drainImpactResponse } from "./drain-impact.ts";
+import { explainServices, forecast } from "./explain.ts";
 import { readBody } from "./read-body.ts";
 import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
 import { changeOptions, flag } from "./requests.ts";
@@ -34,7 +37,7 @@ export const nativeRoutes: Routes<ApiContext> = {
   // `id` may be repeated, to list only those services.
   "GET /mesarch/v1/services": async (context, { user, query }) => {
     const visible = await visibleServices(context, user, query.has("id") ? query.getAll("id").map((id) => resolveId(id)) : undefined);
-    return jsonList(visible.values().flatMap((each) => [viewOf(context.services, each)].filter((view) => view !== undefined)));
+    return jsonList(await explainServices(context, user, await inTurns(viewsOf(context.services, visible))));
   },
   "GET /mesarch/v1/services/*": async (context, { user }, name) => json(await serviceDetails(context, user, name)),
   "PUT /mesarch/v1/services": async (context, request) => {
@@ -42,6 +45,7 @@ export const nativeRoutes: Routes<ApiContext> = {
     const result = await applyAs(context, request.user, definitions, { ...changeOptions(request), prune: flag(request, "prune") });
     return report(
       context,
+      request,
       result,
       definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
     );
@@ -62,7 +66,7 @@ export const nativeRoutes: Routes<ApiContext> = {
   },
   "POST /mesarch/v1/restore/*": async (context, request, name) => {
     const removal = await chooseRemoval(context, request.user, name, request.query.get("version"));
-    return report(context, await restoreAs(context, request.user, removal, changeOptions(request)));
+    return report(context, request, await restoreAs(context, request.user, removal, changeOptions(request)));
   },
   "DELETE /mesarch/v1/removed/*": async (context, request, name) => {
     const { app, version } = await chooseRemoval(context, request.user, name, request.query.get("version"));
@@ -103,7 +107,8 @@ export async function serviceDetails(context: ApiContext, user: User, name: stri
   const { queries } = context.services;
   const view = viewOf(context.services, visible);
   if (view === undefined) throw notFound(visible.id);
-  return { ...view, instances: queries.instances(view.id), versions: queries.versions(view.id) };
+  const details = { ...view, instances: queries.instances(view.id), versions: queries.versions(view.id) };
+  return (await explainServices(context, user, [details]))[0]!;
 }
 
 function command(
@@ -113,6 +118,7 @@ function command(
     const id = resolveId(name);
     return report(
       context,
+      request,
       await changeAs(context, request.user, [id], changeOptions(request), (options) => run(context.services, id, options, request.query)),
     );
   };
@@ -123,7 +129,20 @@ function viewOf({ queries }: Services, { id, redact }: Visible): ServiceView | u
   return view && { ...view, app: redact(view.app) };
 }
 
-function report({ services }: ApiContext, { deploymentId, version, changes, warnings }: ChangeResult, earlier: readonly string[] = []): ApiResponse {
+function* viewsOf(services: Services, visible: readonly Visible[]): Steps<ServiceView[]> {
+  const views: ServiceView[] = [];
+  for (const each of visible) {
+    const view = viewOf(services, each);
+    if (view !== undefined) views.push(view);
+    yield;
+  }
+  return views;
+}
+
+async function report(context: ApiContext, request: ApiRequest, result: ChangeResult, earlier: readonly string[] = []): Promise<ApiResponse> {
+  const { services } = context;
+  const { deploymentId, version, changes, warnings } = result;
+  const waits = flag(request, "dryRun") ? await forecast(context, request.user, changes) : [];
   const listed = changes.map(({ id, action, differences, volumes }) => ({ id, action, differences, volumes }));
   const steps = changes.flatMap(({ id, runsStep }) => (runsStep === true ? [id] : []));
   const { volumeRetentionMs } = services.queries;
@@ -134,7 +153,7 @@ function report({ services }: ApiContext, { deploymentId, version, changes, warn
     changes: listed,
     ...(steps.length > 0 && { steps }),
     volumeRetentionMs,
-    warnings: [...earlier, ...warnings],
+    warnings: [...earlier, ...warnings, ...waits],
     ...(routes.length > 0 && { routes }),
   } satisfies ChangeReport);
 }

@@ -7,6 +7,7 @@ import { json, jsonList, type Routes } from "../../common/routes.ts";
 import { differences, type FieldChange } from "../definitions/difference.ts";
 import type { ServiceView } from "../views.ts";
 import { type ApiContext, targetOf, visibleService } from "./access.ts";
+import { explainServices } from "./explain.ts";
 import { visibleViews } from "./health.ts";
 import { serviceDetails, type ServiceDetails } from "./native.ts";
 
@@ -52,7 +53,7 @@ const RULES: ListRules<ServiceView> = {
 export const pageRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/pages/services": async (context, { user, query }) => {
     const page = await listPage(await visibleViews(context, user), query, RULES);
-    return json({ ...page, rows: page.rows.map(summaryOf) });
+    return json({ ...page, rows: (await explainServices(context, user, page.rows)).map(summaryOf) });
   },
   "GET /mesarch/v1/pages/services/*": async (context, { user }, name) => {
     const details = await serviceDetails(context, user, name);

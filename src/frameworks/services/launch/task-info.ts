@@ -7,6 +7,7 @@ import { type App, isStateful, type Limit, roleOf } from "../definitions/app.ts"
 import { segmentsOf } from "../definitions/ids.ts";
 import { checksOf } from "./checks.ts";
 import { containerOf, labelsOf } from "./container.ts";
+import { diagnosisRequestOf } from "./diagnosis.ts";
 import { environmentOf } from "./environment.ts";
 import type { Launch } from "./launch.ts";
 import { loopbackRequestOf } from "./loopback.ts";
@@ -26,7 +27,7 @@ export function taskInfoOf(launch: Launch, shownName: string = instanceName(laun
     container: containerOf(launch),
     ...checksOf(launch),
     killPolicy: grace === undefined ? undefined : { gracePeriod: { nanoseconds: BigInt(Math.round(grace * 1e3)) * 1_000_000n } },
-    labels: labelsOf({ [INSTANCE_LABEL]: shownName, ...app.labels, ...loopbackRequestOf(launch) }),
+    labels: labelsOf({ [INSTANCE_LABEL]: shownName, ...app.labels, ...loopbackRequestOf(launch), ...diagnosisRequestOf(app) }),
     discovery: discoveryOf(launch),
   };
   return withTemplates(task, launch);

@@ -1,6 +1,7 @@
 import { TaskState, taskStateName, type TaskStateName } from "../../../sdk/index.ts";
 import { containerPortOf } from "../launch/launch.ts";
 import type { InstancePort, InstanceView } from "../views.ts";
+import { checkResultsOf } from "./check-results.ts";
 import { appearsUnreachable, isListed } from "./listing.ts";
 import type { Instance } from "./state.ts";
 import { persistenceId } from "./volume-resources.ts";
@@ -9,6 +10,7 @@ export function instanceView(instance: Instance): InstanceView {
   const { record, phase, status, addresses, silence } = instance;
   const { taskId, serviceId, index, version, runVersion, launch, startedAt, stopReason } = record;
   const volume = instance.service.volumes.get(index);
+  const checks = checkResultsOf(instance);
   const location = launch ?? volume;
   const taskState = status?.state ?? (startedAt === undefined ? TaskState.TASK_STAGING : TaskState.TASK_RUNNING);
   return {
@@ -23,6 +25,7 @@ export function instanceView(instance: Instance): InstanceView {
     restarts: instance.service.history.restartsByIndex.get(index) ?? 0,
     stagedAt: launch?.stagedAt,
     healthy: healthOf(instance),
+    ...(checks.length > 0 && { checks }),
     volumes: volume?.disks.map(({ containerPath }, position) => ({ containerPath, persistenceId: persistenceId(volume, position) })) ?? [],
   };
 }

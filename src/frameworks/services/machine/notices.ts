@@ -1,5 +1,6 @@
 /** Explains the conditions of running instances that a service's counts do not show. */
 import type { Notice } from "../views.ts";
+import { checkNotices } from "./check-results.ts";
 import { needsGrowth } from "./reservation-plan.ts";
 import { isHalted, isHeldForLoopback, isYetToListen, LISTEN_TIMEOUT_MS } from "./rollout-rules.ts";
 import { currentVersion, type Instance, isDeploying, type Service } from "./state.ts";
@@ -8,11 +9,12 @@ const LOOPBACK = "answers only on loopback, not at the address that discovery pu
 
 export function noticesOf(service: Service): Notice[] {
   const { id, deployment } = service.record;
-  const { runVersion } = currentVersion(service);
+  const { app: current, runVersion } = currentVersion(service);
+  const hasRoutes = (current.routes?.length ?? 0) > 0;
   const running = [...service.instances.values()].filter(({ phase, record }) => phase === "running" && record.stopReason === undefined);
   const holdsRollout = (instance: Instance): boolean => isDeploying(service) && isHeldForLoopback(instance);
   const isPending = ({ isReady, isAvailable }: Instance): boolean => isDeploying(service) && isReady && !isAvailable;
-  const notices: Notice[] = [];
+  const notices: Notice[] = checkNotices(running);
   const add = (code: Notice["code"], applies: (instance: Instance) => boolean, message: string): void => {
     const indexes = running.filter(applies).map(({ record }) => record.index);
     if (indexes.length > 0) notices.push({ code, message, indexes });
@@ -26,6 +28,11 @@ export function noticesOf(service: Service): Notice[] {
     "not_listening",
     (instance) => isPending(instance) && isYetToListen(instance),
     `the new version does not listen on its ports yet; the rollout waits up to ${LISTEN_TIMEOUT_MS / 1_000} s for that`,
+  );
+  add(
+    "port_closed",
+    (instance) => hasRoutes && instance.isReady && isPortUnseen(instance) && !isYetToListen(instance),
+    "its agent has not seen the program listen on its port yet, so its routes may not work",
   );
   add(
     "loopback",
@@ -53,4 +60,10 @@ export function noticesOf(service: Service): Notice[] {
     `a volume has kept its old size, because it could not grow on its host. Make room on that disk, and run mesarch service restart ${id}`,
   );
   return notices;
+}
+
+/** Without a check, an instance is ready whether or not it listens. */
+function isPortUnseen({ app, record, diagnosis }: Instance): boolean {
+  const isUnchecked = app.healthChecks.length + app.readinessChecks.length === 0;
+  return isUnchecked && app.ports.length > 0 && record.isLoopbackOnly === undefined && !diagnosis?.otherPorts;
 }

@@ -23,15 +23,22 @@ export function stepPlacementOf(state: State, service: Service, app: App): Place
 }
 
 function judge(state: State, service: Service, runVersion: string | undefined, app: App, offer: Offer, spend: Spend): true | string {
-  const availability = regionRefusal(offer, state.region, app.constraints) ?? networkRefusal(offer, app.networks) ?? checkAvailability(state, offer);
+  const availability = checkAvailability(state, offer);
   if (availability !== true) return availability;
-  if (state.isStoreFull) return "the framework's store is full; remove or scale down services, or see `mesarch store list`";
-  const refusal = state.usage.launchRefusal(service.record.owner.principal, state.settings);
+  const refusal = otherRefusal(state, service.record.owner.principal, app, offer);
   if (refusal !== undefined) return refusal;
   const spreads = runVersion === undefined ? undefined : spreadsOf(service, runVersion, app);
   const violated = state.constraints.violated(app.constraints, offer, spend, spreads, service.record.indexes.length);
-  if (violated !== undefined) return `it does not meet the constraint ${describeConstraint(violated)}`;
-  return !isStateful(app) || chooseDisks(app, offer) !== undefined || "it has no free disk of the volume's type and size";
+  return violated === undefined || `it does not meet the constraint ${describeConstraint(violated)}`;
+}
+
+/** The rules beside maintenance and constraints. */
+export function otherRefusal(state: State, principal: string, app: App, offer: Offer): string | undefined {
+  const location = regionRefusal(offer, state.region, app.constraints) ?? networkRefusal(offer, app.networks);
+  if (location !== undefined) return location;
+  if (state.isStoreFull) return "the framework's store is full; remove or scale down services, or see `mesarch store list`";
+  if (isStateful(app) && chooseDisks(app, offer) === undefined) return "it has no free disk of the volume's type and size";
+  return state.usage.launchRefusal(principal, state.settings);
 }
 
 export function checkAvailability(state: State, { agentId, unavailability }: Offer): true | string {
@@ -77,13 +84,16 @@ export function uncountLocations(state: State, service: Service): void {
   service.spreads.clear();
 }
 
-/** As in Marathon, other versions do not count: a rolling update could otherwise never place an instance beside the one that it replaces. */
 function spreadsOf(service: Service, runVersion: string, app: App): Map<string, Counter<string>> {
-  const known = service.spreads.get(runVersion);
-  if (known !== undefined) return known;
-  const spreads = new Map(app.constraints.map(({ field }) => [field, new Counter<string>()]));
+  const spreads = service.spreads.get(runVersion) ?? countSpreads(service, runVersion, app);
   service.spreads.set(runVersion, spreads);
-  if (spreads.size === 0) return spreads;
+  return spreads;
+}
+
+/** As in Marathon, other versions do not count: a rolling update could otherwise never place an instance beside the one that it replaces. */
+export function countSpreads(service: Service | undefined, runVersion: string | undefined, app: App): Map<string, Counter<string>> {
+  const spreads = new Map(app.constraints.map(({ field }) => [field, new Counter<string>()]));
+  if (service === undefined || spreads.size === 0) return spreads;
   if (isStateful(app)) for (const volume of service.volumes.values()) addLocation(spreads, volume);
   else {
     for (const { record, isLost } of service.instances.values()) {
@@ -94,7 +104,7 @@ function spreadsOf(service: Service, runVersion: string, app: App): Map<string, 
   return spreads;
 }
 
-function addLocation(spreads: Map<string, Counter<string>>, location: Location): void {
+export function addLocation(spreads: Map<string, Counter<string>>, location: Location): void {
   for (const [field, counter] of spreads) {
     const value = valueAt(location, field);
     if (value !== undefined) counter.add(value, 1);

@@ -1,6 +1,8 @@
 /** Read-only views of the state. Ids must be absolute; see `resolveId`. The caller filters the results by its user's permissions. */
 import type { Owner, RejectedOffer } from "../../../sdk/index.ts";
 import type { AccessRequest, ServiceAccess } from "../../common/service-access.ts";
+import type { Steps } from "../../common/steps.ts";
+import type { Outcome, Shortfall, Trial } from "../../common/waiting/trial.ts";
 import type { App } from "../definitions/app.ts";
 import { withHealth } from "../health.ts";
 import type {
@@ -13,11 +15,13 @@ import type {
   InstanceView,
   RemovalView,
   RouteView,
+  ServiceChange,
   ServiceView,
   VolumeView,
   Waiting,
 } from "../views.ts";
-import { blockerOf, deploymentView } from "./deployments.ts";
+import { type Finding, tryChange, tryStep, tryWaiting } from "./demands.ts";
+import { blockerOf, dependenciesOf, deploymentView } from "./deployments.ts";
 import { type DetailedImpact, drainImpact, servicesOn } from "./drain-impact.ts";
 import { healthOf, instanceView } from "./instance-view.ts";
 import { jobAccess } from "./job-access.ts";
@@ -181,6 +185,24 @@ export class Queries {
     const rejected = waiting.flatMap(({ record }) => state.tracker.rejectedOffers(record.taskId));
     const byAgent = new Map(rejected.map((each) => [each.offer.agentId?.value, each]));
     return Array.from(byAgent.values(), (each) => ({ ...each, isInMaintenance: checkAvailability(state, each.offer) !== true }));
+  }
+
+  tryWaiting(trial: Trial, id: string, indexes: readonly number[]): Steps<Finding | undefined> {
+    return tryWaiting(this.#state, trial, id, indexes);
+  }
+
+  tryStep(trial: Trial, app: App, principal: string): Steps<Outcome> {
+    return tryStep(this.#state, trial, app, principal);
+  }
+
+  tryChange(trial: Trial, change: ServiceChange, caller: string): Steps<Finding<Shortfall> | undefined> {
+    return tryChange(this.#state, trial, change, caller);
+  }
+
+  /** The ids that it or its groups depend on. They may name groups, or nothing. */
+  dependencies(id: string): string[] {
+    const service = this.#state.services.get(id);
+    return service === undefined ? [] : dependenciesOf(this.#state, service);
   }
 
   routes(id: string): RouteView[] {

@@ -5,6 +5,7 @@ import { ConstraintChecker } from "../../common/constraints.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import { Roles } from "../../common/roles.ts";
 import type { App } from "../definitions/app.ts";
+import type { Diagnosis } from "../launch/diagnosis.ts";
 import type { Failure, HistoryEvent, InstanceView, ServicesEvent } from "../views.ts";
 import { Counter, IdTree, MultiMap } from "./indexes.ts";
 import { InverseOffers } from "./inverse-offers.ts";
@@ -102,6 +103,7 @@ export interface Instance {
   healthFailures: number;
   /** The result of its last failure. */
   healthMessage?: string | undefined;
+  diagnosis?: Diagnosis | undefined;
   /** A health check has reached its limit of failures. */
   needsRestart: boolean;
   /** By its last status, it could serve clients. */

@@ -4,7 +4,10 @@ import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason } from "
 import { backoffMs } from "../../../util/base/backoff.ts";
 import { causeOf } from "../health.ts";
 import { isCheckPassed } from "../launch/checks.ts";
+import { diagnosisOf } from "../launch/diagnosis.ts";
 import { isLoopbackOnly } from "../launch/loopback.ts";
+import { checkResultsOf } from "./check-results.ts";
+import { failureRemedy } from "./failure-remedy.ts";
 import { recordInstanceEvent, recordRestart } from "./history.ts";
 import { healthOf, stateName } from "./instance-view.ts";
 import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
@@ -76,6 +79,7 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   if (addresses.length > 0) instance.addresses = addresses;
   const loopbackOnly = isLoopbackOnly(status) ?? instance.record.isLoopbackOnly;
   if (loopbackOnly !== instance.record.isLoopbackOnly) updateInstance(state, instance, { isLoopbackOnly: loopbackOnly });
+  instance.diagnosis = diagnosisOf(status) ?? instance.diagnosis;
   instance.isHealthy = status.healthy ?? instance.isHealthy;
   if (status.healthy === true) instance.healthFailures = 0;
   else if (status.healthy === false && status.reason === TaskStatus_Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED) {
@@ -106,19 +110,23 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
     record.stopReason === "reserving" ? service.volumes.get(record.index)?.isConfirmed !== true : (record.stopReason ?? "unhealthy") === "unhealthy";
   const wasIntended = !hasFailed || EVICTIONS.has(status?.reason);
   const isForgotten = status !== undefined && showsNoRecord(status);
-  if (!wasIntended) fail(state, instance, taskState, isForgotten);
+  if (!wasIntended)
+    fail(state, instance, taskState, isForgotten, record.stopReason === undefined ? failureRemedy(instance.app, status, error) : undefined);
   else if (record.stopReason === "requested") recordInstanceEvent(state, instance, "restart", "stopped at a user's request");
   else if (hasFailed || record.stopReason === "drained")
     recordInstanceEvent(state, instance, "move", `left ${record.launch?.host} for a drain or maintenance`);
   forgetInstance(state, instance);
 }
 
-function healthFailureOf({ isHealthy, healthMessage }: Instance): string {
+function healthFailureOf(instance: Instance): string {
+  const { isHealthy, healthMessage, diagnosis } = instance;
+  const failing = diagnosis && checkResultsOf(instance).find(({ kind, isPassing }) => kind === "health" && !isPassing);
+  if (failing !== undefined) return `its health check failed repeatedly: ${failing.result}`;
   return (isHealthy === false && healthMessage) || "a health check failed repeatedly";
 }
 
 /** The first failure of an index is retried immediately. */
-function fail(state: State, instance: Instance, taskState: TaskState, isForgotten: boolean): void {
+function fail(state: State, instance: Instance, taskState: TaskState, isForgotten: boolean, remedy: string | undefined): void {
   const { service, record, status, wasReady } = instance;
   const { taskId, index, version, runVersion, launch, startedAt } = record;
   const key = backoffKey(index, runVersion);
@@ -132,7 +140,7 @@ function fail(state: State, instance: Instance, taskState: TaskState, isForgotte
   service.backoffs.set(key, { failures, until: state.now + delayMs });
   if (isDropped && isImmediate) return;
   const [agentId, host, message] = [launch?.agentId ?? "", launch?.host ?? "", status?.message ?? ""];
-  service.lastFailure = { taskId, index, state: stateName(taskState), message, agentId, host, version, at: state.now };
+  service.lastFailure = { taskId, index, state: stateName(taskState), message, ...(remedy && { remedy }), agentId, host, version, at: state.now };
   state.put(service.record.owner.principal, keys.failure(record.serviceId), service.lastFailure, { secret: true });
   countFailure(state, instance);
   recordRestart(state, instance, causeOf(service.lastFailure));

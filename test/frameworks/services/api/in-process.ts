@@ -14,6 +14,7 @@ export function userOf(principal: string): User {
   return {
     principal,
     may: async (action, targets) => targets.map((target) => may(action, target)),
+    mayViewRoles: async (roles) => roles.map((role) => role === principal || principal in RIGHTS),
     require: async (action, target) => {
       if (!may(action, target)) throw new MesarchError("refused", `${principal} may not ${action} tasks of this user (${target.user})`);
     },

@@ -1,0 +1,101 @@
+/** Explains from the state of the cluster why instances wait, or would wait after a change. */
+import { isUnhealthy } from "../../../core/model/workload-health.ts";
+import type { User } from "../../../sdk/index.ts";
+import { inTurns } from "../../common/turns.ts";
+import { describeFor, LAUNCH_PENDING } from "../../common/waiting/describe.ts";
+import { type Cause, type Explanation, withRemedy } from "../../common/waiting/explanation.ts";
+import { type Shortfall, Trial } from "../../common/waiting/trial.ts";
+import { withHealth } from "../health.ts";
+import type { Finding } from "../machine/demands.ts";
+import type { Notice, ServiceChange, ServiceView, Waiting } from "../views.ts";
+import { type ApiContext, visibleServices } from "./access.ts";
+
+/** One request explains at most this many services. The others keep the task tracker's reason. */
+const MAX_EXPLAINED = 50;
+/** For each service. */
+const MAX_WAITS = 20;
+const MAX_DEPENDENCIES = 10;
+/** Stopping the old instance first would remove these causes. */
+const CAUSES_OF_OVERLAP: ReadonlySet<Cause["code"]> = new Set(["quota_limit", "quota_guarantees", "port_held_by_old_instance", "in_use"]);
+const STOP_FIRST = "Or let the update stop old instances first: lower upgradeStrategy.minimumHealthCapacity, to 0 for a single instance.";
+
+export async function explainServices<View extends ServiceView>(context: ApiContext, user: User, views: readonly View[]): Promise<View[]> {
+  const troubled = views.filter(needsExplanation).slice(0, MAX_EXPLAINED);
+  const trial = troubled.some(needsAgent) ? await startTrial(context) : undefined;
+  const explained = new Map<View, View>();
+  for (const view of troubled) {
+    const notices = [...(view.notices ?? []), ...(await dependencyNotices(context, user, view))];
+    explained.set(view, withHealth({ ...view, ...(trial && (await explainWaits(context, user, trial, view))), notices }));
+  }
+  return views.map((view) => explained.get(view) ?? view);
+}
+
+function needsExplanation(view: ServiceView): boolean {
+  return needsAgent(view) || (view.status !== "removing" && view.counts.updated < view.desired);
+}
+
+/** Returns a warning for each service of a dry run whose instances would wait. */
+export async function forecast(context: ApiContext, user: User, changes: readonly ServiceChange[]): Promise<string[]> {
+  const trial = changes.some(({ after, runsStep }) => (after?.instances ?? 0) > 0 || runsStep) ? await startTrial(context) : undefined;
+  if (trial === undefined) return [];
+  const removalsFirst = changes.toSorted((a, b) => Number(b.action === "stop") - Number(a.action === "stop"));
+  const warnings: string[] = [];
+  for (const change of removalsFirst.slice(0, MAX_EXPLAINED)) {
+    const finding = await inTurns(context.services.queries.tryChange(trial, change, user.principal));
+    if (finding === undefined) continue;
+    const { placed } = finding.outcome;
+    const subject =
+      placed === 0 || finding.volumeHost !== undefined ? "would wait" : `has room for ${placed} of ${change.after!.instances} instances`;
+    warnings.push(`${change.id} ${subject}: ${withRemedy(await explainFinding(user, finding))}`);
+  }
+  return warnings;
+}
+
+async function startTrial({ cluster }: ApiContext): Promise<Trial | undefined> {
+  const snapshot = await cluster?.read();
+  return snapshot && new Trial(snapshot);
+}
+
+function needsAgent({ waiting, releaseStep }: ServiceView): boolean {
+  return releaseStep?.state === "waiting" || waiting.some(({ code }) => code === "offers");
+}
+
+/** A dependency that does not work is the likely cause, both when a rollout waits for it and when instances fail. */
+async function dependencyNotices(context: ApiContext, user: User, { id }: ServiceView): Promise<Notice[]> {
+  const { queries } = context.services;
+  const ids = [...new Set(queries.dependencies(id))].slice(0, MAX_DEPENDENCIES);
+  const visible = ids.length === 0 ? [] : await visibleServices(context, user, ids);
+  return visible.flatMap((dependency): Notice[] => {
+    const state = queries.service(dependency.id)?.health.state;
+    if (state === undefined || !(isUnhealthy(state) || state === "suspended")) return [];
+    const message = `its dependency ${dependency.id} is ${state}. See mesarch service status ${dependency.id}`;
+    return [{ code: "dependency_unhealthy", message, indexes: [] }];
+  });
+}
+
+async function explainWaits({ services: { queries } }: ApiContext, user: User, trial: Trial, view: ServiceView): Promise<Partial<ServiceView>> {
+  const { id, app, owner, releaseStep } = view;
+  const waiting = [...view.waiting];
+  for (const [position, wait] of view.waiting.slice(0, MAX_WAITS).entries()) {
+    if (wait.code === "offers") waiting[position] = await explainWait(user, wait, await inTurns(queries.tryWaiting(trial, id, wait.indexes)));
+  }
+  if (releaseStep?.state !== "waiting") return { waiting };
+  const outcome = await inTurns(queries.tryStep(trial, app, owner.principal));
+  const message = typeof outcome === "string" ? LAUNCH_PENDING : withRemedy(await describeFor(user, outcome));
+  return outcome === "unknown" ? { waiting } : { waiting, releaseStep: { ...releaseStep, message } };
+}
+
+async function explainWait(user: User, wait: Waiting, finding: Finding | undefined): Promise<Waiting> {
+  const { outcome = "fits", volumeHost, overlaps = false } = finding ?? {};
+  if (typeof outcome === "string") return outcome === "fits" && volumeHost === undefined ? { ...wait, message: LAUNCH_PENDING } : wait;
+  return { ...wait, ...(await explainFinding(user, { outcome, volumeHost, overlaps })), indexes: wait.indexes.slice(outcome.placed) };
+}
+
+async function explainFinding(user: User, { outcome, volumeHost, overlaps }: Finding<Shortfall>): Promise<Explanation> {
+  const { message, remedy, causes } = await describeFor(user, outcome);
+  return {
+    message: volumeHost === undefined ? message : `waiting for its volume on ${volumeHost}: ${message}`,
+    remedy: overlaps && causes.some(({ code }) => CAUSES_OF_OVERLAP.has(code)) ? `${remedy} ${STOP_FIRST}` : remedy,
+    causes,
+  };
+}

@@ -1,0 +1,193 @@
+/** Why instances wait or fail, as the API explains it from the state of a master. */
+import test from "ava";
+import { readSnapshot } from "../../../../src/frameworks/common/waiting/snapshot.ts";
+import { apply } from "../../../../src/frameworks/services/machine/apply.ts";
+import { TaskState, TaskStatus_Reason } from "../../../../src/sdk/index.ts";
+import { updateQuotaRequest } from "../../../../src/sdk/operator/quota.ts";
+import { SimulatedCluster } from "../driver.ts";
+import { clientOf } from "./in-process.ts";
+
+const SMALL = { resources: "cpus:2;mem:1024;disk:1024;ports:[31000-31009]" };
+const FIXED_PORT = { portDefinitions: [{ port: 31005 }], requirePorts: true };
+const volume = (size: number) => ({ container: { type: "MESOS", volumes: [{ containerPath: "data", mode: "RW", persistent: { size } }] } });
+
+function start(agents: readonly object[] = [SMALL]) {
+  const cluster = new SimulatedCluster(agents);
+  const query = ($case, value = {}) => cluster.scenario.operator({ $case, value }, { principal: "" }).response.answer.value;
+  const source = {
+    searchAgents: () => [query("listAgents").agents],
+    quotas: async () => query("listQuotas").quotas,
+    maintenance: { agents: async () => query("listAgentMaintenance", { agentId: "" }).agents },
+  };
+  const services = { queries: cluster.machine.queries, apply: async (all, options) => cluster.command((state) => apply(state, all, options)) };
+  const names = { checkFree: () => {}, warningsOf: () => [] };
+  const call = clientOf({ services, names, cluster: { read: () => readSnapshot(source) }, signal: new AbortController().signal });
+  return {
+    cluster,
+    call,
+    deploy(fields: object, options?: object) {
+      cluster.apply(fields, options);
+      cluster.run(20_000);
+    },
+    dryRun: async (fields: object) =>
+      (await call("PUT /mesarch/v1/services?dryRun=true&force=true", { id: "web", cmd: "serve", cpus: 0.1, mem: 32, ...fields })).warnings,
+    view: (principal?: string) => call("GET /mesarch/v1/services/web", undefined, principal),
+    setQuota: (role: string, quota: object) => cluster.operator("updateQuota", updateQuotaRequest(role, quota, false)),
+  };
+}
+
+/** The dry run must give the answer that the service has after the real allocator has had its chance. */
+const waits = test.macro(async (t, { agents, before, fields }, message: string) => {
+  const world = start(agents);
+  before?.(world);
+  const warnings = await world.dryRun(fields);
+  world.deploy(fields, { force: true });
+  const { waiting, health } = await world.view();
+  t.like(waiting, [{ code: "offers", message }]);
+  t.is(health.reason, message);
+  t.true(warnings.at(-1)?.endsWith(`: ${message}. ${waiting[0].remedy}`), warnings.join());
+});
+
+test("no agents", waits, { agents: [], fields: {} }, "the cluster has no agents");
+test("no GPUs", waits, { fields: { gpus: 1 } }, "not enough GPUs: needs 1; the largest agent has 0");
+test("a volume that is too large", waits, { fields: volume(2048) }, "not enough disk space: needs 2 GiB; the largest agent has 1 GiB");
+test(
+  "more instances than there is room for",
+  waits,
+  { agents: [SMALL, SMALL], fields: { mem: 400, instances: 5 } },
+  "not enough free memory: needs 400 MiB, with at most 224 MiB free (2 of 2 agents)",
+);
+test(
+  "several causes are counted, with the closest miss first",
+  waits,
+  {
+    agents: [{ ...SMALL, attributes: { rack: "a" } }, SMALL, { ...SMALL, attributes: { rack: "b" } }],
+    fields: { cpus: 3, constraints: [["rack", "IS", "b"]] },
+  },
+  "not enough CPUs: needs 3; the largest of these agents has 2 (1 of 3 agents); the constraint rack:IS:b is not met: agents have a, no rack (2 of 3 agents)",
+);
+test(
+  "more unique instances than hosts",
+  waits,
+  { fields: { instances: 2, constraints: [["hostname", "UNIQUE"]] } },
+  "the constraint hostname:UNIQUE allows no further instance",
+);
+test("two instances with one fixed port", waits, { fields: { ...FIXED_PORT, instances: 2 } }, "another of its instances holds port 31005");
+test(
+  "the service that holds a port is not named",
+  waits,
+  { before: ({ deploy }) => deploy({ id: "other", ...FIXED_PORT }), fields: FIXED_PORT },
+  "another task or a reservation holds port 31005",
+);
+test(
+  "the role of a reservation is not named",
+  waits,
+  { agents: [{ resources: "cpus:1;cpus(other):3;mem:1024;ports:[31000-31009]" }], fields: { cpus: 2 } },
+  "too much is reserved: needs 2 CPUs, and may use at most 1 on one agent",
+);
+test(
+  "the role of a guarantee is not named",
+  waits,
+  { before: ({ setQuota }) => setQuota("other", { guarantees: { cpus: 1.5 } }), fields: { cpus: 1 } },
+  "the quota guarantees of other roles hold back the free CPUs",
+);
+test(
+  "an update at the quota limit",
+  waits,
+  {
+    before: ({ setQuota, deploy }) => {
+      setQuota("shop", { limits: { cpus: 1 } });
+      deploy({ role: "shop/web", cpus: 0.5, instances: 2 });
+    },
+    fields: { role: "shop/web", cpus: 0.5, instances: 2, cmd: "new" },
+  },
+  "the quota of role shop limits CPUs to 1: needs 0.5, with 0 left",
+);
+test(
+  "a drained agent",
+  waits,
+  { before: ({ cluster }) => cluster.drain(cluster.agents[0]), fields: {} },
+  "a maintenance window or a drain excludes agent0",
+);
+test(
+  "an unreachable agent",
+  waits,
+  { before: ({ cluster }) => cluster.setReachable(cluster.agents[0], false), fields: {} },
+  "the masters have no connection to agent0",
+);
+test(
+  "an instance that outgrows the host of its volume",
+  waits,
+  { agents: [SMALL], before: ({ deploy }) => deploy(volume(10)), fields: { ...volume(10), mem: 4128 } },
+  "waiting for its volume on agent0: not enough memory: needs 4 GiB; that agent has 1 GiB",
+);
+
+test("a dry run does not warn of updates that fit once old instances have stopped", async (t) => {
+  for (const fields of [
+    { ...FIXED_PORT, mem: 1000, upgradeStrategy: { minimumHealthCapacity: 0 } },
+    { ...FIXED_PORT, mem: 1000, ...volume(1000) },
+    { mem: 300, instances: 2 },
+    { constraints: [["hostname", "UNIQUE"]] },
+  ]) {
+    const { cluster, deploy, dryRun } = start();
+    deploy(fields);
+    t.deepEqual([await dryRun(fields), await dryRun({ ...fields, cmd: "new" })], [[], []]);
+    deploy({ ...fields, cmd: "new" });
+    cluster.run(60_000);
+    t.is(cluster.service().status, "running");
+  }
+});
+
+test("a dry run adds up the services of a file", async (t) => {
+  const apps = ["a", "b"].map((id) => ({ id, cmd: "serve", cpus: 0.1, mem: 300, instances: 2 }));
+  const { warnings } = await start().call("PUT /mesarch/v1/services?dryRun=true", { apps });
+  t.regex(warnings.join("\n"), /^\/b has room for 1 of 2 instances: not enough free memory/);
+});
+
+test("a release step that fits nowhere is explained", async (t) => {
+  const { deploy, view } = start();
+  deploy({ mem: 2048, releaseStep: { cmd: "migrate" } });
+  t.regex((await view()).releaseStep.message, /needs 2 GiB; the largest agent has 1 GiB/);
+});
+
+test("a caller who may not see the role gets neither its name nor its figures", async (t) => {
+  const { deploy, view, setQuota } = start();
+  setQuota("shop", { limits: { cpus: 1.25 } });
+  deploy({ role: "shop/web", cpus: 2 }, { owner: { principal: "bob" } });
+  const { waiting } = await view("bob");
+  t.is(waiting[0].message, "a quota limits the CPUs of its role");
+  t.notRegex(JSON.stringify(waiting), /shop|1\.25/);
+});
+
+test("a dependency in trouble is named to callers who may see it", async (t) => {
+  const { deploy, view } = start();
+  deploy({ id: "db", cmd: "crash" });
+  deploy({ dependencies: ["/db"] }, { owner: { principal: "bob" } });
+  t.like((await view()).notices, [{ message: "its dependency /db is failing. See mesarch service status /db" }]);
+  t.deepEqual((await view("bob")).notices, []);
+});
+
+test("a failure has a remedy if its status shows one", (t) => {
+  const { cluster, deploy } = start();
+  deploy({ id: "done", cmd: "exit 0" });
+  t.regex(cluster.service("/done").lastFailure.remedy, /must keep running/);
+  deploy({});
+  cluster.report(cluster.liveTasks("/web")[0], { state: TaskState.TASK_FAILED, reason: TaskStatus_Reason.REASON_CONTAINER_LIMITATION_MEMORY });
+  cluster.run(0);
+  t.regex(cluster.service().lastFailure.remedy, /^Raise mem/);
+});
+
+test("a check's failure survives a takeover, and goes when the check passes", (t) => {
+  const { cluster, deploy } = start();
+  deploy({ cmd: "sick", healthChecks: [{ protocol: "COMMAND", command: { value: "curl localhost" } }] });
+  const report = (value, more = {}) => {
+    cluster.report(cluster.liveTasks()[0], { labels: { labels: [{ key: "mesarch.health_failure", value }] }, ...more });
+    cluster.run(0);
+  };
+  report("127");
+  cluster.takeOver();
+  cluster.run(1_000);
+  t.regex(cluster.service().notices[0].message, /command: exit status 127\. The check's program is missing/);
+  report("", { healthy: true });
+  t.deepEqual(cluster.instances()[0].checks, [{ kind: "health", isPassing: true, result: "command: passed" }]);
+});
