@@ -11,8 +11,8 @@ export interface HostObservations {
     readonly canSend: boolean;
     readonly isAgentRunning: boolean;
   };
-  /** A leader has decided that the agent's host is silent. */
-  readonly hostSilent: { readonly master: string; readonly agent: string };
+  /** A leader has decided that the agent's host is silent, `delayMs` before this event. */
+  readonly hostSilent: { readonly master: string; readonly agent: string; readonly delayMs?: number };
   /** A framework received a HOSTS event. The states are by agent. */
   readonly hostReport: { readonly framework: string; readonly states: Readonly<Record<string, HostState>>; readonly complete: boolean };
   /** While this is on, the leader and the services framework each have a standby, and any host has room for all instances. */

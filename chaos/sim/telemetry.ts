@@ -47,7 +47,8 @@ export function silentTelemetry(name: string, write: (event: Unrecorded) => void
     warn: (message, fields) => {
       line(message, epoch);
       if (!SILENT_HOST.test(message)) return;
-      write({ actor: name, kind: "observe", op: "hostSilent", value: { master: name.replace("master/", ""), agent: fields?.["agent"] as string } });
+      const { agent, delayMs } = fields as { agent: string; delayMs: number };
+      write({ actor: name, kind: "observe", op: "hostSilent", value: { master: name.replace("master/", ""), agent, delayMs } });
     },
     error: (message, fields) => {
       line(message, epoch);

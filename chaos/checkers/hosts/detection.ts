@@ -42,11 +42,11 @@ function falseSuspicions(evidence: Evidence, timeline: HostTimeline): Verdict {
   const tally = new Tally("I50");
   for (const verdict of evidence.of("hostSilent")) {
     tally.tested();
-    const { master: leader, agent } = verdict.value;
+    const { master: leader, agent, delayMs = 0 } = verdict.value;
     const host = evidence.hostOf(agent);
     const witness = timeline.masters.find((master) => {
       const reached = timeline.reachedBy(master, host);
-      return (master === leader ? reached.after(PROBE_MS) : timeline.due(reached, DETECTION_MS)).has(verdict.t);
+      return (master === leader ? reached.after(PROBE_MS) : timeline.due(reached, DETECTION_MS)).has(verdict.t - delayMs);
     });
     if (witness !== undefined) tally.violated(`${leader} declared ${host} silent, although ${witness} could reach it`, verdict);
   }

@@ -307,7 +307,7 @@ export class Leadership {
       case "probeHost":
         return void this.#probeHost(output);
       case "agentVerdict":
-        return reportVerdict(telemetry, output);
+        return reportVerdict(telemetry, output, this.#deps.clock.now());
       case "authorities":
         return doors.metaIs(output.meta);
       case "alarm":

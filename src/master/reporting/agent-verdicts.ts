@@ -2,9 +2,10 @@
 import type { Output } from "../../core/master/step/output.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 
-export function reportVerdict({ log, instruments }: Telemetry, output: Extract<Output, { kind: "agentVerdict" }>): void {
-  const { verdict, agentId, hostname, reason } = output;
-  const details = { agent: agentId, host: hostname, reason };
+export function reportVerdict({ log, instruments }: Telemetry, output: Extract<Output, { kind: "agentVerdict" }>, now: number): void {
+  const { verdict, agentId, hostname, reason, decidedAt } = output;
+  // Like every output, a verdict waits until the earlier writes are stored.
+  const details = { agent: agentId, host: hostname, reason, delayMs: Math.round(now - decidedAt) };
   instruments.agentVerdicts.add(1, { verdict });
   switch (verdict) {
     case "silent":

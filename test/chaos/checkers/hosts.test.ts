@@ -106,6 +106,13 @@ test("I50: a host that a master can reach must not be declared silent", (t) => {
   rejects(declared(new Hosts().fault("cutMasterFromPeers", "m1>m2")), /m1 could reach it/);
 });
 
+test("I50: a verdict that waited for a write is judged at the time of its decision", (t) => {
+  const { accepts, rejects } = assertions(t, "I50");
+  const returned = () => new Hosts().reach("s1", []).after(2_500).reach("s1", MASTERS).after(2_000);
+  accepts(returned().record("hostSilent", { master: "m1", agent: "s1", delayMs: 2_100 }));
+  rejects(returned().record("hostSilent", { master: "m1", agent: "s1", delayMs: 100 }), /m1 could reach it/);
+});
+
 test("I51: a leader that reaches fewer than half of a standby's agents must hand over", (t) => {
   const { accepts, rejects } = assertions(t, "I51");
   const cutOff = () => new Hosts().reach("s1", ["m2"]).reach("s2", ["m2"]).after(10_000);

@@ -14,7 +14,7 @@ export function isRegistered({ tables }: MasterState, agentId: string): boolean 
 }
 
 export function logVerdict({ tables }: MasterState, tx: Tx, agentId: string, verdict: AgentVerdict, reason: string): void {
-  tx.send({ kind: "agentVerdict", agentId, hostname: tables.agents.get(agentId)?.info?.hostname ?? "", verdict, reason });
+  tx.send({ kind: "agentVerdict", agentId, hostname: tables.agents.get(agentId)?.info?.hostname ?? "", verdict, reason, decidedAt: tx.now });
 }
 
 /** The first verdict stays until the silence ends. */

@@ -35,7 +35,14 @@ export type Output =
   /** Requests a connection attempt, and a `hostProbed` input with its outcome (5.8). */
   | { readonly kind: "probeHost"; readonly agentId: string; readonly address: string; readonly timeoutMs: number }
   /** For the log and the metrics. */
-  | { readonly kind: "agentVerdict"; readonly agentId: string; readonly hostname: string; readonly verdict: AgentVerdict; readonly reason: string }
+  | {
+      readonly kind: "agentVerdict";
+      readonly agentId: string;
+      readonly hostname: string;
+      readonly verdict: AgentVerdict;
+      readonly reason: string;
+      readonly decidedAt: number;
+    }
   /** An event for operators. `seen` names its subject if viewing that needs a permission. */
   | { readonly kind: "notice"; readonly event: OperatorEvent; readonly seen?: ViewTarget | undefined }
   /** A page of a snapshot for one subscriber. `next` is the cursor of the next page, if there is one. */
