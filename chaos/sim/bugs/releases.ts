@@ -1,5 +1,4 @@
 /** Bugs that only seeds with release steps show. */
-import { EarlierServices } from "../built-in/earlier-release.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 
 type Bug = Omit<PlantedBug, "seeds" | "breaks">;
@@ -39,14 +38,7 @@ const bugs: readonly Bug[] = [
   },
 ];
 
-const mixedVersionBug: Bug = {
-  name: "an earlier release rolls out a version whose step is pending",
-  file: `${MACHINE}/stored-versions.ts`,
-  find: "[...app.dependencies, app.id]",
-  replace: "app.dependencies",
-};
-
-export const releaseBugs: readonly PlantedBug[] = [...bugs, ...(EarlierServices === undefined ? [] : [mixedVersionBug])].map((bug) => ({
+export const releaseBugs: readonly PlantedBug[] = bugs.map((bug) => ({
   ...bug,
   name: `releases: ${bug.name}`,
   breaks: ["I58"],

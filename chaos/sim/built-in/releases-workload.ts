@@ -1,7 +1,7 @@
 /** Releases a service with a step of its own, and a group whose step depends on its database. */
 import { documentOf } from "../../../src/frameworks/common/documents/document.ts";
 import { type Definitions, readDefinitions } from "../../../src/frameworks/services/definitions/read-definitions.ts";
-import { Services } from "../../../src/frameworks/services/services.ts";
+import type { Services } from "../../../src/frameworks/services/services.ts";
 import type { SimCluster } from "../cluster.ts";
 import type { Instances } from "./instances.ts";
 import type { ReleaseCommand } from "./plan.ts";
@@ -34,13 +34,13 @@ export class ReleasesWorkload implements BuiltInWorkload {
   }
 
   begin(): void {
-    for (const application of APPLICATIONS) this.#request((services) => this.#release(services, application));
+    for (const application of APPLICATIONS) this.framework.newest.request((services) => this.#release(services, application));
   }
 
   give({ name, target }: ReleaseCommand): void {
     const application = APPLICATIONS[target % 2]!;
     const id = MEMBERS[application].at(-1)!;
-    this.#request(async (services) => {
+    this.framework.newest.request(async (services) => {
       const last = this.#lastRequests.get(application);
       if (name === "release" || last === undefined) return this.#release(services, application);
       if (name === "releaseBroken") return this.#release(services, application, target % 4 < 2 ? "step" : "instances");
@@ -56,14 +56,8 @@ export class ReleasesWorkload implements BuiltInWorkload {
   /** The user corrects a rollout only after the framework has ended it. */
   poll(isHealed: boolean): void {
     if (!isHealed) return;
-    const { newest } = this.framework;
-    // The upgrade is completed.
-    if (newest.active !== undefined && !(newest.active instanceof Services)) {
-      newest.kill();
-      newest.start();
-    }
     for (const application of APPLICATIONS) {
-      this.#request(async (services) => {
+      this.framework.newest.request(async (services) => {
         const views = MEMBERS[application].map((id) => services.queries.service(id));
         const hasEnded = views.some((view) => view === undefined || view.status === "degraded");
         if (hasEnded) await this.#release(services, application);
@@ -85,11 +79,6 @@ export class ReleasesWorkload implements BuiltInWorkload {
       const isStep = witnessed.task.includes(".release-");
       if (release !== undefined) this.framework.observe("releaseProcess", { ...witnessed, release, isStep }, startedAt);
     }
-  }
-
-  /** An instance of an earlier release of mesarch gets no commands, because it would ignore their steps. */
-  #request(handle: (services: Services) => Promise<unknown>): void {
-    this.framework.newest.request(async (services) => services instanceof Services && handle(services));
   }
 
   #release(services: Services, application: Application, defect?: Defect): Promise<unknown> {

@@ -3,7 +3,6 @@ import { Services, servicesInfo } from "../../../src/frameworks/services/service
 import { AgentRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import type { SimCluster } from "../cluster.ts";
 import type { OperatorsWorld } from "../watchers.ts";
-import { EarlierServices } from "./earlier-release.ts";
 import { Instances } from "./instances.ts";
 import type { TaskProcess } from "./processes.ts";
 import { RoutingTableCopy } from "./routing-table.ts";
@@ -31,8 +30,7 @@ export class ServicesWorkload implements BuiltInWorkload {
     this.#restoredAt = cluster.plan.faults.find(({ name }) => name === "restoreBackup")?.at ?? Infinity;
     this.framework = new Instances(world, servicesInfo, async (term, { log, clock, random }) => {
       const newUuid = (): string => [4, 2, 2, 2, 6].map((bytes) => random.hex(bytes)).join("-");
-      const isEarlier = cluster.plan.builtIn?.releases !== undefined && term.number % 2 === 0;
-      const services = await ((isEarlier && EarlierServices) || Services).start(term, {
+      const services = await Services.start(term, {
         log,
         clock,
         newUuid,
