@@ -1,5 +1,8 @@
+import { PassThrough } from "node:stream";
 import test from "ava";
+import { printServiceLogs } from "../../src/cli/services/logs.ts";
 import { followRollout } from "../../src/cli/services/rollout.ts";
+import { parseTail } from "../../src/cli/task/tail.ts";
 import { SimulatedCluster } from "../frameworks/services/driver.ts";
 
 const operator = {
@@ -37,4 +40,14 @@ test("apply shows the output of a step that has succeeded before its first poll"
 test("apply waits for an automatic rollback, and then fails with the cause", async (t) => {
   const output = await update({ cmd: "crash", autoRollback: true, progressDeadlineSeconds: 14 });
   t.regex(output, /stderr of an instance[^]*conflict: .*was rolled back: no progress for 14 s/);
+});
+
+test("the logs of a step of a group are those of its last run", async (t) => {
+  const cluster = new SimulatedCluster(1);
+  cluster.apply({ cmd: "exit 0", releaseStep: true });
+  cluster.run(1_000);
+  const stdout = new PassThrough();
+  const options = { streams: ["stdout"], tail: parseTail("all"), follow: false, signal: new AbortController().signal };
+  await printServiceLogs({ operator, io: { stdout } }, async () => ({ ...cluster.service(), instances: [] }), options);
+  t.is(String(stdout.read()), "step | stdout of the step\n");
 });

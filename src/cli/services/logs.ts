@@ -3,6 +3,7 @@ import type { OutputStream } from "../../core/model/last-output.ts";
 import { delay } from "../../util/async/abort.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import type { ServiceDetails } from "../../frameworks/services/api/native.ts";
+import { isStep } from "../../frameworks/services/definitions/app.ts";
 import type { Client } from "../client.ts";
 import { type Io, writeOn } from "../io.ts";
 import { startOf, type Tail } from "../task/tail.ts";
@@ -34,10 +35,11 @@ export async function printServiceLogs(client: Client, details: () => Promise<Se
   const { follow, signal } = options;
   const seen = new Set<string>();
   do {
-    const { id, instances, lastFailure } = await details();
+    const service = await details();
+    const { id, instances, lastFailure } = service;
     const started = instances.filter(({ startedAt }) => startedAt !== undefined);
     const failed = lastFailure !== undefined && !started.some(({ index, version }) => index === lastFailure.index && version >= lastFailure.version);
-    const tasks = [...started, ...(failed ? [lastFailure] : [])].filter(({ index }) => (options.index ?? index) === index);
+    const tasks = [...stepOf(service), ...started, ...(failed ? [lastFailure] : [])].filter(({ index }) => (options.index ?? index) === index);
     if (tasks.length === 0 && !follow)
       throw new MesarchError("not_found", `${id} has no such instance with output`, { remedy: `See mesarch service status ${id}.` });
     if (tasks.length > MAX_FOLLOWED && follow)
@@ -53,6 +55,12 @@ export async function printServiceLogs(client: Client, details: () => Promise<Se
     }
     if (follow) await delay(POLL_MS, signal);
   } while (follow);
+}
+
+/** A release step that has succeeded is left out, unless the service consists of it. */
+function stepOf({ app, releaseStep: step, rollout }: ServiceDetails): { taskId: string; index: "step" }[] {
+  if (step === undefined || step.host === "" || step.state === "starting") return [];
+  return isStep(app) || (step.state !== "succeeded" && rollout !== undefined) ? [{ taskId: step.taskId, index: "step" }] : [];
 }
 
 async function print(

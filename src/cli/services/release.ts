@@ -39,7 +39,7 @@ function remedyOf({ id, releaseStep, rollout, counts }: ServiceView, { code }: R
   if (code === "dependency") return "Correct the dependency, and apply the definitions again.";
   if (code === "step_unknown") return "Check whether the step did its work. Applying the definition again runs it again.";
   if (code === "step_failed") {
-    const output = releaseStep?.host ? ` Its whole output: mesarch task logs ${releaseStep.taskId} [--stderr]` : "";
+    const output = releaseStep?.host ? ` Its whole output: mesarch service logs ${id}` : "";
     return `Correct the cause, and apply the definition again, which runs the step again.${output}`;
   }
   const canRollBack = rollout?.state === "failed" && counts.ready > counts.updated;
