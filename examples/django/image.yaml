@@ -1,4 +1,4 @@
-# The same application from an image that has python3, and app.py and its libraries in /app. Replace the image's name.
+# The same application from an image that has python3, and app.py and its libraries in /app. Replace the image and the route's host.
 id: django
 instances: 2
 dependencies: [mariadb]
@@ -10,13 +10,16 @@ mem: 256
 constraints: [[hostname, UNIQUE]]
 portDefinitions:
   - name: http
+routes:
+  - host: django.shop.example
 secrets:
   password: { source: mariadb/password }
 env:
   PYTHONPATH: /app:/app/lib
-  DATABASE_SRV: _sql._tcp.mariadb.services.mesarch
+  DATABASE_HOST: mariadb
   DATABASE_PASSWORD: { secret: password }
 templates:
+  - { env: DATABASE_PORT, text: "{{port mariadb 0 sql}}" }
   - path: /etc/gunicorn.py
     text: |
       bind = "{{MESARCH_HOST_ADDRESS}}:{{PORT_HTTP}}"

@@ -1,20 +1,13 @@
 # A Rails application in one file. POST / records a visit, and GET / counts the visits.
 require "logger"
-require "resolv"
 require "rails"
 require "active_record"
 require "action_controller/railtie"
 
-# The database keeps its address and port with its volume, so one lookup is enough.
-def find_database
-  address, _, port = ENV.fetch("MESARCH_DNS_SERVER").rpartition(":")
-  Resolv::DNS.open(nameserver_port: [[address.delete("[]"), Integer(port)]], search: [], ndots: 1) do |dns|
-    record = dns.getresource(ENV.fetch("DATABASE_SRV"), Resolv::DNS::Resource::IN::SRV)
-    { host: dns.getaddress(record.target).to_s, port: record.port }
-  end
-end
-
-ActiveRecord::Base.establish_connection(adapter: "mysql2", database: "app", username: "app", password: ENV.fetch("DATABASE_PASSWORD"), **find_database)
+ActiveRecord::Base.establish_connection(
+  adapter: "mysql2", host: ENV.fetch("DATABASE_HOST"), port: ENV.fetch("DATABASE_PORT"),
+  database: "app", username: "app", password: ENV.fetch("DATABASE_PASSWORD")
+)
 
 class Application < Rails::Application
   config.eager_load = false

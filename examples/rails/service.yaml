@@ -12,13 +12,18 @@ mem: 256
 constraints: [[hostname, UNIQUE]]
 portDefinitions:
   - name: http
+routes:
+  - host: rails.@DOMAIN@
 secrets:
   password: { source: mariadb/password }
 env:
   LD_LIBRARY_PATH: lib
   RAILS_ENV: production
-  DATABASE_SRV: _sql._tcp.mariadb.services.mesarch
   DATABASE_PASSWORD: { secret: password }
+# The database keeps its port with its volume.
+templates:
+  - { env: DATABASE_HOST, text: "mariadb.services.mesarch" }
+  - { env: DATABASE_PORT, text: "{{port mariadb 0 sql}}" }
 # The check does not use the database, so an outage of the database restarts no instance.
 healthChecks:
   - { path: /health, delaySeconds: 1, intervalSeconds: 1, maxConsecutiveFailures: 30 }

@@ -1,6 +1,5 @@
 # shellcheck shell=sh
 maven lib
-java_archive find-database.jar FindDatabase
 mkdir wildfly
 tar -xzf lib/wildfly-dist-*.tar.gz -C wildfly --strip-components=1
 mv lib/mariadb-java-client-*.jar mariadb.jar

@@ -22,7 +22,7 @@ wildfly-configuration:
         app:
           jndi-name: java:/jdbc/app
           driver-name: mariadb.jar
-          connection-url: jdbc:mariadb://${env.DATABASE_ADDRESS}/app
+          connection-url: jdbc:mariadb://${env.DATABASE_HOST}:${env.DATABASE_PORT}/app
           user-name: app
           password: ${env.DATABASE_PASSWORD}
           # The pool checks a connection when it hands it out, so the application survives a restart of the database.

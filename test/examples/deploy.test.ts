@@ -13,6 +13,8 @@ const FILES = {
   "bin/apt-get": "#!/bin/sh\nexit 100\n",
   "examples/mariadb/service.yaml": "@ROLE@ @ARCHIVE@\n",
   "examples/mariadb/package.sh": "${FETCH:-true}\ntouch server\n",
+  "examples/web/service.yaml": "web.@DOMAIN@ mariadb.services.mesarch\n",
+  "examples/web/package.sh": "",
 };
 
 interface Checkout {
@@ -69,6 +71,14 @@ test("the definition gets the role and the archive's URL or absolute path, and o
   t.is(local, `services ${root}/www/${name}\n`);
   t.is(statSync(join(root, "www", name!)).mode & 0o777, 0o644);
   t.is(deploy(["mariadb"], { ROLE: "shop/db", ARCHIVE_URL: "https://files.example/a&b|c/" }).stdout, `shop/db https://files.example/a&b|c/${name}\n`);
+});
+
+test("a web application gets its domain, and the database's address where names do not resolve", (t) => {
+  const { deploy } = checkout(t);
+  const cluster = { ARCHIVE_URL: "https://files.example", DOMAIN: "shop.example" };
+  t.is(deploy(["web"]).stdout, "web.localhost {{address mariadb 0}}\n");
+  t.is(deploy(["web"], cluster).stdout, "web.shop.example mariadb.services.mesarch\n");
+  t.is(deploy(["web"], { ...cluster, SERVICE_NAMES: "no" }).stdout, "web.shop.example {{address mariadb 0}}\n");
 });
 
 test("packages whose fetch failed are not marked as complete, and nothing is deployed", (t) => {

@@ -11,11 +11,14 @@ import { pipeline } from "node:stream";
 import { promisify } from "node:util";
 import { agentHosts } from "../../src/cli/dev/agent-hosts.ts";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
+import { INGRESS_PRINCIPAL } from "../../src/frameworks/routing/table.ts";
 import type { ServiceDetails } from "../../src/frameworks/services/api/native.ts";
+import { Haproxy } from "../../src/ingress/haproxy/process.ts";
 import { ApiClient, type OperatorClient, TaskState } from "../../src/sdk/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { ProcessCluster, type ProcessClusterOptions } from "../support/process-cluster.ts";
 import { tenantCluster } from "../support/tenant-cluster.ts";
+import { canResolveNames, withServiceNames } from "./service-names.ts";
 
 export const root = join(import.meta.dirname, "../..");
 /** A JVM can take minutes to start on a busy host. */
@@ -24,6 +27,7 @@ const AGENTS = ["agent-1", "agent-2", "agent-3"];
 const PORTS_PER_AGENT = 60;
 /** The principal that deploys on a secured cluster, and its only role besides `*`. */
 const TENANT = "shop";
+const TENANT_DOMAIN = "shop.example";
 /** An unprivileged agent starts all tasks as its own user. */
 export const TASK_USER = process.getuid!() === 0 ? "nobody" : userInfo().username;
 
@@ -34,6 +38,8 @@ export interface SiteOptions {
    */
   readonly secured?: boolean;
   readonly agentFlags?: readonly string[];
+  /** Adds an ingress. On a secured cluster that root runs, plain tasks also resolve the names of services. */
+  readonly isWebApplication?: boolean;
 }
 
 export interface Endpoint {
@@ -56,10 +62,14 @@ interface Access {
   /** The identity file of the tenant. */
   readonly identity?: string;
   readonly deployEnv?: NodeJS.ProcessEnv;
+  /** Grants the tenant its domain, and returns the flags with which an ingress logs in. */
+  readonly allowRoutes?: () => Promise<string[]>;
 }
 
 export class Site implements AsyncDisposable {
   readonly cluster: ProcessCluster;
+  /** Set for a web application. */
+  ingress!: Endpoint;
   readonly #access: Access;
   readonly #resources: AsyncDisposableStack;
   readonly #api: ApiClient;
@@ -73,22 +83,46 @@ export class Site implements AsyncDisposable {
     this.#resolver.setServers([`127.0.0.1:${dnsPort}`]);
   }
 
-  static async start({ secured = false, agentFlags }: SiteOptions): Promise<Site> {
+  static async start({ secured = false, agentFlags, isWebApplication = false }: SiteOptions): Promise<Site> {
     await using resources = new AsyncDisposableStack();
     const options = { masters: 2, agents: AGENTS.length, etcd: { members: 1 }, resources: await agentResources(), agentFlags, wait: false };
     const access = secured
-      ? await startSecured(options, resources)
+      ? await startSecured(isWebApplication && canResolveNames() ? withServiceNames(options) : options, resources)
       : { cluster: resources.use(await ProcessCluster.start(options)), frameworkFlags: [] };
     const { cluster, frameworkFlags } = access;
     const [apiPort, dnsPort] = await freePorts(2);
     cluster.cli("service", "serve", "--ip=127.0.0.1", `--api-port=${apiPort}`, `--dns-port=${dnsPort}`, ...frameworkFlags);
     await until("the cluster is complete", () => cluster.whole().then(() => true));
     const site = new Site(access, dnsPort!, resources.move());
-    await until("the framework is active", () => site.command("service", "list")).catch(async (error: unknown) => {
+    try {
+      await until("the framework is active", () => site.command("service", "list"));
+      if (isWebApplication) await site.#startIngress();
+    } catch (error) {
       await site[Symbol.asyncDispose]();
       throw error;
-    });
+    }
     return site;
+  }
+
+  async #startIngress(): Promise<void> {
+    const [port, healthPort] = await freePorts(2);
+    const directory = join(this.cluster.directory, "ingress");
+    const ports = [`--http-port=${port}`, "--https-port=0", `--health-port=${healthPort}`];
+    const login = (await this.#access.allowRoutes?.()) ?? [];
+    const daemon = this.cluster.cli("ingress", "--ip=127.0.0.1", `--state-dir=${directory}`, ...ports, ...login);
+    const haproxy = new Haproxy(directory);
+    process.prependOnceListener("exit", () => haproxy.signal("SIGTERM"));
+    this.#resources.defer(async () => {
+      await daemon.end("SIGKILL");
+      await haproxy.stop(0);
+    });
+    await until("the ingress is ready", async () => (await fetch(`http://127.0.0.1:${healthPort}/readyz`)).ok);
+    this.ingress = { host: "127.0.0.1", port: port! };
+  }
+
+  /** The domain of the routes. */
+  get domain(): string {
+    return this.#access.deployEnv?.["DOMAIN"] ?? "localhost";
   }
 
   /** On a secured cluster it is an admin's. */
@@ -198,7 +232,16 @@ async function startSecured(options: ProcessClusterOptions, resources: AsyncDisp
     cluster,
     frameworkFlags: [`--token=${file("token")}`, `--identity=${file("services")}`],
     identity: await secured.login("framework", TENANT, `--user=${TASK_USER}`),
-    deployEnv: { ROLE: TENANT, ARCHIVE_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}/` },
+    async allowRoutes() {
+      await secured.admin("service", "grant", "add", TENANT_DOMAIN, TENANT);
+      return [`--identity=${await secured.login("viewer", INGRESS_PRINCIPAL)}`];
+    },
+    deployEnv: {
+      ROLE: TENANT,
+      DOMAIN: TENANT_DOMAIN,
+      SERVICE_NAMES: options.agentWrapper === undefined ? "no" : "yes",
+      ARCHIVE_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}/`,
+    },
   };
 }
 

@@ -1,7 +1,11 @@
 /** The test of a web application in examples/ that records visits in MariaDB. */
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
+import { request as httpRequest } from "node:http";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { hasProgram } from "../support/host-programs.ts";
 import { type Endpoint, type Example, hasPackages, type Site, STEP_TIMEOUT_MS, testExample, until } from "./example.ts";
 
 interface Page {
@@ -10,18 +14,17 @@ interface Page {
 }
 
 const REQUEST_INTERVAL_MS = 100;
-/** An instance gets SIGTERM this long after it has left discovery. */
-const DISCOVERY_GRACE_MS = 2_000;
 /** It has the characters that are special in SQL, in a shell and in a URL. */
 const PASSWORD = `p'a"s\\s $word;@/é`;
 
-async function request({ host, port }: Endpoint, method: "GET" | "POST"): Promise<Page> {
-  const response = await fetch(`http://${host}:${port}/`, { method, headers: { connection: "close" } });
-  if (!response.ok) throw new Error(`status ${response.status}: ${await response.text()}`);
-  return (await response.json()) as Page;
+async function request(site: Site, name: string, method: "GET" | "POST", endpoint: Endpoint = site.ingress): Promise<Page> {
+  const [response] = await once(httpRequest({ ...endpoint, method, headers: { host: `${name}.${site.domain}` } }).end(), "response");
+  const body = await text(response);
+  if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}: ${body}`);
+  return JSON.parse(body) as Page;
 }
 
-/** Looks the service up before each request, and never repeats one. */
+/** Calls through the ingress, and never repeats a request. */
 class Client {
   readonly pages: Page[] = [];
   readonly failures: unknown[] = [];
@@ -44,14 +47,10 @@ class Client {
 
   async #run(site: Site, name: string): Promise<void> {
     while (!this.#isStopped) {
-      const lookedUpAt = performance.now();
       try {
-        const [endpoint] = await site.endpoints(name, "http");
-        this.pages.push(await request(endpoint!, "POST"));
+        this.pages.push(await request(site, name, "POST"));
       } catch (error) {
-        // A client that an overloaded host has stalled for longer than the grace period used an outdated address.
-        const isRefused = (error as { cause?: NodeJS.ErrnoException }).cause?.code === "ECONNREFUSED";
-        if (!isRefused || performance.now() - lookedUpAt < DISCOVERY_GRACE_MS) this.failures.push(error);
+        this.failures.push(error);
       }
       await sleep(REQUEST_INTERVAL_MS);
     }
@@ -73,16 +72,22 @@ export function testWebApplication(example: WebApplication, deploy?: (site: Site
   const { name } = example;
   testExample({
     ...example,
+    isWebApplication: true,
     ran: `two instances write to MariaDB${example.secured ? ", secured" : ""}`,
-    needs: { "examples/deploy --fetch-only mariadb": hasPackages("mariadb"), ...example.needs },
+    needs: {
+      "examples/deploy --fetch-only mariadb": hasPackages("mariadb"),
+      "install haproxy and unbound": hasProgram("haproxy") && hasProgram("unbound"),
+      ...example.needs,
+    },
     withoutFaults: [
-      "two instances find the database by DNS, and see each other's rows",
+      "two instances reach the database by name, see each other's rows, and answer at their route",
       async (t, site): Promise<void> => {
         if (!example.hasRandomPassword) await choosePassword(site);
         await (deploy?.(site) ?? site.deploy(name));
         const visits = [];
-        for (const endpoint of await site.endpoints(name, "http")) visits.push((await request(endpoint, "POST")).visits);
+        for (const endpoint of await site.endpoints(name, "http")) visits.push((await request(site, name, "POST", endpoint)).visits);
         t.deepEqual(visits, [1, 2]);
+        t.like(await until("the route", () => request(site, name, "GET")), { visits: 2 });
         if (example.secured) t.is(site.ownersOf("my.cnf").filter((uid) => uid !== 0).length, 1, "the database does not run as root");
       },
     ],
@@ -111,7 +116,7 @@ export function testWebApplication(example: WebApplication, deploy?: (site: Site
         await site.restart("mariadb");
         const endpoints = await site.endpoints(name, "http");
         t.is(endpoints.length, 2);
-        for (const endpoint of endpoints) t.is((await request(endpoint, "GET")).visits, 2 + client.pages.length);
+        for (const endpoint of endpoints) t.is((await request(site, name, "GET", endpoint)).visits, 2 + client.pages.length);
         t.deepEqual(await site.failedTasks(), []);
       },
     ],

@@ -40,6 +40,8 @@ export class MesarchProcess extends LocalProcess {
   readonly stdout = new Collector<string>();
   /** Lines of standard error. */
   readonly stderr = new Collector<string>();
+  /** A command that takes Node's command line as its last arguments, and executes it. */
+  protected wrapper: readonly string[] = [];
   readonly #env: Readonly<Record<string, string>>;
   readonly #program: readonly string[];
   readonly #cwd: string;
@@ -65,7 +67,7 @@ export class MesarchProcess extends LocalProcess {
   start(moreArgs: readonly string[] = []): this {
     if (this.running) return this;
     const child = this.spawn({
-      command: [process.execPath, ...this.#program, ...this.args, ...moreArgs],
+      command: [...this.wrapper, process.execPath, ...this.#program, ...this.args, ...moreArgs],
       cwd: this.#cwd,
       env: { ...withoutSettings(process.env, "MESARCH_", "OTEL_", "NODE_"), ...processEnv, ...this.#env },
     });

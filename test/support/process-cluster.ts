@@ -26,6 +26,8 @@ export interface ProcessClusterOptions {
   /** One for each master. Default: they serve no HTTP. */
   readonly httpPorts?: readonly number[];
   readonly agentFlags?: readonly string[];
+  /** Returns the `wrapper` of the agent with this work directory. */
+  readonly agentWrapper?: (workDirectory: string) => readonly string[];
   /** The `--resources` of each agent, or by its name. */
   readonly resources?: string | Readonly<Record<string, string>>;
   /** Of masters and agents. */
@@ -59,7 +61,7 @@ export class Agent extends Member {
     port: number,
     workDirectory: string,
     masters: readonly string[],
-    { agentFlags: more = [], resources = RESOURCES, env, agentIps }: ProcessClusterOptions,
+    { agentFlags: more = [], resources = RESOURCES, env, agentIps, agentWrapper }: ProcessClusterOptions,
   ) {
     const ip = agentIps?.[name] ?? "127.0.0.1";
     super(
@@ -74,6 +76,7 @@ export class Agent extends Member {
       env,
     );
     this.workDirectory = workDirectory;
+    this.wrapper = agentWrapper?.(workDirectory) ?? [];
   }
 }
 
