@@ -12,7 +12,7 @@ const TOKEN = /^[\w.-]{1,1024}$/;
 const PEM_LINE = /^(?:[A-Za-z0-9+/=]{1,80}|-----(?:BEGIN|END) [A-Z ]{1,40}-----)$/;
 
 const isPort = (port: number): boolean => Number.isInteger(port) && port > 0 && port <= 65_535;
-const isRoute = ({ host, path }: HttpRoute): boolean => HOST.test(host) && PATH.test(path);
+const isRoute = ({ host, path }: HttpRoute): boolean => (host === "*" || HOST.test(host)) && PATH.test(path);
 const isPem = memoized((certificate: Certificate): boolean =>
   pemOf(certificate)
     .split("\n")

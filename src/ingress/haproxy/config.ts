@@ -111,7 +111,7 @@ function forwardingRules(scheme: string, { trustedProxies }: IngressSettings): s
   ].map((rule) => `  ${rule}`);
 }
 
-/** `txn.site` is the host of the routes that apply: the request's own, or else its wildcard. `map_beg` finds the longest prefix. */
+/** `txn.site` is the host of the routes that apply: the request's own, its wildcard, or else `*`. `map_beg` finds the longest prefix. */
 function routingRules({ httpsPort }: IngressSettings): string {
   const hosts = mapFile("hosts");
   const location = `https://%[var(txn.host)]${httpsPort === 443 || httpsPort === 0 ? "" : `:${httpsPort}`}%[pathq]`;
@@ -122,6 +122,7 @@ function routingRules({ httpsPort }: IngressSettings): string {
   http-request set-var(txn.host) 'req.fhdr(host),lower,regsub("\.?(:[0-9]*)?$","")'
   http-request set-var(txn.site) var(txn.host)
   http-request set-var(txn.site) 'var(txn.host),regsub("^[a-z0-9_-]+","*")' unless { var(txn.host),map_str(${hosts}) -m found }
+  http-request set-var(txn.site) str(*) unless { var(txn.site),map_str(${hosts}) -m found }
   http-request set-var(txn.scheme) var(txn.site),map_str(${hosts})
   http-request redirect code 308 location ${location} if { var(txn.scheme) -m str https } !{ req.hdr(x-forwarded-proto,-1) -m str https }
   http-request set-var(txn.path) path

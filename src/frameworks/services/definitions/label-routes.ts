@@ -2,7 +2,7 @@
 import type { Field } from "../../common/documents/field.ts";
 import type { App, Port } from "./app.ts";
 import { limits } from "./limits.ts";
-import { HTTP_PORTS, normalizeHost, normalizePath, type Route } from "./routes.ts";
+import { ANY_HOST, HTTP_PORTS, normalizeHost, normalizePath, type Route } from "./routes.ts";
 
 const TRANSLATED = /^HAPROXY_(?:GROUP|\d{1,3}_(?:GROUP|ENABLED|VHOST|PATH|PORT))$/;
 /** These limit who may connect, or require encryption. Publishing their port without them would expose it. */
@@ -36,7 +36,9 @@ function routesOfPort({ labels }: App, port: Port, portIndex: number, field: Fie
   if (path === undefined) return skip("PATH", "is not a plain prefix, so its port is not published");
   const routes = itemsOf(label("VHOST")).flatMap((text): Route[] => {
     const host = normalizeHost(text);
-    return host === undefined ? skip("VHOST", "has an invalid host name, which is not published") : [{ host, path: path || undefined, portIndex }];
+    return host === undefined || host === ANY_HOST
+      ? skip("VHOST", "has an invalid host name, which is not published")
+      : [{ host, path: path || undefined, portIndex }];
   });
   const publicPort = Number(label("PORT") ?? port.servicePort);
   // The ingress would take a fixed host port away from an instance on its own host.

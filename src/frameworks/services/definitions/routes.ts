@@ -18,6 +18,9 @@ export interface Route {
 /** The ingress needs these for HTTP and HTTPS. */
 export const HTTP_PORTS: readonly number[] = [80, 443];
 
+/** This host gets the HTTP requests for all names and addresses that have no routes of their own. */
+export const ANY_HOST = "*";
+
 export function routesOf(app: App | undefined): readonly Route[] {
   return app?.routes ?? app?.labelRoutes ?? [];
 }
@@ -56,7 +59,7 @@ export function isDomain(name: string): boolean {
 /** Returns undefined if the text is neither a domain nor a wildcard. */
 export function normalizeHost(text: string): string | undefined {
   const host = text.trim().toLowerCase().replace(/\.$/, "");
-  return isDomain(host.replace(/^\*\./, "")) ? host : undefined;
+  return host === ANY_HOST || isDomain(host.replace(/^\*\./, "")) ? host : undefined;
 }
 
 /** Returns "" for the root, and undefined if the text is not a valid prefix. */

@@ -1,7 +1,7 @@
 /** Decides whether the routes of one command may be published. It changes no state. */
 import { MesarchError, sameContent } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
-import { claimedName, type Route, routeKey, routesOf } from "../../definitions/routes.ts";
+import { ANY_HOST, claimedName, type Route, routeKey, routesOf } from "../../definitions/routes.ts";
 import type { ChangeOptions } from "../../views.ts";
 import { Counter, MultiMap } from "../indexes.ts";
 import { readSecret } from "../secrets.ts";
@@ -63,6 +63,10 @@ export class RouteAdmission {
     const name = claimedName(route);
     const current = this.#state.routing.names.get(name);
     const isAllowed = this.#options.isAdmin === true || principal === "" || current?.principal === principal;
+    if (!isAllowed && route.host === ANY_HOST) {
+      const remedy = "Give the route a host in a domain that is granted to you.";
+      return new MesarchError("refused", `${serviceId}: only admins may claim the HTTP port for all host names`, { remedy });
+    }
     if (!isAllowed && granteeOf(this.#state, route) !== principal) {
       const remedy = `Ask an admin to run: mesarch service grant add ${route.host?.replace("*.", "") ?? route.publicPort} ${principal}`;
       return new MesarchError("refused", `${serviceId}: ${name} is not granted to principal '${principal}'`, { remedy });

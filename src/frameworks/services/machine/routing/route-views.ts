@@ -1,6 +1,7 @@
 /** The URLs of a service, and why they may not work. */
 import { hostPort } from "../../../../core/model/host-port.ts";
 import { sameContent } from "../../../../sdk/index.ts";
+import { ANY_HOST } from "../../definitions/routes.ts";
 import type { RouteProblem, RouteView } from "../../views.ts";
 import type { State } from "../state.ts";
 import { isInEffect } from "./claims.ts";
@@ -53,7 +54,8 @@ function httpView(state: State, { route }: Claim, ingresses: readonly Ingress[])
   const { tls, principal } = state.routing.names.get(host)!;
   const [scheme, standardPort] = tls === undefined ? (["http", 80] as const) : (["https", 443] as const);
   const ports = ingresses.flatMap((ingress) => ingress[`${scheme}Port`] ?? []);
-  const url = `${scheme}://${host}${ports.length === 0 || ports.includes(standardPort) ? "" : `:${ports[0]}`}${path}`;
+  const name = host === ANY_HOST ? (ingresses[0]?.host ?? host) : host;
+  const url = `${scheme}://${name.includes(":") ? `[${name}]` : name}${ports.length === 0 || ports.includes(standardPort) ? "" : `:${ports[0]}`}${path}`;
   const status = tls === "auto" ? acmeStatus(state, host) : tls && secretStatus(state, principal, tls.secret, host);
   const problems = [
     ports.length === 0 ? noIngress(state, scheme.toUpperCase()) : undefined,
