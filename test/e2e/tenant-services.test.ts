@@ -66,6 +66,7 @@ onHost("6.11: another tenant sees nothing of a service, and cannot change it or 
     ["GET", "/v2/apps/bob/db", undefined, 404],
     ["GET", "/v2/apps/bob/db/versions", undefined, 404],
     ["GET", "/v2/groups/bob", undefined, 404],
+    ["GET", "/mesarch/v1/discovery", undefined, 403],
     ["GET", "/mesarch/v1/discovery/db.bob", undefined, 403],
     ["GET", "/metrics", undefined, 403],
     ["PUT", "/v2/apps/bob/db", { instances: 0 }, 404],

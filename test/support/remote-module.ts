@@ -24,7 +24,7 @@ export class RemoteModule extends LocalProcess {
     const command = [...wrapper, process.execPath, "--disable-warning=ExperimentalWarning", "--eval", SERVE, url];
     const { NODE_COMPILE_CACHE, PATH } = process.env;
     const child = this.spawn({ command, env: { NODE_COMPILE_CACHE, PATH }, channel: true });
-    for (const output of [child.stdout!, child.stderr!]) output.pipe(process.stderr);
+    for (const output of [child.stdout!, child.stderr!]) output.on("data", (chunk: Buffer) => process.stderr.write(chunk));
     child.on("message", ({ id, result, error }: { id: number; result?: unknown; error?: string }) => {
       if (error === undefined) this.#calls.get(id)!.resolve(result);
       else this.#calls.get(id)!.reject(new Error(error));

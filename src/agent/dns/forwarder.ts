@@ -16,6 +16,7 @@ import { addLocalAddress, reachesForwarder, subnetsOf } from "./container-path.t
 import { emptyState, type ForwarderState, readForwarderState, writeForwarderState } from "./forwarder-state.ts";
 import { attachHostResolver, detachHostResolver, readResolvConf, resolvConfChangedAt } from "./host-resolver.ts";
 import { resolveServers, ServerList } from "./known-servers.ts";
+import { OutageDetector } from "./outage.ts";
 import { unboundConfig } from "./unbound-config.ts";
 import { Unbound, unboundUser } from "./unbound.ts";
 import { chooseUpstreams, DEFAULT_SERVER, hostServers, isResponse, probeZone } from "./upstreams.ts";
@@ -93,13 +94,14 @@ export class Forwarder {
     await abortable(this.#needed.promise, signal);
     if (mode !== "host") await this.#serialized(() => this.#attempt("host", () => detachHostResolver(addresses, signal)));
     if (mode === "off") return;
+    const outages = new OutageDetector(this.#unbound, signal);
     for (;;) {
       await this.#serialized(async () => {
         const isRunning = await this.#attempt("forwarder", () => this.#configure());
         if (isRunning && mode === "host") await this.#attachHost();
       });
       await delay(CHECK_MS, signal, clock);
-      await this.#checkUpstreams();
+      await Promise.all([this.#checkUpstreams(), outages.check(this.#state.servers)]);
     }
   }
 

@@ -22,6 +22,9 @@ const NO_SERVER = "127.53.0.0";
 /** Unbound starts in its directory. This name for it needs no quoting, and is short enough for a socket. */
 export const OWN_DIRECTORY = "/proc/self/cwd";
 
+/** The time for which a lookup waits for a current answer, if there is an expired one. */
+export const EXPIRED_AFTER_MS = 1_900;
+
 /**
  * Unbound tries a server twice for 400 ms. It then asks the next one, and prefers that for up to 10 s. So with two of three instances
  * dead, the current answer arrives after 1.6 s, before an expired one is used.
@@ -35,7 +38,7 @@ const FAILOVER = `
   fast-server-num: 1
   serve-expired: yes
   serve-expired-ttl: 0
-  serve-expired-client-timeout: 1900
+  serve-expired-client-timeout: ${EXPIRED_AFTER_MS}
   serve-expired-reply-ttl: 1`;
 
 /** By default, Unbound validates answers, drops those that take over 1.9 s, and denies private and reserved names. */

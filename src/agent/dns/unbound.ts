@@ -73,6 +73,18 @@ export class Unbound {
     return lines.some((line) => line.startsWith(`${server} . ttl `));
   }
 
+  /** Returns the number of expired answers that it has given since the previous call. */
+  async takeExpiredCount(): Promise<number> {
+    const prefix = "total.num.expired=";
+    const lines = (await this.#command("stats").catch(() => "")).split("\n");
+    return Number(lines.find((line) => line.startsWith(prefix))?.slice(prefix.length) ?? 0);
+  }
+
+  /** Changes an option until the next reload or start. Does nothing if it is not running. */
+  async setOption(name: string, value: number): Promise<void> {
+    await this.#command(`set_option ${name}: ${value}`).catch(() => {});
+  }
+
   async #write(config: string): Promise<void> {
     const path = join(this.#directory, "unbound.conf");
     await makeDirectory(this.#directory, 0o755);

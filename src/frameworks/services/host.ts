@@ -6,6 +6,7 @@ import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
 import { startIssuer } from "./acme/issuer.ts";
 import { handleRequest } from "./api/api.ts";
+import type { AnswerPage } from "./dns/answer-log.ts";
 import { resolve, type Zones } from "./dns/answers.ts";
 import { Discovery } from "./dns/discovery.ts";
 import { serveDns } from "./dns/server.ts";
@@ -31,6 +32,11 @@ export async function hostServices(options: HostOptions, { port, domains, volume
     const { body } = await active.call({ path: `/mesarch/v1/discovery/${name}` });
     return body as NameEntry;
   });
+  const fetchAnswers = async (cursor: string, signal: AbortSignal): Promise<AnswerPage> => {
+    const { body } = await active.call({ path: `/mesarch/v1/discovery?after=${cursor}`, signal });
+    return body as AnswerPage;
+  };
+  using _copying = port === 0 ? undefined : discovery.copyAnswers(fetchAnswers);
   const zones: Zones = { domains, server: options.advertiseHost, lookUp: (name) => discovery.lookUp(name) };
   using _dns = port === 0 ? undefined : await serveDns({ ip, port, resolve: (question) => resolve(question, zones) });
   const framework = servicesFramework(discovery, operator, { port, domains, volumeRetentionMs });

@@ -1,4 +1,6 @@
 /** The part of forwarder.test.ts that runs on the private host. */
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { workPaths } from "../../../src/agent/checkpoint/paths.ts";
 import { forwarderAddresses } from "../../../src/agent/dns/addresses.ts";
 import { Forwarder, type ForwarderOptions } from "../../../src/agent/dns/forwarder.ts";
@@ -42,6 +44,13 @@ export async function startContainer(number?: number): Promise<string | undefine
     ip address add ${hostAddress}/24 dev ${name}; ip link set ${name} up
     ip -n ${name} address add ${own}/24 dev eth0; ip -n ${name} link set eth0 up; ip -n ${name} route add default via ${hostAddress}`);
   return forwarder.addressFor({ namespace: `/run/netns/${name}`, networks: [{ name, addresses: [own] }], hostAddress });
+}
+
+/** Returns the time for which the running Unbound withholds an expired answer. */
+export async function expiredAfterMs(): Promise<number> {
+  const socket = connect(`${paths.unbound}/control`);
+  socket.write("UBCT1 get_option serve-expired-client-timeout\n");
+  return Number(await text(socket));
 }
 
 export const logged = () => warnings;

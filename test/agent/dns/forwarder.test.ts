@@ -77,6 +77,19 @@ onHost("answers are current while any instance responds, and the last one is kep
   await until(WEB, "ENOTFOUND");
 });
 
+onHost("lookups stop waiting for the framework while it is down, and wait again when it is back", async (t) => {
+  const { host, moveWeb, until } = await start(t);
+  await host.startContainer();
+  await until(WEB, "10.1.0.1");
+  await host.sh("iptables -A INPUT -p udp --dport 8051:8053 -j DROP");
+  await eventually("the short wait", async () => (await host.query(LOOPBACK, WEB)) === "10.1.0.1" && (await host.expiredAfterMs()) === 20);
+  await moveWeb("10.1.0.2");
+  await host.sh("iptables -F INPUT");
+  await until(WEB, "10.1.0.2");
+  await eventually("the usual wait", async () => (await host.expiredAfterMs()) === 1_900);
+  t.deepEqual(await host.logged(), []);
+});
+
 onHost("only the host and its containers get answers, and a container behind a firewall keeps its usual servers", async (t) => {
   const { host } = await start(t);
   t.is(await host.startContainer(80), LINK_LOCAL);

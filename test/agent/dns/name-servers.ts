@@ -3,6 +3,8 @@ import { execFile } from "node:child_process";
 import { Resolver } from "node:dns/promises";
 import { setTimeout } from "node:timers/promises";
 import { promisify } from "node:util";
+import type { Question } from "dns-packet";
+import type { Resolution } from "../../../src/frameworks/services/dns/answers.ts";
 import { addressRecords, soaRecord } from "../../../src/frameworks/services/dns/records.ts";
 import { serveDns } from "../../../src/frameworks/services/dns/server.ts";
 
@@ -15,7 +17,7 @@ export async function serve(ip: string, port: number, records: Record<string, st
   const key = `${ip}:${port}`;
   const isRunning = zones.has(key);
   zones.set(key, records);
-  const resolve = async ({ name, type }) => {
+  const resolve = async ({ name, type }: Question): Promise<Resolution> => {
     if ("failure" in zones.get(key)!) throw new Error("no instance is active");
     if (name.startsWith("slow.")) await (slowLookUp ??= setTimeout(2_100));
     if (name === "services.mesarch" && port !== 53) return { code: "NOERROR", answers: [soaRecord(name, ip)] };

@@ -138,7 +138,7 @@ async function checkOk(response: Response): Promise<void> {
 
 /** An image store with its own containerd, which is killed on disposal. */
 export class ImageWorld implements AsyncDisposable {
-  static readonly never = new AbortController().signal;
+  static readonly never: AbortSignal = new AbortController().signal;
 
   readonly directory: string;
   readonly options: ImagesOptions;

@@ -95,12 +95,15 @@ export const nativeRoutes: Routes<ApiContext> = {
     await services.removeSecret(user.principal, name);
     return { status: 204 };
   },
-  // Standby instances answer DNS queries from this.
-  "GET /mesarch/v1/discovery/:name": ({ names, principal }, { user }, name) => {
-    if (user.principal !== principal) throw new MesarchError("refused", "only the framework's own instances may read this; use DNS instead");
-    return json(names.lookUp(name));
-  },
+  // Standby instances answer DNS queries from these.
+  "GET /mesarch/v1/discovery": (context, { user, query }) => json(namesFor(context, user).answers.after(query.get("after") ?? "")),
+  "GET /mesarch/v1/discovery/:name": (context, { user }, name) => json(namesFor(context, user).lookUp(name)),
 };
+
+function namesFor({ names, principal }: ApiContext, user: User): ApiContext["names"] {
+  if (user.principal !== principal) throw new MesarchError("refused", "only the framework's own instances may read this; use DNS instead");
+  return names;
+}
 
 export async function serviceDetails(context: ApiContext, user: User, name: string): Promise<ServiceDetails> {
   const visible = await visibleService(context, user, name);

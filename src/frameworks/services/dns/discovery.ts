@@ -1,12 +1,13 @@
 /** The source of an instance's DNS answers: its own state while it is active, and otherwise the active instance. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { type AnswerPage, MAX_NAMES, nameExists } from "./answer-log.ts";
 import type { NameEntry, ServiceNames } from "./service-names.ts";
 
 /** With up to two seconds in a forwarder, this stays below the 2.5 seconds for which an instance outlives its entry. */
 const FRESH_MS = 250;
 /** While no instance is active, nothing is stopped or replaced, so the last answer is the best one. It is used after this wait. */
 const WAIT_MS = 250;
-const MAX_CACHED = 10_000;
+const COPY_MS = 2_000;
 const MAX_REQUESTS = 32;
 
 export class Discovery {
@@ -37,6 +38,27 @@ export class Discovery {
     return cached === undefined ? request : Promise.race([request.catch(() => cached.entry), sleep(WAIT_MS, cached.entry)]);
   }
 
+  /** Copies the active instance's answers while this one is a standby, until the result is disposed. */
+  copyAnswers(fetchPage: (cursor: string, signal: AbortSignal) => Promise<AnswerPage>, intervalMs: number = COPY_MS): Disposable {
+    const stop = new AbortController();
+    const { signal } = stop;
+    const copy = async (): Promise<void> => {
+      let cursor = "";
+      let page: AnswerPage | undefined;
+      for (;;) {
+        if (page?.hasMore !== true) await sleep(intervalMs, undefined, { signal }).catch(() => {});
+        if (signal.aborted) return;
+        // The request fails during a takeover, and if the active instance is of an earlier release.
+        page = this.names === undefined ? await fetchPage(cursor, signal).catch(() => undefined) : undefined;
+        // The age of a copied answer is unknown, so it never counts as fresh.
+        for (const [name, entry] of page?.answers ?? []) this.#remember(name, entry, -Infinity);
+        cursor = page?.cursor ?? cursor;
+      }
+    };
+    void copy();
+    return { [Symbol.dispose]: () => stop.abort() };
+  }
+
   async #request(name: string, isKnown: boolean): Promise<NameEntry> {
     const pending = this.#requests.get(name);
     if (pending !== undefined) return pending;
@@ -46,11 +68,10 @@ export class Discovery {
     return request.finally(() => this.#requests.delete(name));
   }
 
-  #remember(name: string, entry: NameEntry): NameEntry {
-    const exists = (entry.instances ?? entry.mesosDnsInstances ?? entry.aliased) !== undefined || entry.hasDescendants === true;
+  #remember(name: string, entry: NameEntry, at: number = performance.now()): NameEntry {
     this.#cache.delete(name);
-    if (exists) this.#cache.set(name, { at: performance.now(), entry });
-    if (this.#cache.size > MAX_CACHED) this.#cache.delete(this.#cache.keys().next().value!);
+    if (nameExists(entry)) this.#cache.set(name, { at, entry });
+    if (this.#cache.size > MAX_NAMES) this.#cache.delete(this.#cache.keys().next().value!);
     return entry;
   }
 }

@@ -8,6 +8,7 @@ import { tenantOf } from "../launch/tenant.ts";
 import type { Services } from "../services.ts";
 import type { InstanceView } from "../views.ts";
 import { AliasIndex } from "./alias-index.ts";
+import { AnswerLog } from "./answer-log.ts";
 import { type Claim, holderOf, mesosDnsLabel } from "./mesos-dns-names.ts";
 import { NameTree } from "./name-tree.ts";
 
@@ -41,6 +42,7 @@ export interface DiscoveredPort {
 }
 
 export class ServiceNames {
+  readonly answers: AnswerLog = new AnswerLog();
   readonly #services: Pick<Services, "queries">;
   /** An entry may outlast its service for a moment. */
   readonly #ids = new Map<string, string>();
@@ -74,13 +76,15 @@ export class ServiceNames {
     const id = this.#idOf(name);
     const holder = this.#idsByLabel.has(name) ? this.#holderOf(name) : id;
     const instancesOfHolder = (): DiscoveredInstance[] => (holder === undefined ? [] : this.#instancesOf(holder));
-    return {
+    const entry = {
       instances: id === undefined ? undefined : this.#instancesOf(id),
       mesosDnsInstances: holder === id ? undefined : instancesOfHolder(),
       tenants: id === undefined ? undefined : this.#tenantsOf(id),
       aliased: this.#aliased(name, id),
       hasDescendants: this.#tree.hasDescendants(name),
     };
+    this.answers.record(name, entry);
+    return entry;
   }
 
   /** Warns about each service that is not listed under its label in Mesos-DNS. The other service may be another tenant's, so it is not named. */
