@@ -52,8 +52,9 @@ function noticesBy(code: Notice["code"], running: readonly Instance[], textOf: (
   return groups.map(([message, instances]) => ({ code, message, indexes: instances.map(({ record }) => record.index) }));
 }
 
+/** Without a diagnosis from the agent, a notice would add nothing to the counts. */
 function failingCheckText(instance: Instance): string {
-  const failing = checkResultsOf(instance).find(({ isPassing }) => !isPassing);
+  const failing = instance.diagnosis && checkResultsOf(instance).find(({ isPassing }) => !isPassing);
   if (failing === undefined) return "";
   const { kind, result, remedy } = failing;
   return `the ${kind} check ${instance.wasReady ? "fails" : "has not passed yet"}: ${result}${remedy === undefined ? "" : `. ${remedy}`}`;
