@@ -138,7 +138,7 @@ export const layers: readonly Layer[] = [
   {
     path: "cli",
     imports: [
-      ...[...ADAPTER, ...SERVERS, "core/authorization", "core/election", "core/registry", "core/master/step", "core/agent"],
+      ...[...ADAPTER, ...SERVERS, "core/authorization", "core/election", "core/registry", "core/master/step", "core/agent", "core/validation"],
       ...["master", "master/etcd", "master/zookeeper", "master/assembly", "agent", "agent/util", "agent/assembly", ...AGENT_ADAPTERS],
       ...["sdk", "frameworks/common", "frameworks/routing", "frameworks/services", "frameworks/cron", "ingress", "cli/config", "cli/dev"],
     ],

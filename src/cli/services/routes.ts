@@ -45,7 +45,7 @@ export function defineRouteCommands(command: Command, io: Io): void {
 }
 
 /** Prints the URLs of the changed services. It reads them again, because a certificate may have been issued during the rollout. */
-export async function noteRoutes(client: Client, { routes: reported = [] }: ChangeReport): Promise<void> {
+export async function noteRoutes(client: Client, { routes: reported = [] }: ChangeReport, httpPorts?: ReadonlySet<number>): Promise<void> {
   const ids = [...new Set(reported.map(({ serviceId }) => serviceId))];
   while (ids.length > 0) {
     const batch = ids.splice(0, IDS_PER_REQUEST);
@@ -53,7 +53,8 @@ export async function noteRoutes(client: Client, { routes: reported = [] }: Chan
     // The change has succeeded, whether or not this request does.
     const current = await call(client, { path: `${API}/routes?${query}` }).catch(() => reported.filter(({ serviceId }) => batch.includes(serviceId)));
     for (const { serviceId, url, problem } of current as RouteView[]) {
-      client.note(printable(`${serviceId}: ${url}`));
+      const isHttp = httpPorts?.has(Number(url.split(":").at(-1))) === true;
+      client.note(printable(`${serviceId}: ${isHttp ? url.replace(/^tcp:/, "http:") : url}`));
       if (problem !== undefined) client.note(printable(`warning (${url}): ${problem.message}`));
     }
   }

@@ -35,6 +35,13 @@ for (const when of ["at a start", "at run time"]) {
   });
 }
 
+test("the host * gets the requests for names and addresses without routes of their own", async (t) => {
+  const rig = await openRig(t);
+  await rig.apply({ api: service(["a.test/api", "*.b.test"], await rig.instance("api")), rest: service(["*"], await rig.instance("rest")) });
+  const expected = { "192.0.2.1/x": "rest", localhost: "rest", "b.test": "rest", "x.b.test": "api", "a.test/api": "api", "a.test": 404 };
+  for (const [target, result] of Object.entries(expected)) t.is(await rig.get(target), result, target);
+});
+
 test("only a trusted proxy can set the forwarding headers", async (t) => {
   const rig = await openRig(t, { trustedProxies: ["127.0.0.2/32"] });
   await rig.apply({ web: service(["a.test", "https://tls.test"], await rig.instance("web")) });

@@ -84,3 +84,11 @@ export function documentOf(value: unknown, budget: NodeBudget = new NodeBudget()
     entries: new Map(defined.map(([key, each]) => [key, { keyPosition: undefined, value: child(each) }])),
   };
 }
+
+/** The inverse of `documentOf`. A decimal such as `1.10` or `007` becomes a string, which readers accept as a number too. */
+export function plainValueOf(node: DocumentNode): unknown {
+  if (node.kind === "list") return node.items.map(plainValueOf);
+  if (node.kind === "object") return Object.fromEntries(Array.from(node.entries, ([key, { value }]) => [key, plainValueOf(value)]));
+  const { value, source = String(value) } = node;
+  return value === null || typeof value === "string" || source === String(value) ? value : source;
+}

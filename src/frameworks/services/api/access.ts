@@ -221,7 +221,9 @@ async function authorizeLaunch(user: User, app: App): Promise<Owner> {
   } catch (error) {
     if (!(error instanceof MesarchError) || error.code !== "refused") throw error;
     const needsRole = isStateful(app) && app.role === undefined;
-    const remedy = needsRole ? "Set the field role to one of your own roles, because volumes need a reservation." : error.remedy;
+    const remedy = needsRole
+      ? "Set the field role to one of your own roles, because volumes need a reservation. In a Compose file, add x-mesarch: { role: NAME }."
+      : error.remedy;
     throw new MesarchError("refused", `${app.id}: ${error.message}`, { remedy, cause: error });
   }
 }

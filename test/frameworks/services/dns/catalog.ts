@@ -12,13 +12,13 @@ export class Catalog {
   names = this.#load();
 
   /** Returns the address of its instance. `isReleased` stands for a service that e87e5cc9 created. */
-  define(id: string, principal = "", { isReleased = false } = {}): string {
+  define(id: string, principal = "", { isReleased = false, isReady = true, aliases = undefined } = {}): string {
     const hostAddress = `10.0.0.${++this.#created}`;
     const ports = [{ name: "http_api", protocol: "tcp", hostPort: 31_000 }];
-    const instance = { index: 0, phase: "running", isReady: true, hostAddress, addresses: [], ports };
+    const instance = { index: 0, phase: "running", isReady, hostAddress, addresses: [], ports };
     const createdAt = isReleased ? undefined : new Date(this.#created).toISOString();
     this.names.checkFree([id]);
-    this.#services.set(id, { owner: { principal }, app: { networks: [] }, instance, createdAt });
+    this.#services.set(id, { owner: { principal }, app: { networks: [], aliases }, instance, createdAt });
     this.#listener({ type: "service", change: "defined", id });
     return hostAddress;
   }

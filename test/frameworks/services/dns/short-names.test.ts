@@ -39,3 +39,26 @@ test("the services of a defined group find each other, even if an admin defined 
   t.is(await clientIn(catalog, "/shop/web", "ann")("db"), db);
   t.is(await clientIn(catalog, "/shop/db", "admin")("web"), web);
 });
+
+test("an alias is a short name for its own tenant only, and follows the definition", async (t) => {
+  const catalog = new Catalog();
+  const own = catalog.define("/shop/my-db", "ann", { aliases: ["my_db", "sql"] });
+  const web = catalog.define("/shop/web", "ann");
+  catalog.define("/shop/sql", "eve", { aliases: ["my_db", "web", "cache"] });
+  catalog.takeOver();
+  const find = clientIn(catalog, "/shop/web", "ann");
+  t.deepEqual(await Promise.all(["My_DB", "0.my_db", "sql", "web", "cache"].map((name) => find(name))), [own, own, own, web, "NXDOMAIN"]);
+  const changed = catalog.define("/shop/my-db", "ann", { aliases: ["sql"] });
+  t.deepEqual([await find("my_db"), await find("sql")], ["NXDOMAIN", changed]);
+  catalog.remove("/shop/my-db");
+  t.is(await find("sql"), "NXDOMAIN");
+});
+
+test("an alias leads to instances that are not ready only while it has no ready one", async (t) => {
+  const catalog = new Catalog();
+  const find = clientIn(catalog, "/shop/web", "ann");
+  const starting = catalog.define("/shop/a", "ann", { aliases: ["broker"], isReady: false });
+  t.deepEqual([await find("broker"), await find("a")], [starting, "NOERROR"]);
+  const ready = catalog.define("/shop/b", "ann", { aliases: ["broker"] });
+  t.is(await find("broker"), ready);
+});

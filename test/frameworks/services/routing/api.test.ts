@@ -44,7 +44,7 @@ test("a tenant claims only what is granted to it, and may keep its routes when t
   await succeed("PUT /mesarch/v1/grants/pay.shop.example", { principal: "bob" });
   await succeed("PUT /mesarch/v1/grants/7000-7009", { principal: "ann" });
   t.like(await call("PUT /mesarch/v1/grants/7009", { principal: "bob" }), { code: "conflict" });
-  for (const route of [{ host: "myshop.example" }, { host: "*.example" }, { host: "x.pay.shop.example" }, { publicPort: 7010 }]) {
+  for (const route of [{ host: "myshop.example" }, { host: "*.example" }, { host: "*" }, { host: "x.pay.shop.example" }, { publicPort: 7010 }]) {
     t.like(await call(APPLY, routed("web", route), "ann"), { code: "refused" });
   }
   const web = routed("web", { host: "shop.example" }, { host: "*.shop.example" }, { publicPort: 7009 });

@@ -1,0 +1,59 @@
+/** Reads `depends_on` and `links`, which connect the services of a project. */
+import type { Field } from "../../frameworks/common/documents/field.ts";
+import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
+import type { Draft } from "./draft.ts";
+import { addAlias } from "./networks.ts";
+import { entriesOf } from "./report.ts";
+import { idPartOf } from "./values.ts";
+
+type Drafts = ReadonlyMap<string, Draft>;
+/** The services that one service depends on, each with the place that says so. */
+type Edges = Map<Draft, Field>;
+
+/** `drafts` has the services of the active profiles. Those whose completion is awaited become release steps. */
+export function readDependencies(drafts: Drafts): void {
+  const graph = new Map(drafts.values().map((draft) => [draft, edgesOf(draft, drafts)]));
+  const finished = new Set<Draft>();
+  const visit = (draft: Draft, path: readonly Draft[]): void => {
+    if (finished.has(draft)) return;
+    for (const [next, field] of graph.get(draft)!) {
+      if (path.includes(next)) {
+        const cycle = [...path.slice(path.indexOf(next)), next].map(({ name }) => name).join(" -> ");
+        draft.project.report.refuse(field, `completes the cycle ${cycle}`, "Remove one of these dependencies.");
+      } else visit(next, [...path, next]);
+    }
+    finished.add(draft);
+  };
+  for (const [draft, edges] of graph) {
+    visit(draft, [draft]);
+    draft.fields["dependencies"] = Array.from(edges.keys(), ({ name }) => idPartOf(name));
+  }
+}
+
+function edgesOf({ keys, project: { report } }: Draft, drafts: Drafts): Edges {
+  const edges: Edges = new Map();
+  const add = (name: string, field: Field): Draft => {
+    const other = drafts.get(name) ?? field.refuse(`there is no active service ${name}`, "Correct the name, or enable its profile with --profile.");
+    edges.set(other, field);
+    return other;
+  };
+  const readEntry = (name: string, field: Field): void =>
+    report.object(field, (entry) => {
+      const condition = entry.get("condition")?.oneOf(["service_started", "service_healthy", "service_completed_successfully"]);
+      if (entry.flag("restart") === true) entry.withoutEffect("restart", "After an update of the dependency, run mesarch service restart.");
+      if (entry.flag("required") === false && !drafts.has(name)) return;
+      const other = add(name, field);
+      if (condition === "service_completed_successfully") other.kind = "step";
+      const hasCheck = ["healthcheck.test", "x-mesarch.healthChecks"].some((path) => fieldAt(other.keys.self, path) !== undefined);
+      if (condition === "service_healthy" && !hasCheck) {
+        report.warn(field, `waits only until ${name} runs, because the HEALTHCHECK of an image is not used`, `Give ${name} a healthcheck.`);
+      }
+    });
+  for (const [name, field] of keys.read("depends_on", entriesOf) ?? []) report.attempt(() => readEntry(name, field));
+  keys.list("links", (entry) => {
+    const [name = "", alias] = entry.string().split(":");
+    const other = add(name, entry);
+    if (alias !== undefined) addAlias(other, entry, alias);
+  });
+  return edges;
+}

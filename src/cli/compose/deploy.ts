@@ -1,0 +1,107 @@
+/** Reads how many instances a service has, where they run, and how they are restarted and updated. */
+import type { Field } from "../../frameworks/common/documents/field.ts";
+import { limits } from "../../frameworks/services/definitions/limits.ts";
+import type { Draft } from "./draft.ts";
+import type { Keys } from "./report.ts";
+import { readCount, readSeconds } from "./values.ts";
+
+const PAUSE_DEADLINE_SECONDS = 600;
+const RUN_ONCE = "To run it once for each release, set deploy.mode to replicated-job, or await it with service_completed_successfully.";
+
+export function readMode(draft: Draft, deploy: Keys | undefined): void {
+  deploy?.read("mode", (field) => {
+    const mode = field.oneOf(["replicated", "global", "replicated-job"]);
+    if (mode === "global" && draft.kind === "step") field.refuse("cannot be global, because other services await its completion", "Remove it.");
+    if (mode !== "replicated") draft.kind = mode === "global" ? "global" : "step";
+  });
+  const readReplicas = (field: Field): number => {
+    const count = field.integer({ max: limits.instances });
+    if (draft.kind === "replicated" || count === 1) return count;
+    return field.refuse(`must be 1, because the service runs once ${draft.kind === "step" ? "for each release" : "on each host"}`, "Remove it.");
+  };
+  const replicas = deploy?.read("replicas", readReplicas);
+  const scale = draft.keys.read("scale", readReplicas);
+  draft.replicas = replicas ?? scale ?? 1;
+  if (scale !== undefined && scale !== draft.replicas)
+    draft.project.report.refuse(draft.keys.require("scale"), "contradicts deploy.replicas", "Remove it.");
+  Object.assign(draft.fields, { replicated: { instances: draft.replicas }, global: { everyHost: true }, step: { releaseStep: true } }[draft.kind]);
+}
+
+/** The framework restarts every instance that ends. That suits a server whatever its policy, but must not repeat a one-off command. */
+export function readRestart(draft: Draft, deploy: Keys | undefined): void {
+  const { keys, project } = draft;
+  const isServer = ["ports", "expose", "healthcheck"].some((key) => keys.get(key) !== undefined);
+  const check = (field: Field, choices: readonly string[]): void => {
+    const policy = /^on-failure:\d+$/.test(field.string()) ? "on-failure" : field.oneOf(choices);
+    const isNever = policy === "no" || policy === "none";
+    if (draft.kind === "step") {
+      if (!isNever) project.report.warn(field, "a release step that fails is not repeated", "Let it wait for its dependencies with service_healthy.");
+    } else if (isNever && !isServer) field.refuse("the service would be started again whenever it ends", `${RUN_ONCE} Otherwise remove this key.`);
+    else if (isNever || policy === "on-failure") project.report.warn(field, "the service is restarted after any exit, without a limit", RUN_ONCE);
+  };
+  keys.read("restart", (field) => field.isEmpty || check(field, ["no", "always", "on-failure", "unless-stopped"]));
+  deploy?.object("restart_policy", (policy) => {
+    policy.read("condition", (field) => check(field, ["none", "on-failure", "any", "always", "unless-stopped"]));
+    draft.fields["backoffSeconds"] = policy.read("delay", readSeconds);
+    for (const key of ["max_attempts", "window"]) policy.withoutEffect(key, "Restarts continue, with a growing delay.");
+  });
+}
+
+export function readPlacement(draft: Draft, placement: Keys): void {
+  draft.constraints.push(...placement.list("constraints", (entry) => readConstraint(draft, entry)));
+  placement.list("preferences", (entry) => {
+    const label = draft.project.report.object(entry, (keys) => keys.require("spread"));
+    if (draft.kind === "replicated") draft.constraints.push([attributeOf(label, label.string()), "GROUP_BY"]);
+  });
+  const most = placement.read("max_replicas_per_node", readCount);
+  if (most && draft.kind === "replicated") draft.constraints.push(["hostname", "MAX_PER", String(most)]);
+}
+
+function readConstraint({ project }: Draft, entry: Field): string[] | undefined {
+  const [name = "", operator, value = ""] = entry
+    .string()
+    .split(/(==|!=|=)/)
+    .map((part) => part.trim());
+  if (value === "") entry.refuse("is not a valid constraint", "Write it like node.labels.disk == ssd.");
+  if (name === "node.platform.os" && (value === "linux") === (operator !== "!=")) return undefined;
+  if (name === "node.role") {
+    project.report.warn(entry, "has no effect, because all agents have the same role", "Choose hosts with node.hostname or node.labels.");
+    return undefined;
+  }
+  const attribute = attributeOf(entry, name);
+  return operator === "!=" ? [attribute, "UNLIKE", value.replaceAll(/[\\^$.*+?()[\]{}|]/g, "\\$&")] : [attribute, "IS", value];
+}
+
+function attributeOf(field: Field, name: string): string {
+  const attribute = name === "node.hostname" ? "hostname" : /^(?:node|engine)\.labels\.(.+)$/.exec(name)?.[1];
+  return attribute ?? field.refuse(`agents have no ${name}`, "Use node.hostname, or node.labels.NAME for one of their --attributes.");
+}
+
+/** Call this after the volumes and the network have been read. `update` is undefined without `update_config`. */
+export function readUpdates(draft: Draft, update: Keys | undefined): void {
+  const { fields } = draft;
+  const isStateful = draft.volumes.some((volume) => "persistent" in volume);
+  const order = update?.read("order", (field) => {
+    const given = field.oneOf(["start-first", "stop-first"]);
+    if (given === "stop-first" || (!isStateful && draft.kind !== "global")) return given;
+    draft.project.report.warn(field, "has no effect", "The old instance must first release its volume or host.");
+    return "stop-first";
+  });
+  const action = update?.read("failure_action", (field) => field.oneOf(["pause", "continue", "rollback"]));
+  if (action === "rollback") fields["autoRollback"] = true;
+  else if (update !== undefined && action !== "continue") fields["progressDeadlineSeconds"] = PAUSE_DEADLINE_SECONDS;
+  const waits = ["delay", "monitor"].flatMap((key) => update?.read(key, readSeconds) ?? []);
+  if (waits.length > 0) fields["minReadySeconds"] = Math.max(...waits);
+  update?.withoutEffect("max_failure_ratio", "An update continues only while its new instances become ready.");
+  if (draft.kind !== "replicated") return update?.withoutEffect("parallelism", "A global service updates a tenth of its hosts at a time.");
+
+  const stopsFirst = order === undefined ? isStateful || draft.isExclusive : order === "stop-first";
+  if (update === undefined && (isStateful || !stopsFirst)) return;
+  const replicas = Math.max(draft.replicas, 1);
+  const batch = Math.min(replicas, (update?.read("parallelism", readCount) ?? 1) || replicas);
+  // The framework rounds up, so 2 of 3 is 0.6666.
+  const share = (count: number): number => Math.floor((count / replicas) * 1e4) / 1e4;
+  fields["upgradeStrategy"] = stopsFirst
+    ? { minimumHealthCapacity: share(replicas - batch), maximumOverCapacity: 0 }
+    : { minimumHealthCapacity: 1, maximumOverCapacity: share(batch) };
+}

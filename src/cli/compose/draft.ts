@@ -1,0 +1,68 @@
+/** What the readers of a project's services share, and the definition that they complete for each service. */
+import { parseDockerParameters } from "../../core/validation/docker/parameters.ts";
+import type { Field } from "../../frameworks/common/documents/field.ts";
+import type { Image, MountedFile, Volume } from "../../frameworks/services/definitions/app.ts";
+import type { Variables } from "./interpolate.ts";
+import { entriesOf, type Keys, type Report } from "./report.ts";
+import type { ReadLocal } from "./sources.ts";
+
+export interface Project {
+  /** The id of its group, without a slash. */
+  readonly name: string;
+  /** The top-level keys. */
+  readonly keys: Keys;
+  readonly variables: Variables;
+  readonly read: ReadLocal;
+  readonly report: Report;
+  readonly network: string;
+  readonly publishes: boolean;
+  /** The cluster is on loopback, so names below `localhost` lead to its ingress. */
+  readonly isLocal: boolean;
+  /** The values to store, by the names of the secrets. */
+  readonly secrets: Map<string, Uint8Array>;
+  /** The first service that uses each volume or public port. */
+  readonly volumeUsers: Map<string, string>;
+  readonly portUsers: Map<number, string>;
+  /** The public TCP ports that probably carry HTTP. */
+  readonly httpPorts: Set<number>;
+}
+
+export class Draft {
+  readonly project: Project;
+  /** The name in the Compose file. */
+  readonly name: string;
+  readonly keys: Keys;
+  /** The top-level fields of the definition that have no property below. */
+  readonly fields: Record<string, unknown> = {};
+  readonly parameters: Image["parameters"][number][] = [];
+  readonly volumes: Volume[] = [];
+  files: readonly MountedFile[] = [];
+  readonly constraints: string[][] = [];
+  readonly aliases = new Set<string>();
+  /** Decisions that the user should know of. */
+  readonly notes: string[] = [];
+  kind: "replicated" | "global" | "step" = "replicated";
+  replicas = 1;
+  usesHostNetwork = false;
+  /** An old and a new instance on one host would use the same files or ports. */
+  isExclusive = false;
+
+  constructor(project: Project, name: string, keys: Keys) {
+    this.project = project;
+    this.name = name;
+    this.keys = keys;
+  }
+
+  /** Adds an option of `docker run`. If agents would reject it, the error is reported at `field`. */
+  addParameter(field: Field, key: string, value: string = field.string()): void {
+    const parsed = parseDockerParameters([{ key, value }]);
+    if (!parsed.ok) field.refuse(parsed.error.replace(`Parameter ${key} of DockerInfo `, ""), "Correct or remove it.");
+    if (!this.parameters.some((each) => each.key === key && each.value === value)) this.parameters.push({ key, value });
+  }
+
+  /** Returns the entry `name` of a top-level section, such as `volumes`. */
+  declared(section: string, reference: Field, name: string = reference.string()): Field {
+    const found = this.project.keys.read(section, (field) => new Map(entriesOf(field)).get(name));
+    return found ?? reference.refuse(`${name} is not declared`, `Add it to the top-level ${section}.`);
+  }
+}

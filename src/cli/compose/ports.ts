@@ -1,0 +1,53 @@
+/** Parses `ports` and `expose`. */
+import { ipVersion } from "../../core/model/ip-address.ts";
+import type { Field } from "../../frameworks/common/documents/field.ts";
+import type { Keys, Report } from "./report.ts";
+
+export interface ComposePort {
+  readonly field: Field;
+  readonly target: number;
+  /** The size of the range that begins at `target`. */
+  readonly count: number;
+  /** Undefined if Docker would choose it. */
+  readonly published: number | undefined;
+  /** Empty for all addresses. */
+  readonly hostIp: string;
+  readonly protocol: string;
+}
+
+export function readPort(field: Field, report: Report): ComposePort {
+  if (field.node.kind === "object") return report.object(field, readLongSyntax);
+  const [addresses = "", protocol] = field.string().split("/");
+  const [target = "", published, ...host] = addresses.split(":").reverse();
+  return portOf(field, target, published, host.reverse().join(":"), protocol);
+}
+
+function readLongSyntax(keys: Keys): ComposePort {
+  keys.ignore("name", "app_protocol");
+  if (keys.get("mode")?.oneOf(["host", "ingress"]) === "host")
+    keys.withoutEffect("mode", "Only the ingress publishes ports; or use network_mode: host.");
+  const [published, hostIp, protocol] = ["published", "host_ip", "protocol"].map((key) => keys.get(key)?.string());
+  return portOf(keys.self, keys.require("target").string(), published, hostIp, protocol);
+}
+
+function portOf(field: Field, targets: string, published: string = "", address: string = "", protocol: string = "tcp"): ComposePort {
+  const refuse = (): never => field.refuse("is not a valid port", 'Write "[[IP:]PUBLISHED:]TARGET[/udp]", and check that its variables are set.');
+  const inner = rangeOf(targets) ?? refuse();
+  const outer = published === "" || published === "0" ? undefined : (rangeOf(published) ?? refuse());
+  const hostIp = address.replace(/^\[(.*)\]$/, "$1");
+  if ((hostIp !== "" && ipVersion(hostIp) === undefined) || !/^(?:tcp|udp|sctp)$/i.test(protocol)) refuse();
+  if (outer !== undefined && inner.count > 1 && inner.count !== outer.count) refuse();
+  return {
+    field,
+    target: inner.first,
+    count: inner.count,
+    published: outer?.first,
+    hostIp: hostIp === "0.0.0.0" || hostIp === "::" ? "" : hostIp,
+    protocol: protocol.toLowerCase(),
+  };
+}
+
+function rangeOf(text: string): { readonly first: number; readonly count: number } | undefined {
+  const [first = 0, last = first] = /^\d{1,5}(?:-\d{1,5})?$/.test(text) ? text.split("-").map(Number) : [];
+  return first >= 1 && first <= last && last <= 65_535 ? { first, count: last - first + 1 } : undefined;
+}

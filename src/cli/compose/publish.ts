@@ -1,0 +1,96 @@
+/** Decides which ports of a service get a route in the ingress, and notes the decision for each. */
+import { isLoopback } from "../../core/model/host-port.ts";
+import type { Field } from "../../frameworks/common/documents/field.ts";
+import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
+import { limits } from "../../frameworks/services/definitions/limits.ts";
+import { readRoutes } from "../../frameworks/services/definitions/read-routes.ts";
+import { ANY_HOST, type Route, routeKey } from "../../frameworks/services/definitions/routes.ts";
+import type { Port } from "../../frameworks/services/definitions/app.ts";
+import type { Draft } from "./draft.ts";
+import { type ComposePort, readPort } from "./ports.ts";
+import { idPartOf } from "./values.ts";
+
+/** A Compose file does not say which ports speak HTTP. These get an http URL, and on a local cluster a name below `localhost`. */
+const USUAL_HTTP_PORTS: readonly number[] = [80, 3000, 4000, 5000, 8000, 8080];
+/** Many files publish 8080, but on the hosts of the ingress that port belongs to the services framework. */
+const API_PORT = { taken: 8080, replacement: 18_080 } as const;
+
+/** Sets the routes, and returns the ports to declare. */
+export function readPorts(draft: Draft): Pick<Port, "containerPort">[] {
+  const { keys, project } = draft;
+  const ports = keys.list("ports", (entry) => readPort(entry, project.report));
+  const exposed = keys.list("expose", (entry) => readPort(entry, project.report));
+  const explicit = fieldAt(keys.self, "x-mesarch.routes");
+  // Even an empty list keeps labels from publishing anything.
+  draft.fields["routes"] = [];
+  if (draft.usesHostNetwork || draft.kind === "step") {
+    if (explicit?.isEmpty === false)
+      project.report.refuse(explicit, "a release step or a service on the host's network cannot have routes", "Remove them.");
+    if (draft.usesHostNetwork) draft.notes.push("public: every port that it opens, on its host's addresses (network_mode: host)");
+    return [];
+  }
+  const numbers = [...new Set([...ports, ...exposed].flatMap(({ target, protocol }) => (protocol === "tcp" ? [target] : [])))].slice(0, limits.ports);
+  const wanted =
+    explicit === undefined ? publishedRoutes(draft, ports) : (project.report.attempt(() => explicitRoutes(explicit, numbers, ports)) ?? []);
+  const routes = [...new Map(wanted.map((route) => [routeKey(route), route])).values()];
+  draft.fields["routes"] = routes;
+  for (const route of routes) draft.notes.push(`public: port ${route.port}, ${describeRoute(route)}`);
+  for (const port of ports) {
+    const { target, count, protocol } = port;
+    if (protocol === "tcp" && routes.some((route) => route.port === target)) continue;
+    const reason = obstacleOf(port) ?? (explicit === undefined ? "add --publish or x-mesarch.routes to publish it" : "x-mesarch.routes omits it");
+    draft.notes.push(`private: port ${target}${count > 1 ? `-${target + count - 1}` : ""}${protocol === "tcp" ? "" : `/${protocol}`} (${reason})`);
+  }
+  return numbers.map((containerPort) => ({ containerPort }));
+}
+
+/** Returns the reason why `--publish` leaves the port private. */
+function obstacleOf({ hostIp, protocol, count, target, published = target }: ComposePort): string | undefined {
+  if (hostIp !== "") return `the file publishes it only on ${hostIp}`;
+  if (protocol !== "tcp") return "the ingress forwards only TCP";
+  if (count > limits.routes) return `a service can have ${limits.routes} routes`;
+  return published === 443 ? "the ingress serves HTTPS itself; give the HTTP port a route with tls in x-mesarch.routes" : undefined;
+}
+
+function publishedRoutes({ name, project, notes }: Draft, ports: readonly ComposePort[]): Route[] {
+  const eligible = project.publishes ? ports.filter((port) => obstacleOf(port) === undefined) : [];
+  const routes = eligible.flatMap(({ field, target, count, published = target }) =>
+    Array.from({ length: count }, (_, offset): Route => {
+      const [port, wanted] = [target + offset, published + offset];
+      const publicPort = wanted === API_PORT.taken ? API_PORT.replacement : wanted;
+      if (publicPort !== wanted) notes.push(`port ${wanted} of the hosts belongs to the cluster's API, so the ingress uses ${publicPort}`);
+      const user = `port ${port} of ${name}`;
+      const first = project.portUsers.get(publicPort) ?? user;
+      project.portUsers.set(publicPort, first);
+      if (first !== user) project.report.refuse(field, `the public port ${publicPort} already leads to ${first}`, "Publish it on another port.");
+      if (isUsuallyHttp(port, wanted)) project.httpPorts.add(publicPort);
+      return publicPort === 80 ? { host: ANY_HOST, port } : { publicPort, port };
+    }),
+  );
+  const web = project.isLocal ? eligible.find(({ target, published = target }) => isUsuallyHttp(target, published)) : undefined;
+  return web === undefined ? routes : [{ host: `${idPartOf(name)}.${project.name}.localhost`, port: web.target }, ...routes];
+}
+
+function isUsuallyHttp(target: number, published: number): boolean {
+  return USUAL_HTTP_PORTS.includes(target) || USUAL_HTTP_PORTS.includes(published);
+}
+
+/** A route without a port leads to the first of `numbers`. */
+function explicitRoutes(field: Field, numbers: readonly number[], ports: readonly ComposePort[]): Route[] {
+  const declared = numbers.map((containerPort): Port => ({ containerPort, protocol: "tcp", labels: {}, servicePort: 0 }));
+  const routes = readRoutes(field, { networks: [{ mode: "container" }], ports: declared });
+  if (routes === undefined) return field.refuse("is not a list of routes", "Write it like [{ host: shop.example }].");
+  return routes.map(({ portIndex = 0, ...route }) => {
+    const port = Number(route.port ?? numbers[portIndex]);
+    const entries = ports.filter(({ target, count, protocol }) => protocol === "tcp" && port >= target && port < target + count);
+    if (entries.length > 0 && entries.every(({ hostIp }) => isLoopback(hostIp))) {
+      field.refuse(`would publish port ${port}, which ports restricts to loopback`, "Remove the address from ports, or remove the route.");
+    }
+    return { ...route, port };
+  });
+}
+
+function describeRoute(route: Route): string {
+  if (route.host === undefined) return `on TCP port ${route.publicPort} of the ingress`;
+  return route.host === ANY_HOST ? "on the HTTP port of the ingress" : `at ${routeKey(route)}`;
+}

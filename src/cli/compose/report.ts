@@ -1,0 +1,140 @@
+/** Collects the problems of a Compose project, so that the user sees all of them in one run. */
+import { DocumentError, type Problem } from "../../frameworks/common/documents/document.ts";
+import { Field } from "../../frameworks/common/documents/field.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { printable } from "../../util/base/printable.ts";
+import { nearest } from "../../util/base/suggest.ts";
+import type { SourcePosition } from "./sources.ts";
+
+export class Report {
+  readonly errors: Problem[] = [];
+  readonly warnings: Problem[] = [];
+
+  /** Records the `DocumentError` that `read` throws, and then returns undefined. */
+  attempt<T>(read: () => T): T | undefined {
+    try {
+      return read();
+    } catch (error) {
+      if (!(error instanceof DocumentError)) throw error;
+      this.errors.push(error.problem);
+      return undefined;
+    }
+  }
+
+  refuse(field: Field, message: string, remedy: string): void {
+    this.attempt(() => field.refuse(message, remedy));
+  }
+
+  /** Unlike `Field.warn`, this keeps any number of warnings. */
+  warn({ path, node }: Field, message: string, remedy: string): void {
+    this.warnings.push({ field: path, position: node.position, message, remedy });
+  }
+
+  /** Reads the entries of a list, and leaves out those that are refused. */
+  list<T>(field: Field, read: (entry: Field) => T): NonNullable<T>[] {
+    return field
+      .list(Infinity)
+      .map((entry) => this.attempt(() => read(entry)))
+      .filter((each) => each !== undefined && each !== null);
+  }
+
+  /** Reads an object, and then refuses each key that `read` did not ask for, except those that begin with `x-`. */
+  object<T>(field: Field, read: (keys: Keys) => T): T {
+    const keys = new Keys(field, this);
+    const result = read(keys);
+    keys.refuseUnknown();
+    return result;
+  }
+
+  /** Throws "invalid" with all errors, if there are any. */
+  check(): void {
+    const lines = describeProblems(this.errors);
+    if (lines.length === 0) return;
+    throw new MesarchError("invalid", lines.length === 1 ? lines[0]! : [`there are ${lines.length} problems:`, ...lines].join("\n  "));
+  }
+}
+
+/** The keys of one object. A key whose value is null counts as absent. */
+export class Keys {
+  readonly self: Field;
+  readonly #report: Report;
+  readonly #fields: ReadonlyMap<string, Field>;
+  readonly #known = new Set<string>();
+
+  constructor(self: Field, report: Report) {
+    this.self = self;
+    this.#report = report;
+    this.#fields = new Map(isNull(self) ? [] : self.entries(Infinity));
+  }
+
+  get(name: string): Field | undefined {
+    this.#known.add(name);
+    return this.#fields.get(name);
+  }
+
+  require(name: string): Field {
+    return this.get(name) ?? this.self.refuse(`needs ${name}`, "Add it.");
+  }
+
+  /** Returns undefined if the key is absent or its value is refused. */
+  read<T>(name: string, read: (field: Field) => T): T | undefined {
+    const field = this.get(name);
+    return field && this.#report.attempt(() => read(field));
+  }
+
+  list<T>(name: string, read: (entry: Field) => T): NonNullable<T>[] {
+    return this.read(name, (field) => this.#report.list(field, read)) ?? [];
+  }
+
+  object<T>(name: string, read: (keys: Keys) => T): T | undefined {
+    return this.read(name, (field) => this.#report.object(field, read));
+  }
+
+  flag(name: string): boolean | undefined {
+    return this.read(name, (field) => field.boolean());
+  }
+
+  /** Only for keys that change neither what runs nor what is exposed. */
+  ignore(...names: readonly string[]): void {
+    for (const name of names) this.#known.add(name);
+  }
+
+  unsupported(name: string, remedy: string): void {
+    this.read(name, (field) => field.isEmpty || field.refuse("is not supported", remedy));
+  }
+
+  withoutEffect(name: string, explanation: string): void {
+    this.read(name, (field) => this.#report.warn(field, "has no effect", explanation));
+  }
+
+  refuseUnknown(): void {
+    for (const [name, field] of this.#fields) {
+      if (this.#known.has(name)) continue;
+      const meant = nearest(name.slice(0, 64), this.#known);
+      if (name === "x-mesarch") this.#report.refuse(field, "has no meaning here", "Move it to a service, a volume or the top level.");
+      else if (!name.startsWith("x-") || meant === "x-mesarch") {
+        this.#report.refuse(field, "is not a known key", meant ? `Did you mean ${meant}?` : "Check its indentation, or remove it.");
+      }
+    }
+  }
+}
+
+export function isNull({ node }: Pick<Field, "node">): boolean {
+  return node.kind === "scalar" && node.value === null;
+}
+
+/** Unlike `Field.entries`, this includes the entries without a value, as in `volumes: { data: }`. */
+export function entriesOf(field: Field): [name: string, value: Field][] {
+  if (field.node.kind !== "object") return field.entries(Infinity);
+  return Array.from(field.node.entries, ([name, { value }]) => [name, new Field(value, `${field.path}.${name}`)]);
+}
+
+/** Returns one line for each problem, in the order of the files: `compose.yaml:4:5: services.web.build: …`. */
+export function describeProblems(problems: readonly Problem[]): string[] {
+  const lines = problems.map(({ field, position, message, remedy }) => {
+    const { file, line, column } = (position ?? {}) as Partial<SourcePosition>;
+    const location = [file, line, column].filter(Boolean).join(":");
+    return printable(`${[location, field, message].filter(Boolean).join(": ")}. ${remedy}`);
+  });
+  return [...new Set(lines)].sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+}

@@ -1,0 +1,129 @@
+/** Translates one service of a Compose file into a definition. */
+import { DocumentError, documentOf, type DocumentNode, plainValueOf, type Problem } from "../../frameworks/common/documents/document.ts";
+import { Field } from "../../frameworks/common/documents/field.ts";
+import { readApp } from "../../frameworks/services/definitions/read-app.ts";
+import type { Json } from "../../frameworks/services/definitions/write-app.ts";
+import { checkLaunchable } from "../../frameworks/services/launch/launchable.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { readMode, readPlacement, readRestart, readUpdates } from "./deploy.ts";
+import type { Draft } from "./draft.ts";
+import { readFileReferences } from "./files.ts";
+import { readHealthCheck } from "./health.ts";
+import { merge } from "./merge.ts";
+import { readNetwork } from "./networks.ts";
+import { readParameters } from "./parameters.ts";
+import { readImage, readProcess } from "./process.ts";
+import { readPorts } from "./publish.ts";
+import { Keys } from "./report.ts";
+import { readResources } from "./resources.ts";
+import { idPartOf } from "./values.ts";
+import { readVolumes } from "./volumes.ts";
+
+/** The fields that `x-mesarch` cannot set, each with the Compose key that does. */
+const COMPOSE_KEYS: Readonly<Record<string, string>> = {
+  id: "the service's name",
+  args: "command",
+  instances: "deploy.replicas",
+  everyHost: "deploy.mode",
+  cpus: "deploy.resources",
+  mem: "deploy.resources",
+  resourceLimits: "deploy.resources",
+  container: "image, volumes and ports",
+  networks: "the top-level x-mesarch.network",
+};
+
+export function translateService(draft: Draft): Json {
+  const { keys, project } = draft;
+  const errorsBefore = project.report.errors.length;
+  const image = readImage(draft);
+  const deploy = keys.read("deploy", (field) => new Keys(field, project.report));
+  readMode(draft, deploy);
+  readProcess(draft);
+  readParameters(draft);
+  readResources(draft, deploy);
+  readRestart(draft, deploy);
+  deploy?.object("placement", (placement) => readPlacement(draft, placement));
+  readNetwork(draft);
+  readVolumes(draft);
+  readFileReferences(draft, "configs");
+  readFileReferences(draft, "secrets");
+  const portMappings = readPorts(draft);
+  readHealth(draft);
+  readRestOfDeploy(draft, deploy);
+  const extension = keys.read("x-mesarch", (field) => readExtension(draft, field));
+  keys.refuseUnknown();
+
+  const { fields, parameters, volumes, files, constraints, aliases } = draft;
+  const translated = documentOf(
+    withoutEmpty({
+      id: idPartOf(draft.name),
+      container: withoutEmpty({ docker: withoutEmpty({ ...image, parameters }), volumes, portMappings }),
+      ...fields,
+      aliases: [...aliases],
+      constraints,
+      files,
+      secrets: Object.fromEntries(files.flatMap(({ secret }) => (secret === undefined ? [] : [[secret, { source: secret }]]))),
+    }),
+  );
+  const definition = (extension && merge(translated, extension, [])) ?? translated;
+  // An incomplete definition would only repeat the errors in other words.
+  if (project.report.errors.length === errorsBefore) validate(draft, definition);
+  return plainValueOf(definition) as Json;
+}
+
+function readHealth({ keys, fields, project }: Draft): void {
+  keys.object("healthcheck", (health) => {
+    const check = readHealthCheck(health);
+    fields["healthChecks"] = check && [check];
+    if (health.get("test") !== undefined || health.flag("disable") === true) return;
+    project.report.warn(health.self, "has no test, and the HEALTHCHECK of an image is not used", "Copy the image's command into test.");
+  });
+}
+
+function readRestOfDeploy(draft: Draft, deploy: Keys | undefined): void {
+  const update = deploy?.read("update_config", (field) => new Keys(field, draft.project.report));
+  readUpdates(draft, update);
+  update?.refuseUnknown();
+  deploy?.withoutEffect("rollback_config", "A rollback follows the update_config of the version that it restores.");
+  deploy?.withoutEffect("labels", "Move them to the service's labels.");
+  if (deploy?.read("endpoint_mode", (field) => field.oneOf(["vip", "dnsrr"])) === "vip") {
+    deploy.withoutEffect("endpoint_mode", "The service's name resolves to the addresses of its instances.");
+  }
+  deploy?.refuseUnknown();
+}
+
+/** Returns the fields of `x-mesarch` to merge into the definition. Its routes have been read with the ports. */
+function readExtension({ project }: Draft, field: Field): DocumentNode {
+  const entries = field.entries(Infinity).filter(([name]) => name !== "routes");
+  for (const [name, value] of entries) {
+    if (Object.hasOwn(COMPOSE_KEYS, name)) project.report.refuse(value, "cannot be set here", `Use ${COMPOSE_KEYS[name]}.`);
+  }
+  return {
+    kind: "object",
+    position: undefined,
+    entries: new Map(entries.map(([name, { node }]) => [name, { keyPosition: node.position, value: node }])),
+  };
+}
+
+/** An empty `routes` or `portDefinitions` differs from none. */
+function withoutEmpty(fields: Json): Json {
+  const isEmpty = (value: unknown): boolean => typeof value === "object" && value !== null && Object.keys(value).length === 0;
+  return Object.fromEntries(Object.entries(fields).filter(([name, value]) => name === "routes" || name === "portDefinitions" || !isEmpty(value)));
+}
+
+/** Applies the framework's own checks, so that their errors have positions. Only the values from `x-mesarch` have one of their own. */
+function validate({ keys: { self }, project }: Draft, definition: DocumentNode): void {
+  const field = new Field(definition);
+  const located = (problem: Problem): Problem =>
+    problem.position === undefined
+      ? { ...problem, field: self.path, position: self.node.position, message: `in its translation, ${problem.field} ${problem.message}` }
+      : { ...problem, field: `${self.path}.x-mesarch.${problem.field}` };
+  try {
+    checkLaunchable(readApp(field, `/${project.name}`), () => new Uint8Array());
+  } catch (error) {
+    if (error instanceof DocumentError) project.report.errors.push(located(error.problem));
+    else if (error instanceof MesarchError) project.report.refuse(self, error.message, error.remedy ?? "");
+    else throw error;
+  }
+  for (const warning of field.warnings) (warning.position === undefined ? project.report.warnings : project.report.errors).push(located(warning));
+}

@@ -1,0 +1,130 @@
+/** Translates a Compose project into a group of services. The result depends only on the arguments. */
+import { dirname } from "node:path";
+import { CLUSTER_NETWORK } from "../../core/model/cluster-network.ts";
+import { Field } from "../../frameworks/common/documents/field.ts";
+import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
+import { limits } from "../../frameworks/services/definitions/limits.ts";
+import type { Json } from "../../frameworks/services/definitions/write-app.ts";
+import { readDependencies } from "./dependencies.ts";
+import { Draft, type Project } from "./draft.ts";
+import type { Variables } from "./interpolate.ts";
+import { Loader } from "./load.ts";
+import { checkNetworks } from "./networks.ts";
+import { describeProblems, entriesOf, Keys, Report } from "./report.ts";
+import { translateService } from "./service.ts";
+import type { ReadLocal, SourceFile } from "./sources.ts";
+import { idPartOf } from "./values.ts";
+
+export interface ComposeInput extends Pick<Project, "publishes" | "isLocal"> {
+  /** Later files override earlier ones. Relative paths begin at the directory of the first. */
+  readonly files: readonly SourceFile[];
+  /** These replace `.env`. */
+  readonly envFiles: readonly SourceFile[];
+  readonly environment: Variables;
+  readonly read: ReadLocal;
+  readonly projectName: string | undefined;
+  /** The name of the first file's directory, which is the project's default name. */
+  readonly directoryName: string;
+  readonly profiles: readonly string[];
+}
+
+export interface Translation extends Pick<Project, "httpPorts"> {
+  /** A group, as `mesarch service apply` reads it from a file. */
+  readonly group: { readonly id: string; readonly apps: readonly Json[] };
+  /** These must be stored before the group is applied. */
+  readonly secrets: ReadonlyMap<string, Uint8Array>;
+  /** Whether a service uses the network `cluster` without the file asking for it. */
+  readonly needsClusterNetwork: boolean;
+  /** The defaults that were chosen, and what is public and private. */
+  readonly notes: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/** Throws "invalid" with all problems of the project. */
+export function translateCompose(input: ComposeInput): Translation {
+  const report = new Report();
+  const { root, name, variables } = load(input, report);
+  // Without any services, the cause is a syntax error, or the file has another format.
+  if (!root.has("services")) {
+    if (report.errors.length === 0) report.refuse(root, "there are no services", "Indent them below a top-level key services.");
+    report.check();
+  }
+  const keys = new Keys(root, report);
+  const settings = keys.object("x-mesarch", (own) => ({ role: own.get("role")?.string(), network: own.get("network")?.string() }));
+  keys.read("networks", (field) => checkNetworks(field, report));
+  keys.unsupported("models", "Run the model's server as a service.");
+  keys.ignore("version", "name", "include", "services", "volumes", "configs", "secrets");
+  keys.refuseUnknown();
+  const project: Project = {
+    ...input,
+    name,
+    keys,
+    variables,
+    report,
+    network: settings?.network ?? CLUSTER_NETWORK,
+    secrets: new Map(),
+    volumeUsers: new Map(),
+    portUsers: new Map(),
+    httpPorts: new Set(),
+  };
+  const profiles = input.profiles.length > 0 ? input.profiles : (variables.get("COMPOSE_PROFILES") ?? "").split(",").map((each) => each.trim());
+  const all = keys.read("services", (field) => draftsOf(project, field)) ?? [];
+  const active = all.filter((draft) => isActive(draft, profiles));
+  if (active.length === 0) report.refuse(keys.require("services"), "no service is active", "Define one, or enable its profile with --profile.");
+  readDependencies(new Map(active.map((draft) => [draft.name, draft])));
+  for (const draft of active) draft.fields["role"] = settings?.role;
+  const apps = active.map(translateService);
+  report.check();
+  return {
+    group: { id: `/${name}`, apps },
+    secrets: project.secrets,
+    httpPorts: project.httpPorts,
+    needsClusterNetwork: settings?.network === undefined && active.some((draft) => !draft.usesHostNetwork),
+    notes: notesOf(all),
+    warnings: describeProblems(report.warnings),
+  };
+}
+
+function load(input: ComposeInput, report: Report): { readonly root: Field; readonly name: string; readonly variables: Variables } {
+  const loader = new Loader(input.read, report);
+  const directory = dirname(input.files[0]!.path);
+  const variables = loader.variables(directory, input.envFiles, input.environment);
+  const scope = { directory, variables, depth: 0 };
+  // The files can use the name as a variable, so a first pass finds it. The second one reports the problems.
+  const documents = input.files.flatMap((file) => new Loader(input.read, new Report()).documentsOf(file, scope));
+  const written = documents.flatMap((document) => fieldAt(document, "name") ?? []).at(-1);
+  const chosen = input.projectName ?? (variables.get("COMPOSE_PROJECT_NAME") || report.attempt(() => written?.string()) || input.directoryName);
+  variables.set("COMPOSE_PROJECT_NAME", chosen.toLowerCase().replaceAll(/[^\w-]/g, ""));
+  const root = new Field(loader.load(input.files, scope));
+  const name = idPartOf(chosen);
+  if (name === "" || name.length > 63) {
+    report.refuse(written ?? root, `${JSON.stringify(chosen)} cannot name a project`, "Give --project-name up to 63 letters, digits and dashes.");
+  }
+  return { root, name, variables };
+}
+
+function draftsOf(project: Project, services: Field): Draft[] {
+  const entries = entriesOf(services);
+  if (entries.length >= limits.appsPerDocument) services.refuse(`has ${limits.appsPerDocument} or more entries`, "Split the project.");
+  const names = new Map<string, string>();
+  return entries.flatMap(([name, field]) => {
+    const id = idPartOf(name);
+    if (names.has(id)) project.report.refuse(field, `would get the same id as ${names.get(id)}`, "Rename one of them.");
+    names.set(id, name);
+    return project.report.attempt(() => new Draft(project, name, new Keys(field, project.report))) ?? [];
+  });
+}
+
+function isActive(draft: Draft, enabled: readonly string[]): boolean {
+  const profiles = draft.keys.list("profiles", (entry) => entry.string());
+  if (profiles.length === 0 || ["*", ...profiles].some((profile) => enabled.includes(profile))) return true;
+  draft.notes.push(`left out without --profile ${profiles[0]}`);
+  return false;
+}
+
+/** Services with the same note share a line. Sorting brings the defaults, the private ports and the public ones together. */
+function notesOf(drafts: readonly Draft[]): string[] {
+  const notes = drafts.flatMap(({ name, notes: own }) => Array.from(new Set(own), (text) => ({ name, text })));
+  const byText = Map.groupBy(notes, ({ text }) => text);
+  return [...byText.keys()].sort().map((text) => `${Array.from(byText.get(text)!, ({ name }) => name).join(", ")}: ${text}`);
+}

@@ -1,0 +1,90 @@
+/** Prepares the request of `mesarch service apply`, and prints the result of `mesarch service convert`. */
+import { stringify } from "yaml";
+import { isLoopback, parseHostPort } from "../../core/model/host-port.ts";
+import type { App } from "../../frameworks/services/definitions/app.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { printable } from "../../util/base/printable.ts";
+import type { Client } from "../client.ts";
+import type { Translation } from "../compose/translate.ts";
+import type { Io } from "../io.ts";
+import { type ComposeFiles, readDefinitionFiles } from "./definition-files.ts";
+import type { FileFlags } from "./file-options.ts";
+import { API, call, pathOf } from "./requests.ts";
+
+const NEW_SECRET = "(a new secret)";
+
+export interface PreparedFiles {
+  readonly body: Uint8Array;
+  /** The body for a dry run, if it differs. */
+  readonly dryRunBody?: Uint8Array;
+  /** Call this when a dry run has succeeded, and before the change. */
+  readonly storeSecrets?: () => Promise<void>;
+  readonly httpPorts?: Translation["httpPorts"];
+  /** This many of the framework's first warnings have been printed already, with positions in the file instead of the generated body. */
+  readonly printedWarnings?: number | undefined;
+}
+
+export async function prepareFiles(client: Client, paths: readonly string[], flags: FileFlags): Promise<PreparedFiles> {
+  const files = await readDefinitionFiles(paths, flags, client.io);
+  if (files.kind === "compose") return prepareCompose(client, files);
+  printNotes(client.io, files);
+  return { body: files.original ?? encode(files.document), printedWarnings: files.readerWarnings };
+}
+
+export async function convertFiles(io: Io, paths: readonly string[], flags: FileFlags & { readonly output: string }): Promise<void> {
+  const files = await readDefinitionFiles(paths, flags, io);
+  const result = files.kind === "compose" ? files.translate(false) : files;
+  const [document, secrets] = "group" in result ? [result.group, result.secrets.keys()] : [result.document, []];
+  printNotes(io, result);
+  for (const name of secrets) io.stderr.write(`the secret ${name} is not printed; apply stores it from the Compose file\n`);
+  io.stdout.write(flags.output === "json" ? `${JSON.stringify(document, undefined, 2)}\n` : stringify(document, { lineWidth: 0 }));
+}
+
+async function prepareCompose(client: Client, { translate }: ComposeFiles): Promise<PreparedFiles> {
+  // The files' problems are reported even if the cluster cannot be reached.
+  const general = translate(false);
+  const { leaderAddress, network } = await client.operator.status();
+  const isLocal = isLoopback(parseHostPort(leaderAddress)?.host ?? "");
+  if (general.needsClusterNetwork && !isLocal && network?.settings === undefined) {
+    throw new MesarchError("refused", "a Compose project needs the cluster network, which is not enabled", {
+      remedy: "An admin can run: mesarch network enable. To use a CNI network of your own, add x-mesarch: { network: NAME } to the file.",
+    });
+  }
+  const translation = isLocal ? translate(true) : general;
+  const { group, secrets, httpPorts } = translation;
+  printNotes(client.io, translation);
+  if (secrets.size === 0) return { body: encode(group), httpPorts };
+  const stored = new Set((await call(client, { path: `${API}/secrets` })) as string[]);
+  const storeSecrets = async (): Promise<void> => {
+    for (const [name, body] of secrets) {
+      await call(client, { method: "PUT", path: pathOf("secrets", name), body });
+      client.note(`secret ${name} is stored${stored.has(name) ? "; running instances get a changed value when they are restarted" : ""}`);
+    }
+  };
+  const missing = new Set(secrets.keys()).difference(stored);
+  return { body: encode(group), dryRunBody: encode(withoutSecrets(group, missing)), storeSecrets, httpPorts };
+}
+
+/** The framework refuses a service whose secret is not stored yet, so a dry run has a placeholder for each use of one. */
+function withoutSecrets(group: Translation["group"], missing: ReadonlySet<string>): Translation["group"] {
+  const apps = group.apps.map((app) => {
+    const { secrets = {}, env = {}, files = [] } = app as Partial<App>;
+    const isMissing = (name: string | undefined): boolean => name !== undefined && missing.has(secrets[name]?.source ?? "");
+    const variables = Object.entries(env).map(([name, value]) => [name, typeof value === "object" && isMissing(value?.secret) ? NEW_SECRET : value]);
+    return {
+      ...app,
+      secrets: Object.fromEntries(Object.entries(secrets).filter(([name]) => !isMissing(name))),
+      env: Object.fromEntries(variables),
+      files: files.map((file) => (isMissing(file.secret) ? { ...file, secret: undefined, text: NEW_SECRET } : file)),
+    };
+  });
+  return { ...group, apps };
+}
+
+function printNotes(io: Io, { warnings, notes = [] }: { readonly warnings: readonly string[]; readonly notes?: readonly string[] }): void {
+  for (const line of [...warnings.map((warning) => `warning: ${warning}`), ...notes]) io.stderr.write(`${printable(line)}\n`);
+}
+
+function encode(document: unknown): Uint8Array {
+  return Buffer.from(JSON.stringify(document));
+}

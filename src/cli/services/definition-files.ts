@@ -1,0 +1,117 @@
+/** Reads the files of `mesarch service apply` and `convert`: a Compose project, or definitions that may have variables. */
+import { existsSync } from "node:fs";
+import { basename, dirname, resolve } from "node:path";
+import { splitAssignment } from "../../core/model/docker-values.ts";
+import { describeProblem, type DocumentNode, plainValueOf } from "../../frameworks/common/documents/document.ts";
+import { Field } from "../../frameworks/common/documents/field.ts";
+import { parseDocument } from "../../frameworks/common/documents/parse.ts";
+import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
+import { readDefinitions } from "../../frameworks/services/definitions/read-definitions.ts";
+import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
+import { readEnvFiles } from "../compose/env-file.ts";
+import type { Variables } from "../compose/interpolate.ts";
+import { MERGE_TAGS } from "../compose/merge.ts";
+import { describeProblems, Report } from "../compose/report.ts";
+import type { SourceFile } from "../compose/sources.ts";
+import { translateCompose, type Translation } from "../compose/translate.ts";
+import { UsageError } from "../config/usage-error.ts";
+import { readInput } from "../input-file.ts";
+import type { Io } from "../io.ts";
+import type { FileFlags } from "./file-options.ts";
+import { MAX_FILE_BYTES, readLocal } from "./local-files.ts";
+import { fillVariables } from "./variables.ts";
+
+export interface ComposeFiles {
+  readonly kind: "compose";
+  readonly translate: (isLocal: boolean) => Translation;
+}
+
+export interface DefinitionFile {
+  readonly kind: "definitions";
+  /** Plain data. */
+  readonly document: unknown;
+  /** The file itself, if it needs no change. */
+  readonly original?: Uint8Array;
+  readonly warnings: readonly string[];
+  /** How many of the warnings are from the reader that the framework uses too. */
+  readonly readerWarnings?: number;
+}
+
+export async function readDefinitionFiles(paths: readonly string[], flags: FileFlags, io: Io): Promise<ComposeFiles | DefinitionFile> {
+  const readAll = (list: readonly string[] = []): Promise<SourceFile[]> =>
+    Promise.all(list.map(async (path) => ({ path, content: await readInput(path, io, MAX_FILE_BYTES) })));
+  const given = new Map((flags.var ?? []).map((text) => parseVariable(text, io)));
+  const files = await readAll(paths);
+  const envFiles = await readAll(flags.envFile);
+  const first = files[0]!;
+  const document = parse(first);
+  if (isCompose(first, document) || files.slice(1).some((file) => isCompose(file, parse(file)))) {
+    const inherited = Object.entries(io.env).filter((entry): entry is [string, string] => entry[1] !== undefined);
+    const input = {
+      files,
+      envFiles,
+      environment: new Map([...inherited, ...given]),
+      read: readLocal,
+      projectName: flags.projectName,
+      directoryName: basename(resolve(dirname(first.path))),
+      profiles: flags.profile ?? [],
+      publishes: flags.publish === true,
+    };
+    return { kind: "compose", translate: (isLocal) => withOverrideNote(translateCompose({ ...input, isLocal }), paths) };
+  }
+  if (files.length > 1 || (flags.publish ?? flags.profile ?? flags.projectName) !== undefined) {
+    throw new UsageError(`several files, --publish, --profile and --project-name are only for Compose files, and ${first.path} has no key services`);
+  }
+  if (given.size > 0 || envFiles.length > 0) return withVariables(first.path, document, given, envFiles);
+  const { used } = fillVariables(document, first.path, given, new Report());
+  const warnings = Array.from(used, (name) => `\${var.${name}} is not filled in without --var or --env-file`);
+  return { kind: "definitions", document: plainValueOf(document), original: first.content, warnings };
+}
+
+/** A name alone takes its value from the environment. */
+function parseVariable(text: string, { env }: Io): [name: string, value: string] {
+  const [name, value = env[name]] = splitAssignment(text);
+  if (/^[A-Za-z_]\w*$/.test(name) && typeof value === "string") return [name, value];
+  throw new UsageError("--var must be NAME=VALUE, or the name of a variable in the environment");
+}
+
+function parse({ path, content }: SourceFile): DocumentNode {
+  try {
+    return parseDocument(content, MERGE_TAGS);
+  } catch (error) {
+    const { message, remedy } = toMesarchError(error);
+    throw new MesarchError("invalid", `${path}: ${message}`, { remedy });
+  }
+}
+
+/** The name decides only for a file that would be refused in either format, so that it gets the right message. */
+function isCompose({ path }: SourceFile, document: DocumentNode): boolean {
+  const parts = (document.kind === "list" ? document.items : [document]).map((node) => new Field(node));
+  const hasAny = (...keys: string[]): boolean => parts.some((part) => keys.some((key) => part.has(key)));
+  if (parts.length === 0 || hasAny("id", "apps", "groups") || parts.some((part) => fieldAt(part, "app.id") !== undefined)) return false;
+  return hasAny("services", "include") || basename(path).includes("compose");
+}
+
+/** Docker Compose reads this file only if no file is named. It usually has the settings for development. */
+function withOverrideNote(translation: Translation, [path = "", ...others]: readonly string[]): Translation {
+  const override = path.replace(/\.ya?ml$/, ".override$&");
+  if (others.length > 0 || override === path || !existsSync(override)) return translation;
+  return { ...translation, notes: [`${override} is not used, because the command does not name it`, ...translation.notes] };
+}
+
+/** The framework gets JSON without the file's positions, so the definitions are checked here first. */
+function withVariables(path: string, document: DocumentNode, given: Variables, envFiles: readonly SourceFile[]): DefinitionFile {
+  const report = new Report();
+  const { node, used } = fillVariables(document, path, new Map([...readEnvFiles(envFiles, given, report), ...given]), report);
+  report.check();
+  const unused = given.keys().find((name) => !used.has(name));
+  if (unused !== undefined || used.size === 0) {
+    throw new MesarchError("invalid", `${path} does not use ${unused === undefined ? "any variable" : `the variable ${unused}`}`, {
+      remedy: `Write \${var.${unused ?? "NAME"}} where its value belongs.`,
+    });
+  }
+  const problems = report.attempt(() => readDefinitions(node).warnings) ?? [];
+  report.check();
+  const warnings = [...describeProblems(report.warnings), ...problems.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`)];
+  return { kind: "definitions", document: plainValueOf(node), warnings, readerWarnings: problems.length };
+}

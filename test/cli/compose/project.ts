@@ -1,0 +1,30 @@
+/** Translates a Compose project whose files are in memory. */
+import { translateCompose } from "../../../src/cli/compose/translate.ts";
+import { documentOf } from "../../../src/frameworks/common/documents/document.ts";
+import { readDefinitions } from "../../../src/frameworks/services/definitions/read-definitions.ts";
+
+/** The files that a user would name on the command line. */
+export const composeFilesOf = (files: object): string[] => Object.keys(files).filter((path) => path.startsWith("compose"));
+
+/** `apps` has the definitions as the framework reads them, by the last part of their ids. */
+export function translate(given: string | Record<string, string | Uint8Array>, { environment = {}, ...options } = {}) {
+  const files = typeof given === "string" ? { "compose.yaml": given } : given;
+  const read = (path: string) => {
+    if (path in files) return { kind: "file", content: Buffer.from(files[path]), isExecutable: path.endsWith(".sh") };
+    const names = Object.keys(files).flatMap((each) => (each.startsWith(`${path}/`) ? each.slice(path.length + 1).split("/", 1) : []));
+    return names.length === 0 ? undefined : { kind: "directory", names: [...new Set(names)] };
+  };
+  const translation = translateCompose({
+    files: composeFilesOf(files).map((path) => ({ path, content: Buffer.from(files[path]) })),
+    envFiles: [],
+    environment: new Map(Object.entries(environment)),
+    read,
+    directoryName: "shop",
+    profiles: [],
+    ...options,
+  });
+  const apps = readDefinitions(documentOf(translation.group)).apps.map((app) => [app.id.split("/").at(-1), JSON.parse(JSON.stringify(app))]);
+  return { ...translation, apps: Object.fromEntries(apps) };
+}
+
+export const parametersOf = (app): string[] => app.container.docker.parameters.map(({ key, value }) => `${key}=${value}`);

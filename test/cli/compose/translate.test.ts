@@ -1,0 +1,150 @@
+import test from "ava";
+import { withoutSecrets, withSecretsOf } from "../../../src/frameworks/services/definitions/redaction.ts";
+import { parametersOf, translate } from "./project.ts";
+import { ENVIRONMENT, SAMPLES } from "./samples.ts";
+
+const project = (keys: string, rest = ""): string => `services:\n  web: { image: a, ${keys} }\n${rest}`;
+const web = (keys: string, rest = "") => translate(project(keys, rest)).apps.web;
+
+for (const [title, { files, web: expected }] of Object.entries(SAMPLES)) {
+  test(`the translation follows ${title}`, (t) => {
+    const { apps } = translate(files, { environment: ENVIRONMENT, publishes: true });
+    for (const [field, value] of Object.entries(expected)) t.deepEqual(apps.web[field], value, field);
+  });
+}
+
+test("a project becomes a group on the cluster network, and keeps its names as aliases", (t) => {
+  const { apps, warnings } = translate(`name: My_Shop
+services:
+  My_DB: { image: a, container_name: pg, networks: { back: { aliases: [sql] } } }
+  migrate: { image: a, restart: "no", links: ["My_DB:store"] }
+  web: { image: a, deploy: { replicas: 3 }, depends_on: { migrate: { condition: service_completed_successfully } } }
+  logs: { image: a, deploy: { mode: global } }
+networks: { back: }`);
+  t.like(apps["my-db"], { id: "/my-shop/my-db", networks: [{ name: "cluster" }], aliases: ["store", "my_db", "pg", "sql"] });
+  t.like(apps, { migrate: { instances: 0, dependencies: ["/my-shop/my-db"] }, web: { instances: 3 }, logs: { everyHost: true } });
+  t.regex(warnings.join("\n"), /^compose.yaml:7:1: networks: isolate nothing[^\n]*$/);
+});
+
+test("only the services of enabled profiles are translated", (t) => {
+  const file = project("depends_on: { debug: { required: false } }", "  debug: { image: a, profiles: [dev] }\n  ci: { build: ., profiles: [ci] }");
+  t.deepEqual(Object.keys(translate(file).apps), ["web"]);
+  for (const options of [{ profiles: ["dev"] }, { environment: { COMPOSE_PROFILES: "x, dev" } }]) {
+    t.deepEqual(translate(file, options).apps.web.dependencies, ["/shop/debug"]);
+  }
+});
+
+test("ports are public only on request, and never those on loopback", (t) => {
+  const ports = 'ports: ["80:3000", "8080:81", "7000-7001:90-91", "127.0.0.1:1:1", "[::1]:2:2", { target: 3, host_ip: 127.0.0.2 }, 53/udp, 443:443]';
+  const file = project(`${ports}, expose: [9], labels: [HAPROXY_GROUP=external]`);
+  const { routes, labelRoutes } = translate(file).apps.web;
+  t.deepEqual([routes, labelRoutes], [[], undefined]);
+  const { apps, notes } = translate(file, { publishes: true, isLocal: true });
+  const published = apps.web.routes.map(({ host, publicPort, port }) => `${host ?? publicPort} ${port}`);
+  t.deepEqual(published, ["web.shop.localhost 3000", "* 3000", "18080 81", "7000 90", "7001 91"]);
+  t.deepEqual(notes.join().match(/(?<=private: port )\S+/g), ["1", "2", "3", "443", "53/udp"]);
+  const routed = translate(project(`${ports}, x-mesarch: { routes: [{ host: a.example }] }`), { publishes: true });
+  t.deepEqual(routed.apps.web.routes, [{ host: "a.example", port: 3000 }]);
+});
+
+test("resources that a file does not state get defaults, which are printed", (t) => {
+  const { apps, notes } = translate(project(""));
+  t.like(apps.web, { cpus: 0.1, mem: 256, resourceLimits: { cpus: "unlimited", mem: 2048 } });
+  t.deepEqual(notes, ["web: defaults for deploy.resources: 0.1 cpus reserved, 256 MiB reserved, at most 2048 MiB"]);
+  t.like(web("mem_limit: 64m, cpus: 8"), { cpus: 0.1, mem: 64, resourceLimits: { cpus: 8, mem: 64 } });
+  t.like(web('deploy: { resources: { reservations: { cpus: "2", memory: 4G } } }'), { cpus: 2, mem: 4096, resourceLimits: { mem: 8192 } });
+});
+
+test("update_config and placement become the strategy and the constraints", (t) => {
+  const strategy = (config: string) => Object.values(web(`deploy: { replicas: 3, update_config: { ${config} } }`).upgradeStrategy);
+  t.deepEqual([...strategy("parallelism: 2"), ...strategy("order: stop-first")], [1, 0.6666, 0.6666, 0]);
+  t.like(web("deploy: { update_config: { failure_action: rollback, monitor: 1m } }"), { autoRollback: true, minReadySeconds: 60 });
+  const { constraints } = web("deploy: { placement: { constraints: [node.labels.disk == ssd, node.hostname!=a.b], max_replicas_per_node: 2 } }");
+  t.is(constraints.map(Object.values).join(" "), "disk,IS,ssd hostname,UNLIKE,a\\.b hostname,MAX_PER,2");
+});
+
+test("the order of named volumes in the file does not change the definition", (t) => {
+  const volumes = "volumes: { a:, b: { x-mesarch: { size: 2g } } }";
+  const app = web("volumes: [b:/b:nocopy, a:/a/]", volumes);
+  t.deepEqual(app, web("volumes: [a:/a, b:/b:nocopy]", volumes));
+  t.like(app.container.volumes, [{ persistent: { size: 1024 } }, { hostPath: "volume-a/data" }, { persistent: { size: 2048 } }]);
+  t.deepEqual(parametersOf(app), ["annotation=mesarch.copy_image=/a"]);
+});
+
+test("services that share a volume run on its host, and a writer stops before its successor starts", (t) => {
+  const { apps } = translate(project("volumes: [a:/a]", "  cdn: { image: a, volumes: [a:/b:ro] }\nvolumes: { a: { x-mesarch: { host: h1 } } }"));
+  for (const app of [apps.web, apps.cdn]) t.deepEqual(app.constraints, [{ field: "hostname", operator: "IS", value: "h1" }]);
+  t.deepEqual([apps.web, apps.cdn].flatMap(parametersOf), ["volume=shop_a:/a:rw", "volume=shop_a:/b:ro"]);
+  t.deepEqual(apps.web.upgradeStrategy, { minimumHealthCapacity: 0, maximumOverCapacity: 0 });
+});
+
+test("local files travel in the definition, where viewers cannot read them, and secrets stay outside of it", (t) => {
+  const { apps, secrets } = translate({
+    "compose.yaml": project(
+      "volumes: [./conf:/etc/app:ro], secrets: [key, old]",
+      "secrets: { key: { file: key }, old: { external: true, name: x } }",
+    ),
+    "conf/run.sh": "$HOME {{x}}",
+    "conf/a/icon": Uint8Array.of(0, 255),
+    key: "hunter2",
+  });
+  t.deepEqual(apps.web.files, [
+    { path: "/etc/app/run.sh", mode: "555", text: "$HOME {{x}}" },
+    { path: "/etc/app/a/icon", mode: "444", base64: "AP8=" },
+    { path: "/run/secrets/key", mode: "444", secret: "shop/key" },
+    { path: "/run/secrets/old", mode: "444", secret: "x" },
+  ]);
+  t.is([...secrets].join(), "shop/key,hunter2");
+  const redacted = withoutSecrets(apps.web);
+  t.notRegex(JSON.stringify(redacted), /HOME|AP8/);
+  t.like(withSecretsOf(apps.web, redacted).files, apps.web.files);
+});
+
+test("all problems of all files are reported together, each with its position", (t) => {
+  const { message } = t.throws(() =>
+    translate({
+      "compose.yaml": "services:\n  web:\n    build:\n      context: .\n    ports: [x, 80, y]\n  db:\n    image: a\n    env_file: a.env",
+      "compose2.yaml": "services:\n  db:\n    enviroment: {}",
+      "a.env": "A=1\nno name",
+    }),
+  );
+  t.deepEqual(message.match(/(?<=\n {2})\S+/g), [
+    "a.env:2:1:",
+    "compose.yaml:3:5:",
+    "compose.yaml:5:13:",
+    "compose.yaml:5:20:",
+    "compose2.yaml:3:5:",
+  ]);
+  t.regex(message, /push it to a registry.*Did you mean environment\?/s);
+});
+
+const REFUSALS = [
+  ['user: "${U:?ask Ann}"', /needs the variable U \(ask Ann\)/],
+  ['user: "${U"', /without its \}/],
+  ["command: a && b", /sh -c/],
+  ["environment: [A: b]", /NAME=value/],
+  ["volumes: [./data:/data]", /named volume/],
+  ["volumes: [./big:/big:ro]", /56 KiB/],
+  ["volumes: [/var/run/docker.sock:/s]", /no Docker engine/],
+  ["volumes: [b:/b]", /b is not declared/],
+  ["volumes: [a:/a], scale: 2", /2 replicas share the volume a/],
+  ["volumes: [a:/a] }\n  db: { image: a, volumes: [a:/a]", /web and db share the volume a.*host: NAME/],
+  ['restart: "no"', /replicated-job/],
+  ["depends_on: [web]", /cycle web -> web/],
+  ["extends: web", /leads back to itself/],
+  ["network_mode: service:db", /network namespace/],
+  ["cap_add: [FLY]", /cap_add\[0\]: .*not a Linux capability/],
+  ["deploy: { replica: 2 }", /Did you mean replicas/],
+  ["user: !secret x", /unknown tag/],
+  ["x-mesach: {}", /Did you mean x-mesarch/],
+  ["x-mesarch: { route: [] }", /2:\d+: services.web.x-mesarch.route: .*Did you mean routes/],
+  ["x-mesarch: { routes: [a.example] }", /not a list of routes/],
+  ['ports: ["127.0.0.1:80:80"], x-mesarch: { routes: [{ host: a.example }] }', /restricts to loopback/],
+  ["init: true }\n  WEB: { image: a", /same id as web/],
+];
+
+test("what cannot work is refused with its reason", (t) => {
+  for (const [keys, message] of REFUSALS) {
+    t.throws(() => translate({ "compose.yaml": project(keys, "volumes: { a: }"), big: "x".repeat(60_000) }), { code: "invalid", message }, keys);
+  }
+});
