@@ -33,6 +33,7 @@ const MASTER_FOLDERS = [
   "operations",
   "executors",
   "tasks",
+  "claims",
   "frameworks",
   "stores",
   "agents",

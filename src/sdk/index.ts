@@ -57,6 +57,7 @@ export { MemoryStore } from "./store/memory-store.ts";
 export { WritePipeline, type PipelineChange } from "./store/write-pipeline.ts";
 export { storeLimits } from "../core/model/store-limits.ts";
 export { PRIORITIES, type Priority } from "../core/model/priority.ts";
+export type { Claim, ClaimTerms } from "./scheduler/claims.ts";
 export { wasPreempted } from "./tasks/tasks.ts";
 export { TaskTracker } from "./tracker/task-tracker.ts";
 export { makeCall, TrackerDriver, type TrackerDriverOptions } from "./tracker/tracker-driver.ts";

@@ -8,6 +8,7 @@ import { type AgentFacts, factsOf } from "../model/offer-constraints.ts";
 import { ResourceUse } from "../model/resources/resource-use.ts";
 import { type Conversion, Resources } from "../model/resources/resources.ts";
 import type { Client } from "./share-tree.ts";
+import type { AllocatorHold } from "./settings.ts";
 
 /** What one client holds here. */
 export class HoldingOf extends ResourceUse {
@@ -33,6 +34,9 @@ export class AgentLedger {
   hasGpus: boolean;
   /** This agent's part of the free resources that quota has counted. */
   countedFree: Resources = Resources.none;
+  hold: AllocatorHold | undefined = undefined;
+  /** The part of `free` that belongs to the hold. Quota counts it as if it were offered to the claimant. */
+  heldBack: Resources = Resources.none;
   readonly facts: AgentFacts;
   readonly holdings = new Map<Client, HoldingOf>();
   /** Who refuses some of it for a while (filters.ts). */
@@ -52,6 +56,11 @@ export class AgentLedger {
   get free(): Resources {
     const rest = this.#counted();
     return rest === "short" ? Resources.none : rest;
+  }
+
+  /** The free resources that are not held back. */
+  get offerable(): Resources {
+    return this.hold === undefined ? this.free : this.free.subtract(this.heldBack)!;
   }
 
   get overCommitted(): boolean {

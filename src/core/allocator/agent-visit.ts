@@ -4,6 +4,7 @@ import { UNRESERVED, isRevocable } from "../model/resources/resource-traits.ts";
 import { isWithin } from "../model/roles.ts";
 import type { AgentLedger } from "./agent-ledger.ts";
 import { suffices } from "./offer-requirements.ts";
+import type { Client } from "./share-tree.ts";
 
 const NO_ROLES: readonly string[] = [];
 
@@ -13,6 +14,8 @@ export class AgentVisit {
   readonly onlyFresh: boolean;
   /** The first stage of a visit serves only roles with an unmet guarantee. */
   onlyOwed: boolean = false;
+  /** If it is set, this stage of the visit serves only the clients that it accepts. */
+  admits: ((client: Client) => boolean) | undefined = undefined;
   isWithheld: boolean = false;
   /** Whether the unreserved resources are worth an offer by themselves. */
   hasUnreserved: boolean = false;
@@ -43,7 +46,7 @@ export class AgentVisit {
 
   /** Call it after an offer. */
   update(): void {
-    const { free, shared, overCommitted } = this.agent;
+    const { offerable: free, shared, overCommitted } = this.agent;
     const ordinary = free.hasTraits ? free.filter((entry) => !isRevocable(entry)) : free;
     this.hasUnreserved = suffices(ordinary.unreserved(), this.#minimum);
     this.hasRevocable = this.#isRevocableWanted && ordinary !== free;

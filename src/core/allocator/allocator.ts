@@ -15,13 +15,14 @@ import { explain } from "./explain.ts";
 import { refusalMs } from "./filters.ts";
 import { violations } from "./invariants.ts";
 import { type QuotaBreach, breachOf } from "./reservation-quota.ts";
-import type { Allocation, AllocatorAgent, AllocatorFramework, AllocatorSettings } from "./settings.ts";
+import type { Allocation, AllocatorAgent, AllocatorFramework, AllocatorHold, AllocatorSettings } from "./settings.ts";
 import type { Explanation, Holding, RoleShare, Tally, Violation } from "./settings.ts";
 import { DEFAULT_SETTINGS } from "./settings.ts";
 import type { Client } from "./share-tree.ts";
 import { type OfferRequirements, acceptsSmallerOffers, sameRequirements } from "./offer-requirements.ts";
 import { OfferSearch } from "./offer-search.ts";
 import { AllocatorState } from "./state.ts";
+import { type Claimant, Forecast, type RoleResources } from "./forecast.ts";
 
 export class Allocator {
   readonly #state: AllocatorState;
@@ -160,6 +161,7 @@ export class Allocator {
     this.#state.filters.forgetAgent(agent);
     this.#state.withheld.delete(agent);
     this.#state.agents.delete(agentId);
+    this.#state.heldAgents.delete(agent);
     this.#state.dirtyAgents.delete(agent);
   }
 
@@ -235,6 +237,26 @@ export class Allocator {
     const client = this.#state.clients.ensure(frameworkId, role);
     this.#state.agent(agentId).convert(client, resources);
     this.#state.countOffered(client, resources, -1);
+  }
+
+  // Claims
+
+  /** Replaces or ends the agent's hold. A hold also ends with the offer that meets it, and with `removeAgent`. Unknown agents are ignored. */
+  setHold(agentId: string, hold: AllocatorHold | undefined): void {
+    const agent = this.#state.agents.get(agentId);
+    if (agent === undefined) return;
+    this.#state.setHold(agent, hold);
+    this.#state.dirtyAgents.add(agent);
+  }
+
+  /** Whether the agent is active, and the claimant wants offers. */
+  mayOffer(agentId: string, { frameworkId, role }: Claimant): boolean {
+    return this.#state.agents.get(agentId)?.active === true && this.#state.clients.find(frameworkId, role)?.wantsOffers === true;
+  }
+
+  /** @param leaving the tasks that firm holds wait for. */
+  forecast(leaving: Iterable<RoleResources>): Forecast {
+    return new Forecast(this.#state, leaving);
   }
 
   // Offer operations
@@ -332,7 +354,8 @@ export class Allocator {
   invariants(): Violation[] {
     const agents = [...this.#state.agents.values()];
     const offers = agents.flatMap(({ holdings }) => [...holdings].map(([{ role }, { offered }]) => [role, offered] as const));
-    const free = agents.filter(({ active }) => active).map((agent) => agent.free);
+    const free = agents.filter(({ active }) => active).map((agent) => agent.offerable);
+    for (const { hold, heldBack } of this.#state.heldAgents) offers.push([hold!.role, heldBack]);
     return [...violations(agents, this.#state.tree, this.#state.names), ...this.#state.quota.violations(offers, free)];
   }
 

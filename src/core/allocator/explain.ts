@@ -23,6 +23,7 @@ export function explain(
   const reason = mismatchReason(agent, client.wishes, settings);
   if (reason !== undefined) return { reason };
   const free = usableResources(agent, client);
+  if (!agent.heldBack.usableBy(client.role).isEmpty) return { reason: "claimed" };
   if (!isWorthOffering(free, agent, client, settings.minimum)) return whyTooSmall(agent, client, free);
   const { resources, shortages } = chop(quota, free);
   const [shortage] = shortages;

@@ -50,7 +50,8 @@ export function mismatchReason(
 }
 
 /** The agent's free resources and shared volumes that the client's role may use and that its framework understands. */
-export function usableResources({ free, shared }: AgentLedger, client: Client): Resources {
+export function usableResources(agent: AgentLedger, client: Client, free: Resources = agent.offerable): Resources {
+  const { shared } = agent;
   const { role, wishes } = client;
   if (!free.hasTraits && shared.isEmpty) return free.usableBy(role);
   return (wishes.shared ? free.add(shared) : free)

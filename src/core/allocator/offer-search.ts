@@ -5,10 +5,11 @@ import { AgentVisit } from "./agent-visit.ts";
 import { refusedUntil } from "./filters.ts";
 import { Pass } from "./pass.ts";
 import { type QuotaScope, chop, exhaustedAccount, isOwedAny } from "./quota-tree.ts";
-import type { Allocation } from "./settings.ts";
+import type { Allocation, AllocatorHold } from "./settings.ts";
 import { Client, type ShareNode } from "./share-tree.ts";
 import { isWorthOffering, mismatchReason, usableResources } from "./offer-requirements.ts";
 import type { AllocatorState } from "./state.ts";
+import { FairOrder } from "./fair-order.ts";
 
 /** The unit of cost is one client considered. An offer includes its message; a refusal is charged when it expires. */
 const OFFER_COST = 50;
@@ -85,13 +86,39 @@ export class OfferSearch {
       this.#state.modest.size > 0 ? [] : this.#state.settings.minimum,
       this.#state.takingRevocable.size > 0,
     );
+    if (agent.hold !== undefined) this.#serveHold(agent.hold, visit, out);
+    this.#serveAll(visit, out);
+  }
+
+  /** Lifts the hold for the clients that come before the claimant, and then for the claimant, if all that it waits for is free. */
+  #serveHold(hold: AllocatorHold, visit: AgentVisit, out: Allocation[]): void {
+    const { agent } = visit;
+    const claimant = this.#state.clients.find(hold.frameworkId, hold.role);
+    if (claimant === undefined) return;
+    this.#budget -= OFFER_COST;
+    this.#state.setHold(agent, undefined);
+    if (hold.isFirm !== true) {
+      const order = new FairOrder(this.#state);
+      visit.admits = (client): boolean => (hold.precedenceOf?.(client.role) || order.compare(claimant, client)) > 0;
+      visit.update();
+      this.#serveAll(visit, out);
+      visit.admits = undefined;
+    }
+    const { resources } = chop(this.#quotaOf(claimant), usableResources(agent, claimant));
+    const isWanted = hold.isPaused !== true && claimant.wantsOffers && mismatchReason(agent, claimant.wishes, this.#state.settings) === undefined;
+    if (isWanted && resources.contains(hold.resources)) out.push({ ...this.#allocate(claimant, visit, resources), meetsHold: true });
+    else this.#state.setHold(agent, hold);
+    visit.update();
+  }
+
+  #serveAll(visit: AgentVisit, out: Allocation[]): void {
     if (visit.hasUnreserved && this.#state.quota.hasUnmetGuarantee) {
       visit.onlyOwed = true;
       this.#serve(this.#state.tree.root, visit, out);
       visit.onlyOwed = false;
     }
     if (!visit.isOver) this.#serve(this.#state.tree.root, visit, out);
-    if (visit.isWithheld && !visit.isOver) this.#state.withheld.add(agent);
+    if (visit.isWithheld && !visit.isOver) this.#state.withheld.add(visit.agent);
   }
 
   #serve(node: ShareNode, visit: AgentVisit, out: Allocation[]): void {
@@ -124,6 +151,7 @@ export class OfferSearch {
   #offer(client: Client, visit: AgentVisit, out: Allocation[]): void {
     const { wishes } = client;
     const { agent } = visit;
+    if (visit.admits?.(client) === false) return;
     if (wishes.constraints?.isNew(agent.facts) === true) this.#budget -= wishes.constraints.size / COMPARISONS;
     if (mismatchReason(agent, wishes, this.#state.settings) !== undefined) return;
     const usable = usableResources(agent, client);
@@ -141,14 +169,19 @@ export class OfferSearch {
     const { agent } = visit;
     if (!isWorthOffering(resources, agent, client, this.#state.settings.minimum)) return;
     if (refusedUntil(client, agent, resources) !== undefined) return;
+    out.push(this.#allocate(client, visit, resources));
+  }
+
+  #allocate(client: Client, visit: AgentVisit, resources: Resources): Allocation {
+    const { agent } = visit;
     agent.offer(client, resources);
-    visit.update();
     this.#state.countFree(agent);
+    visit.update();
     this.#state.countOffered(client, resources, 1);
     this.#state.tree.countTurn(client);
     this.#state.tree.countHeld(client, resources, 1);
     this.#budget -= OFFER_COST;
-    out.push({ frameworkId: client.frameworkId, role: client.role, agentId: agent.id, resources });
+    return { frameworkId: client.frameworkId, role: client.role, agentId: agent.id, resources };
   }
 
   #quotaOf(node: ShareNode): QuotaScope {

@@ -32,6 +32,9 @@ export interface Shortage {
   readonly reservedTo: string;
 }
 
+/** A role takes free resources (1), or frees them (-1). */
+export type QuotaChange = readonly [role: string, resources: Resources, sign: 1 | -1];
+
 export interface Chopped {
   readonly resources: Resources;
   readonly shortages: readonly Shortage[];
@@ -145,6 +148,14 @@ export class QuotaTree {
     const { shortages } = chopEach(accounts, offered);
     charge(accounts, offered.entries, 1, true);
     return shortages.length > 0;
+  }
+
+  /** Whether the role could be offered all of `wanted` after these changes. */
+  wouldAllow(role: string, wanted: Resources, changes: readonly QuotaChange[]): boolean {
+    for (const [each, { entries }, sign] of changes) charge(this.#accountsOf(each), entries, sign, true);
+    const { shortages } = chop(this.scopeOf(role), wanted);
+    for (const [each, { entries }, sign] of changes) charge(this.#accountsOf(each), entries, sign === 1 ? -1 : 1, true);
+    return shortages.length === 0;
   }
 
   /** Compares the counters with the offers, by role, and the free resources that the caller has found. */

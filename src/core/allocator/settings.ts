@@ -49,6 +49,21 @@ export interface Allocation {
   readonly role: string;
   readonly agentId: string;
   readonly resources: Resources;
+  /** The offer contains all resources of the agent's hold, which has thereby ended. */
+  readonly meetsHold?: true;
+}
+
+/** Resources of one agent that are held back as they become free, and then offered together to one framework (20.3). */
+export interface AllocatorHold {
+  readonly frameworkId: string;
+  readonly role: string;
+  readonly resources: Resources;
+  /** No other client is offered them. Otherwise the clients that come before the claimant still are. */
+  readonly isFirm?: boolean;
+  /** They are held back, but not offered yet. */
+  readonly isPaused?: boolean;
+  /** Positive if a role comes before the claimant by priority, and negative if after. With 0, the default, fair shares decide. */
+  readonly precedenceOf?: (role: string) => number;
 }
 
 /** What a framework holds in one role on one agent. */
@@ -91,6 +106,8 @@ export type Explanation =
   /** Everything usable in the role is held; `free` is what remains, below what an offer has at least. */
   | { readonly reason: "belowMinimum"; readonly free: Resources }
   | QuotaCause
+  /** The free resources are held back for a claim. */
+  | { readonly reason: "claimed" }
   /** Too little is usable in the role, and free resources are reserved for these other roles. */
   | { readonly reason: "reserved"; readonly roles: readonly string[] }
   /** Too little is usable, and more would be if the framework had this capability. */

@@ -6,9 +6,10 @@ import { Clients } from "./clients.ts";
 import { Filters } from "./filters.ts";
 import { ResourceNames } from "./quantities.ts";
 import { QuotaTree } from "./quota-tree.ts";
-import type { AllocatorSettings } from "./settings.ts";
+import type { AllocatorHold, AllocatorSettings } from "./settings.ts";
 import { type Client, ShareTree } from "./share-tree.ts";
 import { WithheldAgents } from "./withheld-agents.ts";
+import { intersection } from "../model/resources/fits.ts";
 
 export class AllocatorState {
   readonly settings: AllocatorSettings;
@@ -22,6 +23,7 @@ export class AllocatorState {
   /** Clients that accept offers below the cluster's minimum. */
   readonly modest: Set<Client> = new Set();
   readonly takingRevocable: Set<Client> = new Set();
+  readonly heldAgents: Set<AgentLedger> = new Set();
   readonly quota: QuotaTree = new QuotaTree();
   readonly withheld: WithheldAgents = new WithheldAgents();
 
@@ -37,8 +39,23 @@ export class AllocatorState {
 
   countFree(agent: AgentLedger, isPresent: boolean = true): void {
     this.quota.countFree(agent.countedFree, -1);
-    agent.countedFree = isPresent && agent.active ? agent.free : Resources.none;
+    if (agent.hold !== undefined) this.#countHeldBack(agent, agent.hold, isPresent && agent.active);
+    agent.countedFree = isPresent && agent.active ? agent.offerable : Resources.none;
     this.quota.countFree(agent.countedFree, 1);
+  }
+
+  setHold(agent: AgentLedger, hold: AllocatorHold | undefined): void {
+    if (agent.hold !== undefined) this.#countHeldBack(agent, agent.hold, false);
+    agent.hold = hold;
+    if (hold === undefined) this.heldAgents.delete(agent);
+    else this.heldAgents.add(agent);
+    this.countFree(agent);
+  }
+
+  #countHeldBack(agent: AgentLedger, { role, resources }: AllocatorHold, isInEffect: boolean): void {
+    this.quota.countOffered(role, agent.heldBack, -1);
+    agent.heldBack = isInEffect ? intersection(agent.free, resources) : Resources.none;
+    this.quota.countOffered(role, agent.heldBack, 1);
   }
 
   countOffered(client: Client, resources: Resources, sign: 1 | -1): void {

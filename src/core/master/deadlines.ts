@@ -24,6 +24,9 @@ import * as updates from "./tasks/updates.ts";
 import * as hostChecks from "./hosts/checks.ts";
 import * as hostWatchers from "./hosts/watchers.ts";
 import * as network from "./network/rounds.ts";
+import * as claims from "./claims/upkeep.ts";
+import { searchDue } from "./claims/search.ts";
+import { holdFreedResources } from "./claims/soft-holds.ts";
 
 /** Deadlines handled in one step; the rest follow in the next, between other inputs. */
 const AT_ONCE = 256;
@@ -33,7 +36,11 @@ type Handler = (state: MasterState, tx: Tx, id: string) => void;
 /** A deadline without a handler does not compile. */
 const table: { readonly [K in ClusterDeadline | OwnedDeadline]: Handler } = {
   agent: liveness.silenceDue,
-  allocate: allocation.due,
+  allocate: (state, tx) => {
+    holdFreedResources(state, tx.now);
+    allocation.due(state, tx);
+  },
+  claims: claims.due,
   clock: leadership.clockDue,
   deleteStores: storeDeletion.due,
   encryptStores: storeEncryption.due,
@@ -51,6 +58,7 @@ const table: { readonly [K in ClusterDeadline | OwnedDeadline]: Handler } = {
   offer: offers.due,
   operations: operations.deliverPending,
   ping: liveness.pingDue,
+  preempt: searchDue,
   probe: agents.probeOverdue,
   prune: prune.due,
   report: pacing.reportOverdue,

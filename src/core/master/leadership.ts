@@ -17,6 +17,7 @@ import { type MasterState, clusterClock } from "./state/state.ts";
 import type { Tx } from "./step/tx.ts";
 import * as updates from "./tasks/updates.ts";
 import { closeForbiddenSubscriptions } from "./frameworks/permitted-roles.ts";
+import * as claims from "./claims/upkeep.ts";
 
 type Of<K extends Input["kind"]> = Extract<Input, { kind: K }>;
 
@@ -26,6 +27,7 @@ const CLOCK_MS = 5_000;
 /** At promotion. The tables are complete, so nothing is computed per task (5.1). */
 export function begin(state: MasterState, now: number): void {
   allocation.begin(state);
+  claims.begin(state, now);
   lifetime.begin(state, now);
   liveness.begin(state, now);
   maintenance.begin(state, now);

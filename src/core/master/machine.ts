@@ -55,6 +55,7 @@ import { probed } from "./hosts/probes.ts";
 import { Hosts } from "./state/hosts.ts";
 import * as network from "./network/rounds.ts";
 import { NetworkRounds } from "./state/network.ts";
+import { Claims } from "./state/claims.ts";
 
 export type Handler<K extends Input["kind"]> = (state: MasterState, tx: Tx, input: Extract<Input, { kind: K }>) => void;
 
@@ -155,6 +156,7 @@ export class MasterMachine {
       unfinished: new Unfinished(idNonce),
       offers: new Map(),
       offersByAgent: new Map(),
+      claims: new Claims(),
       inverseOffers: new InverseOffers(),
       agentsToReview: new Set(),
       recentLosses: { at: new Map(), away: new Set(), unexcused: new Set() },

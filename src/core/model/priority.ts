@@ -25,7 +25,7 @@ export function comparePriorities(a: Priority, b: Priority): number {
 
 /** An older master stores any text without checking it. An unknown name counts as `normal`. */
 export function storedPriority(name: string | undefined): Priority {
-  return isPriority(name) ? name : "normal";
+  return name !== undefined && isPriority(name) ? name : "normal";
 }
 
 export function priorityOfTask({ priority, info }: TaskRecord): Priority {

@@ -11,12 +11,15 @@ export interface ViewTarget {
   /** The roles of an operation. An operator's operation has no framework. */
   readonly roles?: readonly string[];
   readonly task?: ActionTarget;
+  /** A second subject of the event, which must be visible too. */
+  readonly other?: ViewTarget;
 }
 
 /** Whether the caller may receive an event about `target`. An event without a target is visible to all callers. */
 export function canView(policy: Policy, caller: Caller, target: ViewTarget | undefined): boolean {
   if (target === undefined) return true;
   const { framework, task, roles = [] } = target;
+  if (!canView(policy, caller, target.other)) return false;
   if (roles.some((role) => denial(policy, caller, "viewRole", { roles: [role] }) !== undefined)) return false;
   if (framework === undefined) return true;
   const may = (action: "viewFramework" | "viewTask", about: ActionTarget): boolean => denial(policy, caller, action, about) === undefined;

@@ -43,7 +43,7 @@ export function constraintsMessage(constraints: OfferConstraints | undefined): M
   return { roleConstraints: Object.fromEntries(roles) };
 }
 
-function constraint(condition: AgentCondition, path: string): AttributeConstraint {
+export function constraint(condition: AgentCondition, path: string): AttributeConstraint {
   const [given, ...more] = Object.entries(objectOf(path, condition)).filter(([name, value]) => name in predicates && value !== undefined);
   if (given === undefined || more.length > 0) {
     throw new MesarchError("invalid", `a condition of an offer constraint needs exactly one of ${Object.keys(predicates).join(", ")}`);

@@ -31,6 +31,7 @@ import { type FeedbackOptions, type NewVolumeOptions, planDestroyVolume, planNew
 import type { LaunchPlan } from "../tracker/types.ts";
 import { principalOf } from "./principal.ts";
 import { onReservations } from "./reserved-launches.ts";
+import { type Claim, claimCall } from "./claims.ts";
 
 /** Tasks in one RECONCILE: those of a large framework go in several. */
 const RECONCILED_AT_ONCE = 25_000;
@@ -349,6 +350,14 @@ export class SchedulerSession implements AsyncDisposable {
     const names = stringsOf("roles", roles);
     this.#connection.setSuppressed(names, false);
     return this.#connection.call(calls.reviveCall(names), options);
+  }
+
+  /**
+   * Asks the master to make room for tasks that no offer fits, and replaces all earlier claims. Repeat it within 30 seconds, and after
+   * each `subscribed` event. Leave a task out as soon as it has had its offer. A `TaskTracker` does all this by itself.
+   */
+  async claim(claims: readonly Claim[], options: CallOptions = {}): Promise<void> {
+    return this.#connection.call(claimCall(claims), options);
   }
 
   /** Asks for no more offers for these roles, or for all when none are named. Holds across failovers. */

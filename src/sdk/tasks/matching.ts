@@ -1,13 +1,10 @@
 /** Matches tasks with offers by the rule that the master and the agent apply (`core/model/resources/fits.ts`). */
-import { assign, remainderAfter, timesFitting } from "../../core/model/resources/fits.ts";
+import { assign, isExact, remainderAfter, timesFitting } from "../../core/model/resources/fits.ts";
 import { entriesFromMesos } from "../../core/model/resources/mesos-resources.ts";
 import { type MesosForm, type ResourceEntry, Resources } from "../../core/model/resources/resources.ts";
 import { type Resource, Value_Type } from "../../wire/gen/mesos/v1/mesos.ts";
 
-/** A resource that names a role, a reservation, a disk or a volume, or that is revocable, must be offered exactly so. */
-export function isExact({ role, reservation, reservations, disk, shared, revocable }: Resource): boolean {
-  return reservations.length > 0 || [role, reservation, disk, shared, revocable].some((field) => field !== undefined);
-}
+export { isExact };
 
 /** Leaves out what only Apache Mesos offers, and invalid resources of a task: the master reports those with the reason. */
 export function readable(resources: readonly Resource[]): Resources {

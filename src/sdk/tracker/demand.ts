@@ -8,6 +8,8 @@ import { checkedPriority } from "../tasks/tasks.ts";
 /** A validated `DesiredTask`. */
 export interface Demand {
   readonly desired: DesiredTask;
+  /** Increases with each task. */
+  readonly serial: number;
   readonly request: ResourceRequest;
   readonly executor: { readonly id: string; readonly request: ResourceRequest } | undefined;
   /** Equal for tasks that fit the same offers. */
@@ -27,7 +29,7 @@ export function demandOf(task: DesiredTask | DeepPartial<TaskInfo>): Demand {
     request: new ResourceRequest(desired.executor.resources ?? []),
   };
   const signature = JSON.stringify([desired.role, checkedPriority(desired.priority), request.signature, executor?.id, executor?.request.signature]);
-  return { desired, request, executor, signature, rules: `${serialOf(desired.placement)} ${serialOf(desired.spread)}` };
+  return { desired, serial: ++lastSerial, request, executor, signature, rules: `${serialOf(desired.placement)} ${serialOf(desired.spread)}` };
 }
 
 function serialOf(rule: object | undefined): number {
@@ -44,6 +46,7 @@ function desiredOf(task: DesiredTask | DeepPartial<TaskInfo>): DesiredTask {
     return { key: taskId?.value ?? "", resources, executor, priority, agentId: agentId?.value, build: () => given };
   }
   if (typeof given.build !== "function") throw invalidArgument("build", "a function", given.build);
+  if ("claim" in given && given.claim !== undefined && typeof given.claim !== "function") throw invalidArgument("claim", "a function", given.claim);
   if ("spread" in given && given.spread !== undefined) checkSpread(given.spread);
   return given as DesiredTask;
 }

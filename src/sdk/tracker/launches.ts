@@ -22,12 +22,27 @@ export function useOffer(state: TrackerState, offer: Offer): void {
   agents?.noteOffer(offer, offeredRole(offer));
   const plan: OfferPlan = new OfferPlan(offer, state.nextPort);
   try {
+    for (const id of offer.claims?.ids ?? []) state.claims.answer(id, (demand) => launchClaimed(state, plan, demand));
     state.waiting.place(plan, (demand, allocation) => launch(state, plan, demand, allocation));
   } finally {
     // Even if a placement function throws, the tasks that were placed before it must be launched.
     answerOffer(state, offerId, plan);
     agents?.noteAnswer(offer, plan.pool.role, plan.isRestUnwanted);
   }
+}
+
+/** The master made room for this task, so it comes first and does not wait for a better spread. Returns whether it fits. */
+function launchClaimed(state: TrackerState, plan: OfferPlan, demand: Demand): boolean {
+  const { desired, request, executor } = demand;
+  if (desired.role !== undefined && desired.role !== (plan.pool.role ?? desired.role)) return false;
+  if (desired.agentId !== undefined && desired.agentId !== plan.offer.agentId?.value) return false;
+  const allocation = plan.pool.match(request, executor === undefined || plan.executorIds.has(executor.id) ? undefined : executor.request);
+  if (typeof allocation === "string") return false;
+  if (desired.placement !== undefined && desired.placement(plan.offer, plan.planned, () => {}) !== true) return false;
+  state.waiting.delete(demand);
+  launch(state, plan, demand, allocation);
+  if (desired.spread !== undefined) state.spreading.noteTask(desired.spread);
+  return true;
 }
 
 function answerOffer(state: TrackerState, offerId: string, plan: OfferPlan): void {

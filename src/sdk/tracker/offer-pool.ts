@@ -1,14 +1,11 @@
 /** The resources that are left of one offer while tasks are placed on it. */
-import { assign, isGeneralPurpose, remainderAfter } from "../../core/model/resources/fits.ts";
-import { pairsOf } from "../../core/model/resources/ranges.ts";
+import { assign, freePorts, MAX_PORT, remainderAfter } from "../../core/model/resources/fits.ts";
 import { type MesosForm, type ResourceEntry, Resources } from "../../core/model/resources/resources.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { type Offer, type Resource, Value_Type } from "../../wire/gen/mesos/v1/mesos.ts";
 import { listOf, objectOf } from "../arguments.ts";
 import { completeMessage, type DeepPartial } from "../messages.ts";
 import { formOf, isExact, readable } from "../tasks/matching.ts";
-
-const MAX_PORT = 65_535;
 
 /** Validated resources and ports to take from an offer. */
 export class ResourceRequest {
@@ -125,25 +122,8 @@ function takeGeneral(left: Remainder, wanted: Resources): Resources | string {
   return taken;
 }
 
-/** Returns up to `count` ports: upwards from `from`, and then from the lowest. */
-function freePorts({ entries }: Resources, from: number, count: number): number[] {
-  const ranges: [begin: number, end: number][] = [];
-  for (const entry of entries) {
-    const pairs = entry.name === "ports" && entry.kind === "ranges" && isGeneralPurpose(entry) ? pairsOf(entry.value) : [];
-    for (let at = 0; at < pairs.length; at += 2) ranges.push([Math.max(1, pairs[at]!), Math.min(MAX_PORT, pairs[at + 1]!)]);
-  }
-  ranges.sort(([a], [b]) => a - b);
-  const ports = new Set<number>();
-  for (const lowest of [from, 0]) {
-    for (const [begin, end] of ranges) {
-      for (let port = Math.max(begin, lowest); port <= end && ports.size < count; port += 1) ports.add(port);
-    }
-  }
-  return [...ports];
-}
-
 /** Returns one resource for all ports, or none. */
-function portResources(ports: readonly number[]): Resource[] {
+export function portResources(ports: readonly number[]): Resource[] {
   const range = ports.map((port) => ({ begin: BigInt(port), end: BigInt(port) }));
   return range.length === 0 ? [] : [{ name: "ports", type: Value_Type.RANGES, ranges: { range }, reservations: [] }];
 }

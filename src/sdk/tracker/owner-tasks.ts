@@ -24,7 +24,14 @@ interface Rejections {
   last?: { readonly serial: number; readonly code: WaitReason["code"]; readonly message: string };
 }
 
-interface Queue extends Rejections {
+/** Waiting tasks that fit the same offers, oldest first. */
+export interface SimilarTasks {
+  readonly tasks: ReadonlySet<Demand>;
+  /** When an offer that fits was last passed over for a better spread. */
+  passedAt?: number;
+}
+
+interface Queue extends Rejections, SimilarTasks {
   readonly group: Group;
   readonly tasks: Set<Demand>;
   readonly choice: OfferChoice | undefined;
@@ -72,6 +79,11 @@ export class OwnerTasks {
 
   get isEmpty(): boolean {
     return this.#queues.size === 0;
+  }
+
+  /** The queue that has waited longest for a launch comes first. */
+  get queues(): ReadonlySet<SimilarTasks> {
+    return this.#queues;
   }
 
   add(demand: Demand): void {
@@ -176,6 +188,7 @@ export class OwnerTasks {
       }
       if (queue.choice !== undefined) this.#choosing.add(queue);
       if (queue.choice?.accepts(plan, queue.tasks.size, spend) === false) {
+        queue.passedAt = this.#spreading.agents.now;
         queue.last = { serial: ++this.#serial, code: "placement", message: "an offer was passed over for a less crowded zone or host" };
         return;
       }

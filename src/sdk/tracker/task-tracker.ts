@@ -35,7 +35,7 @@ export class TaskTracker {
     const { refuseSeconds = 5, suppress = true, orphans = "ignore", retainEnded = false, retryMs = 15_000 } = objectOf("options", options);
     if (!["ignore", "report", "kill"].includes(orphans)) throw invalidArgument("orphans", "ignore, report or kill", orphans);
     const durations = { refuseSeconds: numberOf("refuseSeconds", refuseSeconds), retryMs: Math.max(1, numberOf("retryMs", retryMs)) };
-    this.#state = new TrackerState({ suppress, orphans, retainEnded, ...durations });
+    this.#state = new TrackerState({ claims: options.claims ?? true, suppress, orphans, retainEnded, ...durations });
   }
 
   /** The number of tasks that were added or adopted, and have not ended or are retained. */
@@ -118,6 +118,7 @@ export class TaskTracker {
   /** Asks for declined offers again. Call it when a placement function would now accept an agent that it rejected. */
   revive(): void {
     this.#state.offerFlow.requestOffers();
+    this.#state.claims.invalidate();
     this.onOutput();
   }
 
@@ -177,13 +178,25 @@ export class TaskTracker {
     if (call !== undefined) outbox.calls.push(call);
     if (call?.type === "revive") spreading.agents.noteRevive();
     const spreadAt = waiting.size > 0 ? spreading.wakeAt : undefined;
-    const wakeAt = spreadAt === undefined ? followUpAt : Math.min(spreadAt, followUpAt ?? Infinity);
+    const earliest = Math.min(spreadAt ?? Infinity, followUpAt ?? Infinity, this.#advanceClaims(now) ?? Infinity);
+    const wakeAt = earliest === Infinity ? undefined : earliest;
     return { changes: outbox.changes.splice(0), calls: outbox.calls.splice(0), wakeAt };
+  }
+
+  /** Returns when the claims are due again. */
+  #advanceClaims(now: number): number | undefined {
+    const { claims, options, outbox } = this.#state;
+    if (!options.claims) return undefined;
+    const changed = claims.advance(now, this.#isConnected);
+    // A claim is withdrawn before its task takes an offer. In between, the master would see a full cluster, and preempt for it.
+    if (changed !== undefined) outbox.calls.unshift({ type: "claim", claims: changed });
+    return this.#isConnected ? claims.wakeAt : undefined;
   }
 
   #subscribed({ frameworkId, leader }: Extract<SchedulerEvent, { type: "subscribed" }>): void {
     this.#state.unconfirmed.subscribed(frameworkId, leader?.epoch?.generation ?? -1);
     this.#isConnected = true;
+    this.#state.claims.repeat();
     this.#state.spreading.agents.noteSubscription();
     // The offers of the previous subscription are gone.
     this.#failedCalls = this.#failedCalls.filter(({ type }) => type === "revive");

@@ -186,6 +186,8 @@ export async function makeCall(session: SchedulerSession, call: TrackerCall): Pr
       // A launch that is retried (10.8) can be overtaken. Its tasks would then be reported as unknown before they are dropped.
       await pendingLaunches.get(session);
       return session.reconcile(call.tasks);
+    case "claim":
+      return session.claim(call.claims, { timeoutMs: LONG_TIMEOUT_MS });
     case "revive":
       return session.revive();
     case "suppress":

@@ -6,6 +6,7 @@ import { TaskTable } from "./task-table.ts";
 import type { TaskTrackerOptions } from "./types.ts";
 import { UnconfirmedLaunches } from "./unconfirmed-launches.ts";
 import { WaitingTasks } from "./waiting-tasks.ts";
+import { TaskClaims } from "./claims/task-claims.ts";
 
 /** The memory of a `TaskTracker`, which launches.ts and lifecycle.ts work on. */
 export class TrackerState {
@@ -13,6 +14,7 @@ export class TrackerState {
   readonly table: TaskTable = new TaskTable();
   readonly spreading: Spreading = new Spreading();
   readonly waiting: WaitingTasks = new WaitingTasks(this.spreading);
+  readonly claims: TaskClaims = new TaskClaims(this.waiting);
   readonly unconfirmed: UnconfirmedLaunches = new UnconfirmedLaunches();
   readonly outbox: Outbox = new Outbox();
   readonly followUps: FollowUps;

@@ -3,6 +3,7 @@ import type { ExecutorInfo, Offer, Offer_Operation, Resource, TaskInfo, TaskStat
 import type { DeepPartial } from "../messages.ts";
 import type { LaunchOrigin, TaskReference } from "../scheduler/calls.ts";
 import type { Priority } from "../../core/model/priority.ts";
+import type { Claim, ClaimTerms } from "../scheduler/claims.ts";
 
 /**
  * When a task is launched again, with a new task id.
@@ -75,6 +76,11 @@ export interface DesiredTask {
   readonly buildCost?: number | undefined;
   /** Called when the resources fit. Give similar tasks the same function object: one rejection then covers all of them. */
   readonly placement?: Placement | undefined;
+  /**
+   * Describes the agents that `placement` would accept now, so that the master can make room on one. If it returns undefined, no claim
+   * is made. It is called for one of the tasks that share a placement. Default: any agent, but no claim if there is a `placement`.
+   */
+  readonly claim?: (() => TaskClaim | undefined) | undefined;
   /** Chooses among the offers that fit, which can take a second or two. It has no effect with `agentId`. Default: the first is used. */
   readonly spread?: Spread | undefined;
   /**
@@ -84,6 +90,11 @@ export interface DesiredTask {
   readonly build: (context: LaunchContext) => DeepPartial<TaskInfo> | LaunchPlan;
   /** Default `never_started`. */
   readonly relaunch?: RelaunchPolicy | undefined;
+}
+
+export interface TaskClaim extends ClaimTerms {
+  /** Set it if the launch of one task changes the conditions for the next, in another way than `onePerHost` does. */
+  readonly oneAtATime?: boolean | undefined;
 }
 
 export interface LaunchContext {
@@ -162,6 +173,7 @@ export type TrackerCall =
   | { readonly type: "kill"; readonly taskId: string; readonly graceMs: number | undefined }
   | { readonly type: "acknowledge"; readonly status: TaskStatus }
   | { readonly type: "reconcile"; readonly tasks: readonly TaskReference[] }
+  | { readonly type: "claim"; readonly claims: readonly Claim[] }
   | { readonly type: "revive" | "suppress" };
 
 /** A framework with durable state makes the calls, in order, only after it has stored these changes and all earlier ones. */
@@ -188,6 +200,8 @@ export interface RejectedOffer {
 export interface TaskTrackerOptions {
   /** How long unused resources are not offered again while tasks wait. Default 5. */
   readonly refuseSeconds?: number;
+  /** Whether to ask the master to make room for tasks that no offer fits. Default true. */
+  readonly claims?: boolean;
   /** Whether to suppress offers while no task waits. Default true. */
   readonly suppress?: boolean;
   /**

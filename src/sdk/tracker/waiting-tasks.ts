@@ -1,7 +1,7 @@
 /** The tasks that wait for an offer, by agent ("" for any) and owner. The owners take turns on each offer. */
 import type { Demand } from "./demand.ts";
 import type { OfferPlan } from "./offer-plan.ts";
-import { type Launch, OwnerTasks } from "./owner-tasks.ts";
+import { type Launch, OwnerTasks, type SimilarTasks } from "./owner-tasks.ts";
 import type { Spreading } from "./spread/spreading.ts";
 import type { RejectedOffer, WaitReason } from "./types.ts";
 
@@ -12,6 +12,10 @@ export class WaitingTasks {
   readonly #byAgent: Map<string, Owners> = new Map();
   readonly #spreading: Spreading;
   #size: number = 0;
+  /** Increases whenever a task is added or removed. */
+  version: number = 0;
+  /** The highest serial of any task so far. */
+  lastSerial: number = 0;
 
   constructor(spreading: Spreading) {
     this.#spreading = spreading;
@@ -28,6 +32,8 @@ export class WaitingTasks {
     this.#byAgent.set(agentId, owners.set(owner, tasks));
     tasks.add(demand);
     this.#size += 1;
+    this.version += 1;
+    this.lastSerial = Math.max(this.lastSerial, demand.serial);
   }
 
   delete(demand: Demand): void {
@@ -36,6 +42,7 @@ export class WaitingTasks {
     const tasks = owners?.get(owner);
     if (owners === undefined || tasks?.delete(demand) !== true) return;
     this.#size -= 1;
+    this.version += 1;
     if (tasks.isEmpty) owners.delete(owner);
     if (owners.size === 0) this.#byAgent.delete(agentId);
   }
@@ -50,6 +57,11 @@ export class WaitingTasks {
         launch(demand, allocation);
       });
     }
+  }
+
+  queuesByOwner(): Iterable<SimilarTasks[]> {
+    const byOwner = Map.groupBy(this.#byAgent.values().flatMap((owners) => owners), ([owner]) => owner);
+    return byOwner.values().map((entries) => entries.flatMap(([, { queues }]) => [...queues]));
   }
 
   reason(demand: Demand): WaitReason {

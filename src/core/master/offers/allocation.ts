@@ -18,6 +18,7 @@ import * as offers from "./offers.ts";
 import { hasConfirmationBacklog } from "../state/confirmation-backlog.ts";
 import { type MasterState, type Subscription, confirmedStream } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
+import * as holds from "./holds.ts";
 
 export { request };
 
@@ -120,6 +121,8 @@ export function agentActive(state: MasterState, agentId: string, active: boolean
 /** The agent's word freed a task's resources (4.3). Call once for each task, when its row ends or goes. */
 export function taskFreed(state: MasterState, tx: Tx, task: TaskRecord): void {
   state.allocator.release(task.frameworkId, task.role, task.agentId, resourcesOf(task));
+  const { byFramework, freed } = state.claims;
+  if (byFramework.size > 0) freed.set(task.agentId, task);
   request(state, tx.now);
 }
 
@@ -145,4 +148,5 @@ function charge(state: MasterState, agentId: string): void {
   for (const resources of unaccounted.on(agentId)) {
     allocator.charge(STRANGER, UNRESERVED, agentId, resources);
   }
+  holds.apply(state, agentId);
 }

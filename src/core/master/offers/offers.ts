@@ -12,6 +12,7 @@ import { request } from "./allocation-request.ts";
 import { inSteps } from "../state/in-steps.ts";
 import { type Subscription, type MasterState, type Offer, clusterClock } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
+import * as holds from "./holds.ts";
 
 /**
  * Shortest time, seconds, before a framework is offered again what it just gave back. Mesos' refusals last at least an
@@ -39,13 +40,14 @@ interface Batch {
 /** Turns allocations into offers: OFFERS events for each framework, as few as bounded ones can be. */
 export function make(state: MasterState, tx: Tx, allocations: readonly Allocation[]): void {
   const batches = new Map<Subscription, Batch>();
-  for (const { frameworkId, role, agentId, resources } of allocations) {
+  for (const { frameworkId, role, agentId, resources, meetsHold } of allocations) {
     const subscription = state.subscriptions.byFramework.get(frameworkId);
     const agent = state.tables.agents.get(agentId);
     if (subscription === undefined || agent === undefined || subscription.offers.size >= limits.offersPerFramework) {
       // Others may have it, and this framework once it has fewer.
       state.allocator.sate(frameworkId, true);
       release(state, { frameworkId, role, agentId, resources }, tx.now);
+      holds.apply(state, agentId);
       continue;
     }
     const id = offerId({ epoch: state.epoch, nonce: state.idNonce }, state.counters.offer++, clusterClock(state, tx.now));
@@ -57,7 +59,8 @@ export function make(state: MasterState, tx: Tx, allocations: readonly Allocatio
       batch = undefined;
     }
     if (batch === undefined) batches.set(subscription, (batch = { messages: [], bytes: 0 }));
-    batch.messages.push(toldTo(state, subscription, offer));
+    const message = toldTo(state, subscription, offer);
+    batch.messages.push(meetsHold ? { ...message, claims: { ids: holds.offered(state, offer, tx.now) } } : message);
     batch.bytes += bytes;
   }
   for (const [subscription, batch] of batches) sayOffers(tx, subscription, batch);
@@ -145,7 +148,9 @@ export function decline(
 ): void {
   inSteps(state, tx, ids, (next, { value: id = "" }) => {
     const offer = subscription.offers.has(id) ? take(state, id) : undefined;
-    if (offer !== undefined) giveBack(state, offer, refuseSeconds, next.now);
+    if (offer === undefined) return;
+    holds.offerAnswered(state, offer, next.now);
+    giveBack(state, offer, refuseSeconds, next.now);
   }, OFFER_COST);
 }
 
@@ -169,7 +174,9 @@ export function release(state: MasterState, offer: Omit<Offer, "id" | "subscript
 
 function discard(state: MasterState, id: string, now: number, refuseSeconds = 0): Offer | undefined {
   const offer = take(state, id);
-  if (offer !== undefined) release(state, offer, now, refuseSeconds);
+  if (offer === undefined) return undefined;
+  release(state, offer, now, refuseSeconds);
+  holds.offerWithdrawn(state, offer);
   return offer;
 }
 

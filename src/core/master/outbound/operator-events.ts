@@ -8,11 +8,12 @@ import type { RoleQuota } from "../../../wire/gen/mesarch/v1/quota.ts";
 import type { Input } from "../step/input.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
-import { isExecutor } from "../../registry/tables.ts";
+import { isExecutor, taskIdOf } from "../../registry/tables.ts";
 import { type ViewTarget, frameworkViewTarget, taskViewTarget } from "../../views/view-filter.ts";
 import * as view from "../../views/queries.ts";
 import { operationView, rolesOfOperation } from "../../views/operations.ts";
 import type { OperationRecord } from "../../../wire/gen/mesarch/v1/operations.ts";
+import type { Hold } from "../state/claims.ts";
 
 export function watched(state: MasterState, _tx: Tx, { on, mesos = false }: Extract<Input, { kind: "watched" }>): void {
   state.watched[mesos ? "mesos" : "own"] = on;
@@ -21,6 +22,14 @@ export function watched(state: MasterState, _tx: Tx, { on, mesos = false }: Extr
 export function task(state: MasterState, tx: Tx, record: TaskRecord): void {
   if (state.watched.own && !isExecutor(record))
     say(state, tx, { $case: "task", value: view.taskView(state.tables, record) }, taskViewTarget(state.tables, record.frameworkId, record.info));
+}
+
+export function preemption(state: MasterState, tx: Tx, record: TaskRecord, hold: Hold, claimant: ViewTarget): void {
+  if (!state.watched.own || isExecutor(record)) return;
+  const { frameworkId, agentId, info } = record;
+  const claim = { claimantFrameworkId: hold.frameworkId, claimIds: [...hold.ids], claimPriority: hold.priority };
+  const value = { taskId: taskIdOf(record), frameworkId, agentId, ...claim };
+  say(state, tx, { $case: "preemption", value }, { ...taskViewTarget(state.tables, frameworkId, info), other: claimant });
 }
 
 export function agent(state: MasterState, tx: Tx, agentId: string): void {

@@ -15,6 +15,7 @@ import * as operations from "./accept-operations.ts";
 import { type Subscription, type MasterState, type Offer, confirmedStream } from "../state/state.ts";
 import { oncePerStep } from "../state/in-steps.ts";
 import type { Tx } from "../step/tx.ts";
+import * as holds from "../offers/holds.ts";
 
 /** The remaining items of an ACCEPT, and their offers. */
 interface AcceptRest {
@@ -180,7 +181,7 @@ function claimOffers(state: MasterState, subscription: Subscription, ids: readon
     if (role !== first!.role) message ??= "Offers are of different roles";
   }
   if (first !== undefined && confirmedStream(state, first.agentId) === undefined) message ??= "The agent is disconnected";
-  for (const id of taken.keys()) offers.take(state, id);
+  for (const id of taken.keys()) holds.offerAnswered(state, offers.take(state, id)!, now);
   if (message !== undefined || first === undefined) {
     for (const offer of taken.values()) offers.release(state, offer, now);
     return denialOf(state, ids, message ?? "No offers specified");

@@ -22,6 +22,7 @@ import { asFramework, denial } from "../../authorization/policy.ts";
 import { PARTLY_APPLIED } from "../../model/sdk-http.ts";
 import { callError } from "../../validation/call.ts";
 import { offeredRolesDenial } from "../frameworks/permitted-roles.ts";
+import { replaceClaims } from "../claims/request.ts";
 
 const ACCEPTED: Answer = { code: 202, message: "" };
 const TORN_DOWN: Answer = { code: 202, message: "" };
@@ -182,9 +183,9 @@ function handle(state: MasterState, tx: Tx, input: CallInput, subscription: Subs
     case CallType.DECLINE_INVERSE_OFFERS:
       inverseOffers.respond(state, tx, subscription, asked.declineInverseOffers!, false);
       return undefined;
-    // Accepted and without effect: requests are only hints.
+    // The requests of Mesos are only hints, and have no effect.
     case CallType.REQUEST:
-      return undefined;
+      return asked.request?.claims && replaceClaims(state, tx.now, subscription, asked.request.claims);
     default:
       return { code: 501, message: "Received a call of an unknown type" };
   }

@@ -1,6 +1,7 @@
 /** What can be due: once for the whole cluster, or for each of its kind. The handlers are in `deadlines.ts`. */
 export type ClusterDeadline =
   | "allocate"
+  | "claims"
   | "clock"
   | "deleteStores"
   | "encryptStores"
@@ -12,6 +13,7 @@ export type ClusterDeadline =
   | "maintenanceSweep"
   | "network"
   | "ping"
+  | "preempt"
   | "prune"
   | "sweep"
   | "told";

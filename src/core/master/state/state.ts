@@ -32,6 +32,7 @@ import type { UnaccountedTasks } from "./unaccounted-tasks.ts";
 import type { Compatibility, Leadership, MasterSettings } from "../step/settings.ts";
 import type { Hosts } from "./hosts.ts";
 import type { NetworkRounds } from "./network.ts";
+import type { Claims } from "./claims.ts";
 
 export { type AgentPhase, type AgentStream, wasLed } from "./agent-streams.ts";
 export type { Subscription } from "./subscriptions.ts";
@@ -122,6 +123,7 @@ export interface MasterState {
   readonly offers: Map<string, Offer>;
   /** Ids of outstanding offers by agent. */
   readonly offersByAgent: Map<string, Set<string>>;
+  readonly claims: Claims;
   readonly inverseOffers: InverseOffers;
   /** Agents whose maintenance or drain may need an action (17.6). */
   readonly agentsToReview: Set<string>;

@@ -60,13 +60,14 @@ export function mark(state: MasterState, tx: Tx, record: TaskRecord, graceMs: nu
   const grace = graceMs ?? delivery.graceOf(state, record);
   let marked = record;
   if (record.kill === undefined || grace < record.kill.graceMs) {
-    const { at = clusterClock(state, tx.now), draining, reportsGone } = record.kill ?? {};
+    const { at = clusterClock(state, tx.now), draining, reportsGone, preemption } = record.kill ?? {};
     marked = {
       ...record,
       kill: {
         graceMs: grace,
         at,
         ...(draining && { draining, reportsGone }),
+        ...(preemption !== undefined && { preemption }),
         ...(traceparent !== "" && { traceparent }),
         ...(graceMs === undefined && { ownGrace: true }),
       },

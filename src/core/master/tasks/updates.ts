@@ -27,6 +27,7 @@ import { isFrameworkRemoved, isToBeKilled } from "../../registry/task-view.ts";
 import { type AgentStream, type MasterState, confirmedStream } from "../state/state.ts";
 import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
+import { withPreemptionReason } from "./preemption-reason.ts";
 
 type Of<K extends Input["kind"]> = Extract<Input, { kind: K }>;
 
@@ -54,7 +55,7 @@ export function received(state: MasterState, tx: Tx, { session, update: sent }: 
     return alarm(tx, row, `agent ${row.agentId} sent an update of launch ${row.launchId} with an invalid uuid`);
   }
   const update = withDrainReason(row, sent);
-  const status = statusOf(row, update.status!);
+  const status = withPreemptionReason(row, statusOf(row, update.status!));
   const { state: next = row.state as TaskState } = status;
   const isNews = update.seq > row.seq && mayFollow(row.state as TaskState, sent.status.state, "agent", sourceOf(row));
   // 7.4: after the first end nothing but its echo.

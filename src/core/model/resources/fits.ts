@@ -3,10 +3,18 @@
  * The SDK applies it too, and uses `assign` to choose among the offered resources for a task that names no reservation.
  */
 import { differenceOfSets } from "./item-sets.ts";
-import { differenceOf } from "./ranges.ts";
+import { differenceOf, pairsOf } from "./ranges.ts";
 import { type ResourceEntry, UNRESERVED, identityText, isNothing, withTraits, withValue, without } from "./resource-entries.ts";
 import { isShared } from "./resource-traits.ts";
 import { Resources } from "./resources.ts";
+import type { Resource } from "../../../wire/gen/mesos/v1/mesos.ts";
+
+export const MAX_PORT = 65_535;
+
+/** A resource that names a role, a reservation, a disk or a volume, or that is revocable, must be offered exactly so. */
+export function isExact({ role, reservation, reservations, disk, shared, revocable }: Resource): boolean {
+  return reservations.length > 0 || [role, reservation, disk, shared, revocable].some((field) => field !== undefined);
+}
 
 /** Returns the remainder after `wanted` is taken, identity by identity; undefined if it does not fit. A shared volume stays available. */
 export function remainderAfter(available: Resources, wanted: Resources): Resources | undefined {
@@ -59,6 +67,34 @@ export function assign(available: Resources, plain: Resources, earmarked: readon
 export function timesFitting(available: Resources, exact: Resources, plain: Resources): number {
   const general = generalPurpose(exact);
   return general.meets(plain) ? 0 : Math.min(copiesIn(available, exact), copiesIn(generalPurpose(available), general.add(plain)));
+}
+
+/** Returns up to `count` ports: upwards from `from`, and then from the lowest. */
+export function freePorts({ entries }: Resources, from: number, count: number): number[] {
+  const ranges: [begin: number, end: number][] = [];
+  for (const entry of entries) {
+    const pairs = entry.name === "ports" && entry.kind === "ranges" && isGeneralPurpose(entry) ? pairsOf(entry.value) : [];
+    for (let at = 0; at < pairs.length; at += 2) ranges.push([Math.max(1, pairs[at]!), Math.min(MAX_PORT, pairs[at + 1]!)]);
+  }
+  ranges.sort(([a], [b]) => a - b);
+  const ports = new Set<number>();
+  for (const lowest of [from, 0]) {
+    for (const [begin, end] of ranges) {
+      for (let port = Math.max(begin, lowest); port <= end && ports.size < count; port += 1) ports.add(port);
+    }
+  }
+  return [...ports];
+}
+
+/** The part of `wanted` that is available, identity by identity. */
+export function intersection(available: Resources, wanted: Resources): Resources {
+  const sources = new Map(available.entries.map((entry) => [identityText(entry), entry]));
+  return Resources.of(
+    wanted.entries.flatMap((entry) => {
+      const source = sources.get(identityText(entry));
+      return source?.kind === entry.kind ? [commonPart(source, entry)] : [];
+    }),
+  );
 }
 
 /** As much of `wanted` as `source` has, with the identity of `source`. Both have the same kind. */

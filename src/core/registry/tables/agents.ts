@@ -27,6 +27,8 @@ export class AgentTable extends OrderedRows<AgentRecord> {
   /** This table counts the reservations of the members of the cluster in it, and `Tables` counts their tasks. */
   readonly consumption = new RoleConsumption();
   readonly subnets = new SubnetIndex();
+  /** The ids of the agents whose row has a hold (20.5). */
+  readonly held = new Set<string>();
   /** Registration nonce to agent id (8.7). */
   readonly #nonces = new Map<string, string>();
 
@@ -39,6 +41,8 @@ export class AgentTable extends OrderedRows<AgentRecord> {
     if (before?.standing?.$case === "in") count(this.versions, versionOf(before), -1);
     if (record?.standing?.$case === "in") count(this.versions, versionOf(record), 1);
     this.#countTotal(before, record);
+    if (record?.hold === undefined) this.held.delete(id);
+    else this.held.add(id);
     this.subnets.apply(id, networkOf(before), networkOf(record));
     const [was, is] = [drainPhaseOf(before), drainPhaseOf(record)];
     if (was !== undefined) count(this.drains, was, -1);
