@@ -155,10 +155,10 @@ export class Evidence {
     return this.calls("shutdown").find(isMeant)?.invokedAt ?? Infinity;
   }
 
-  /** When the launch, a task or an executor, was first marked for eviction. I46 checks that the mark had a cause. */
+  /** When the launch, a task or an executor, was first marked for eviction or preemption. I46 and I59 check that the mark had a cause. */
   evictedAt(launch: string | undefined): number {
     const versions = this.registry.launches.get(launch ?? "")?.versions ?? this.registry.executors.get(launch ?? "") ?? [];
-    return versions.find(({ row }) => row?.evicted === true)?.commit.t ?? Infinity;
+    return versions.find(({ row }) => row?.evicted === true || row?.preempted === true)?.commit.t ?? Infinity;
   }
 
   /** Whether any task ever began in the executor of this launch. */

@@ -41,6 +41,7 @@ import { updates } from "./updates.ts";
 import { volumes } from "./volumes.ts";
 import { MAX_FINDINGS, type Checker, type CheckOptions, type Verdict } from "./verdict.ts";
 import { subnets } from "./subnets.ts";
+import { preemption } from "./preemption.ts";
 
 export type { CheckOptions, Coverage, Finding, Policy, Verdict } from "./verdict.ts";
 
@@ -82,6 +83,7 @@ const CHECKERS: readonly Checker[] = [
   replacements,
   spread,
   subnets,
+  preemption,
   core,
   bounds,
   coverage,
@@ -125,6 +127,9 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I54",
   "I55",
   "I56",
+  "I59",
+  "I60",
+  "I61",
 ]);
 
 /** Violated, or not put to the test though it was expected to be. */

@@ -16,7 +16,7 @@ export function kills(evidence: Evidence, options: CheckOptions): readonly Verdi
   for (const call of evidence.calls("kill")) if (call.outcome === "ok") honoured(tally, evidence, call, options);
   for (const commit of evidence.registry.commits) {
     for (const change of commit.value.rows) {
-      if (change.table !== "task" || change.task?.killed !== true || change.task.evicted === true) continue;
+      if (change.table !== "task" || change.task?.killed !== true || change.task.evicted === true || change.task.preempted === true) continue;
       const { task } = change.task;
       if (!wasAskedFor(evidence, task, Infinity) && evidence.groupFailedAt(task) === Infinity)
         tally.violated(`the row of ${task} is marked to be killed, and nobody had asked for it`, commit);

@@ -188,6 +188,8 @@ interface Observations extends FrameworkObservations, HostObservations {
   readonly phase: { readonly name: "quiet" | "chaos" | "healed" | "settled" | "final" };
   /** What a framework, or anybody of a whole cluster, wanted and did not have when the time for it was up. */
   readonly wishes: { readonly of: string; readonly open: readonly string[] };
+  /** A claim is open until its task has had an offer, or is no longer wanted. */
+  readonly claim: { readonly framework: string; readonly id: string; readonly priority: string; readonly isOpen: boolean };
   /** What is left over in the end: processes, control groups, keys. */
   readonly leftover: { readonly what: string };
   /** How long a recovery took, from the fault to the next durable answer. */
@@ -218,7 +220,8 @@ export interface OperationRow {
 export type RowChange =
   | { readonly table: "framework"; readonly id: string; readonly standing?: FrameworkStanding }
   | { readonly table: "agent"; readonly id: string; readonly standing?: AgentStanding; readonly active?: boolean; readonly term?: number; readonly total?: Amounts;
-      readonly generation?: number; readonly reserved?: Amounts; readonly drain?: "draining" | "drained"; readonly route?: readonly [subnet: number, endpoint: number] }
+      readonly generation?: number; readonly reserved?: Amounts; readonly drain?: "draining" | "drained"; readonly route?: readonly [subnet: number, endpoint: number];
+      readonly hold?: { readonly framework: string; readonly ids: readonly string[]; readonly priority: string } }
   | { readonly table: "operation"; readonly id: string; readonly operation?: OperationRow }
   /** By role. */
   | { readonly table: "quota"; readonly id: string; readonly limits?: Readonly<Record<string, Amounts>> }
@@ -241,6 +244,8 @@ export type RowChange =
         readonly group?: string;
         /** Its kill mark is that of a drain, or of a machine that is down. */
         readonly evicted?: true;
+        readonly preempted?: true;
+        readonly priority?: string;
         /** Both are absent for the role `*`. */
         readonly role?: string;
         readonly unreserved?: Amounts;
@@ -261,6 +266,8 @@ export type RowChange =
         readonly latest: TaskStateName;
         readonly killed: boolean;
         readonly evicted?: true;
+        readonly preempted?: true;
+        readonly priority?: string;
         readonly resources: Amounts;
       };
     }

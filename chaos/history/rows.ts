@@ -60,8 +60,9 @@ function inThousandths(amounts: Readonly<Record<string, number>>): Amounts {
 }
 
 function agentRow(record: AgentRecord): Omit<Extract<RowChange, { table: "agent" }>, "table" | "id"> {
-  const { reservations, drain, network } = record;
+  const { reservations, drain, network, hold } = record;
   return {
+    ...(hold !== undefined && { hold: { framework: hold.frameworkId, ids: hold.claimIds, priority: hold.priority } }),
     ...(network !== undefined && network.subnet !== 0 && { route: [network.subnet, network.endpoint] as const }),
     standing: agentStanding(record),
     active: !record.deactivated,
@@ -90,6 +91,7 @@ function taskRow(record: TaskRecord) {
     ...(record.runId !== undefined && { executor: record.runId }),
     ...(record.group !== undefined && { group: record.group.id }),
     ...(record.kill?.draining === true && { evicted: true as const }),
+    ...priorityFields(record),
     ...(role !== "*" && role !== "" && { role, unreserved: amountsOf(unreservedOf(resources)) }),
     ...(volumes.length > 0 && { volumes }),
   };
@@ -105,8 +107,13 @@ function executorRow(record: TaskRecord) {
     latest: nameOf(record.latestState),
     killed: record.kill !== undefined,
     ...(record.kill?.draining === true && { evicted: true as const }),
+    ...priorityFields(record),
     resources: amountsOf(record.info?.resources ?? []),
   };
+}
+
+function priorityFields({ kill, info, priority = info?.priority }: TaskRecord): { preempted?: true; priority?: string } {
+  return { ...(kill?.preemption !== undefined && { preempted: true }), ...(priority !== undefined && { priority }) };
 }
 
 function historyRow({ task }: HistoryRecord) {

@@ -45,6 +45,7 @@ const observations: Readonly<Record<ObservationName, true>> = {
   agentOperation: true,
   agentReservations: true,
   agentRoutes: true,
+  claim: true,
   operationUpdate: true,
   witnessVolume: true,
   volumeRemoved: true,

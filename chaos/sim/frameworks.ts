@@ -21,6 +21,7 @@ import { SdkScheduler } from "./sdk-scheduler.ts";
 import { SimProcess, type VirtualTime } from "./virtual-time.ts";
 import { PARENT_ROLE, VolumeWorkload } from "./volume-workload.ts";
 import { executorOf, type KnownTask, Workload, type WorkloadPlan } from "./workload.ts";
+import { ClaimList } from "./claims.ts";
 
 export interface FrameworkPlan extends WorkloadPlan {
   readonly failoverTimeoutS: number;
@@ -73,6 +74,7 @@ const KILLS_AT_ONCE = 0.05;
 const GRACE_MS = 3_000;
 /** An ACCEPT with operations is sent twice. */
 const ACCEPTS_TWICE = 0.2;
+const CLAIM_MS = 1_000;
 
 type CallOutcome = "ok" | "fail" | "unknown";
 
@@ -87,6 +89,7 @@ export class SimFramework implements SchedulerListener, Meddler {
   readonly #volumes: VolumeWorkload;
   readonly #volumeChance: Chance;
   readonly #recorder: Recorder;
+  readonly #claims: ClaimList | undefined;
   /** Calls under way, and the attempts to subscribe. */
   readonly #open = new Map<OpenCall, CallName>();
   /** Offers that it has not decided upon. */
@@ -119,6 +122,8 @@ export class SimFramework implements SchedulerListener, Meddler {
     this.#volumeChance = new Chance(world.seed, `operations/${plan.name}`);
     this.#volumes = new VolumeWorkload(this.#role, plan.name, this.#volumeChance);
     this.#recorder = new Recorder(() => world.time.now, { write: world.write, close: () => {} });
+    const { name: framework, priority } = plan;
+    this.#claims = priority && new ClaimList(priority, (id, isOpen) => this.#observe("claim", { framework, id, priority, isOpen }));
   }
 
   get name(): string {
@@ -174,7 +179,8 @@ export class SimFramework implements SchedulerListener, Meddler {
     this.#resting = false;
     this.#restsSince = Infinity;
     this.#askAboutSilence(process);
-    if (new Chance(seed, `rests/${this.name}`).happens(RESTS)) void this.#rest(process, this.#client);
+    if (this.#claims !== undefined) this.#keepClaiming(process);
+    else if (new Chance(seed, `rests/${this.name}`).happens(RESTS)) void this.#rest(process, this.#client);
   }
 
   kill(): void {
@@ -260,6 +266,7 @@ export class SimFramework implements SchedulerListener, Meddler {
 
   subscribed(): void {
     this.#subscribed = true;
+    this.#claims?.repeat();
     this.#observe("subscribed", { framework: this.name });
     if (this.#starts > 1 || this.#chance.happens(0.3)) this.reconcile(this.#chance.happens(0.5));
   }
@@ -317,6 +324,16 @@ export class SimFramework implements SchedulerListener, Meddler {
     });
   }
 
+  #keepClaiming(process: SimProcess): void {
+    if (this.#subscribed) this.#claim([]);
+    process.clock.after(CLAIM_MS, () => this.#keepClaiming(process));
+  }
+
+  #claim(offered: readonly string[]): void {
+    const claims = this.#claims?.update(this.#world.time.now, this.#closing ? 0 : this.#workload.missing, offered);
+    if (claims !== undefined) this.#client!.claim(claims).catch(() => {});
+  }
+
   async #rest(process: SimProcess, client: SchedulerClient): Promise<void> {
     for (;;) {
       await new Promise<void>((resolve) => process.clock.after(REST_MS, resolve));
@@ -364,6 +381,7 @@ export class SimFramework implements SchedulerListener, Meddler {
     const resources = amountsOf(unreservedOf(offer.resources));
     const room = Math.floor(Math.min((resources["cpus"] ?? 0) / 500, (resources["mem"] ?? 0) / 64_000));
     const tasks = this.#closing ? [] : this.#workload.next(agent, Math.min(room, TASKS_AT_ONCE));
+    this.#claim(offer.claims?.ids ?? []);
     if (tasks.length > 0) return void this.#launch(offer, agent, tasks);
     const refuseSeconds = this.#chance.between(1, 4) * (this.#isContent ? PATIENCE : 1);
     void this.#call("decline", { framework: this.name, offers: [id] }, (client) => client.decline(offer, refuseSeconds));

@@ -22,6 +22,7 @@ import { Chance } from "./chance.ts";
 import { doorOf } from "./masters.ts";
 import type { Wire } from "./network.ts";
 import { groupOperation, type SchedulerClient, type SchedulerLife } from "./schedulers.ts";
+import { type Claim, claimCall } from "../../src/sdk/scheduler/claims.ts";
 
 interface Pending {
   readonly number: number;
@@ -106,6 +107,10 @@ export class PlainScheduler implements SchedulerClient {
   suppress(): Promise<Standpoint> {
     this.#suppressed = [this.#life.role];
     return this.#call(calls.suppressCall([]));
+  }
+
+  claim(claims: readonly Claim[]): Promise<Standpoint> {
+    return this.#call(claimCall(claims));
   }
 
   revive(): Promise<Standpoint> {

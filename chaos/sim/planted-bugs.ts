@@ -13,6 +13,7 @@ import { leadershipBugs } from "./bugs/leadership.ts";
 import type { PlantedBug } from "./bugs/planted-bug.ts";
 import { registryBugs } from "./bugs/registry.ts";
 import { taskBugs } from "./bugs/tasks.ts";
+import { claimBugs } from "./bugs/claims.ts";
 
 export const plantedBugs: readonly PlantedBug[] = [
   ...leadershipBugs,
@@ -23,6 +24,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...clientBugs,
   ...builtInBugs,
   ...hostBugs,
+  ...claimBugs,
   ...releaseBugs,
   { ...resourceBugs.reservationLost, plan: "volumes", seeds: 5 },
   { ...resourceBugs.operationAppliedTwice, plan: "volumes", seeds: 5, inRotation: true },

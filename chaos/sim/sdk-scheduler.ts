@@ -8,6 +8,7 @@ import { Chance } from "./chance.ts";
 import { hostOf } from "./network.ts";
 import { SdkTransport } from "./sdk-transport.ts";
 import { groupOperation, type SchedulerClient, type SchedulerLife } from "./schedulers.ts";
+import type { Claim } from "../../src/sdk/scheduler/claims.ts";
 
 /** Rare branches of the SDK. */
 export const sdkMarks = [
@@ -90,6 +91,10 @@ export class SdkScheduler implements SchedulerClient {
 
   suppress(): Promise<Standpoint> {
     return this.#call((session) => session.suppress());
+  }
+
+  claim(claims: readonly Claim[]): Promise<Standpoint> {
+    return this.#call((session) => session.claim(claims));
   }
 
   revive(): Promise<Standpoint> {

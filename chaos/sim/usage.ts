@@ -15,6 +15,7 @@ export const USAGE = `usage:
   --tasks-only leaves reservations, volumes, quota and maintenance out of the plans that seeds draw
   --frameworks runs services and cron in every seed, instead of in every fourth from 256 on
   --hosts loses hosts and zones under running services in every seed, instead of in every eighth from 256 on
+  --priorities fills the cluster with batch tasks in every seed, instead of in every eighth from 256 on
   --releases runs services with release steps in every seed, instead of in every sixteenth from 256 on
 
 Exit code 0: all is well. 1: a seed is red, or the simulation failed. 2: usage.`;
@@ -63,6 +64,7 @@ export function parseSimulation(args: readonly string[]): Simulation {
       only: { type: "string" },
       frameworks: { type: "boolean", default: false },
       hosts: { type: "boolean", default: false },
+      priorities: { type: "boolean", default: false },
       releases: { type: "boolean", default: false },
       "tasks-only": { type: "boolean", default: false },
       help: { type: "boolean", short: "h", default: false },
@@ -77,7 +79,10 @@ export function parseSimulation(args: readonly string[]): Simulation {
   const plan = values.plan === undefined ? undefined : readPlan(values.plan);
   if (plan !== undefined && values.seeds === undefined) return { kind: "one", plan, trace: values.trace };
   if (values.releases && (values.hosts || values.frameworks || values["tasks-only"] || values.plan !== undefined)) throw new Error("--releases cannot be combined with --hosts, --frameworks, --tasks-only or --plan");
-  const planKind = values.releases ? "releases" : values.hosts ? "hosts" : values.frameworks ? "builtIn" : values["tasks-only"] ? "tasksOnly" : "mixed";
+  if (values.priorities && (values.releases || values.hosts || values.frameworks || values["tasks-only"] || values.plan !== undefined)) {
+    throw new Error("--priorities cannot be combined with --releases, --hosts, --frameworks, --tasks-only or --plan");
+  }
+  const planKind = values.priorities ? "priorities" : values.releases ? "releases" : values.hosts ? "hosts" : values.frameworks ? "builtIn" : values["tasks-only"] ? "tasksOnly" : "mixed";
   if (values.seed !== undefined) return { kind: "one", plan: planOfSeed(whole("seed", values.seed, 0), planKind, durationMs), trace: values.trace };
   return {
     kind: "many",

@@ -14,6 +14,7 @@ import {
 } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Chance } from "./chance.ts";
 import { healthOf } from "./checks.ts";
+import type { Priority } from "../../src/core/model/priority.ts";
 
 export interface WorkloadPlan {
   readonly name: string;
@@ -27,6 +28,8 @@ export interface WorkloadPlan {
   readonly grouped?: number;
   /** How many of those that the agent itself runs have checks. */
   readonly checked?: number;
+  /** With a priority, the framework makes claims. With `batch`, it takes what it gets, and is content without the rest. */
+  readonly priority?: Priority;
 }
 
 /** Tasks of one LAUNCH_GROUP. */
@@ -96,6 +99,10 @@ export class Workload {
     return [...this.#tasks.values()].filter(({ state }) => !isTerminal(state));
   }
 
+  get missing(): number {
+    return this.#missing().values().reduce((sum, count) => sum + count);
+  }
+
   /** What can be killed. */
   get running(): readonly KnownTask[] {
     return [...this.#tasks.values()].filter(({ state, killing }) => state === TaskState.TASK_RUNNING && !killing);
@@ -118,7 +125,7 @@ export class Workload {
   /** What is wanted and not there, in words; empty when all is. On agents that are `lost` nothing can be done. */
   wishes(lost: ReadonlySet<string>): string[] {
     const open = this.open.filter(({ service, state, agent }) => !(service && state === TaskState.TASK_RUNNING) && !isLost(state) && !lost.has(agent));
-    const wishes = [...this.#missing()].filter(([, count]) => count > 0).map(([kind, count]) => `${count} ${kind} missing`);
+    const wishes = [...this.#missing()].filter(([, count]) => count > 0 && this.#plan.priority !== "batch").map(([kind, count]) => `${count} ${kind} missing`);
     if (open.length > 0) wishes.push(`open: ${open.map(({ id, state }) => `${id} ${stateName(state)}`).join(", ")}`);
     return wishes;
   }
@@ -221,6 +228,7 @@ export class Workload {
       agentId: { value: agent },
       resources: [scalar("cpus", 0.5), scalar("mem", 64)],
       command: { shell: true, value },
+      priority: this.#plan.priority,
     } as object);
   }
 }

@@ -15,9 +15,10 @@ import {
   type PermissionCheck,
   PermissionCheck_Action as CheckAction,
 } from "../wire/gen/mesarch/v1/delegation.ts";
-import type { OwnerRecord } from "../wire/gen/mesarch/v1/registry.ts";
+import type { MetaRecord, OwnerRecord } from "../wire/gen/mesarch/v1/registry.ts";
 import type { OperatorCalls } from "./operator-calls.ts";
 import { throwIfDenied } from "./permission.ts";
+import { priorityDenial } from "../core/authorization/priority.ts";
 
 /** Identifies the user whose credentials a framework passes on. Rejects with `unauthenticated`. */
 export type IdentifyUser = (credentials: Pick<AuthorizeRequest, "authorization" | "certificates">) => Promise<EdgeCaller>;
@@ -32,8 +33,10 @@ const actions: ReadonlyMap<CheckAction, Action> = new Map<CheckAction, Action>([
 export class Delegation {
   readonly #policy: Policy;
   readonly #operators: OperatorCalls;
+  readonly #meta: () => MetaRecord | undefined;
 
-  constructor(policy: Policy, operators: OperatorCalls) {
+  constructor(policy: Policy, operators: OperatorCalls, meta: () => MetaRecord | undefined) {
+    this.#meta = meta;
     this.#policy = policy;
     this.#operators = operators;
   }
@@ -95,7 +98,8 @@ export class Delegation {
     if (!resources.ok) throw new MesarchError("invalid", resources.error);
     const task = { container: given?.container, command: { uris: [], arguments: [], user: given?.command?.user || defaultUser } };
     const launcher = launcherFor(user, frameworkUser, task);
-    const denied = roleDenial(this.#policy, launcher, role, usesVolumes);
+    const denied =
+      roleDenial(this.#policy, launcher, role, usesVolumes) ?? priorityDenial(this.#policy, this.#meta(), launcher.caller, role, given?.priority);
     if (denied !== undefined) return denied;
     const grant = authorizeRun(this.#policy, launcher, task);
     return grant.ok ? memoryLimitDenial(this.#policy, grant.value, resources.value, given?.limits) : grant.error;

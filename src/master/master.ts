@@ -163,7 +163,7 @@ export class Master implements AsyncDisposable {
       revision: () => this.#roles.leadership?.loop?.committer.revision ?? this.#follower.shownRevision,
       frameworkUrls: (trustedOnly) => bundledFrameworkUrls(this.#follower.tables, policy, trustedOnly),
     });
-    this.delegation = new Delegation(policy, this.operators);
+    this.delegation = new Delegation(policy, this.operators, () => this.#follower.tables.meta);
     const report = new MesosReport({
       clock,
       telemetry,

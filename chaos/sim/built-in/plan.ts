@@ -3,6 +3,7 @@ import { Chance } from "../chance.ts";
 import { withHostEpisodes } from "../hosts/plan.ts";
 import type { Order } from "../orders.ts";
 import { drawPlan, type Fault, healAt, type Plan, QUIET_MS, tasksOnly } from "../plan.ts";
+import { withBatchLoad, withClaimants } from "../priority-plans.ts";
 
 export const builtInFaultNames = [
   "killInstance",
@@ -56,7 +57,7 @@ export interface BuiltInPlan {
 }
 
 /** `mixed` leaves it to the seed whether services and cron run, and whether hosts are checked. */
-export type PlanKind = "mixed" | "tasksOnly" | "builtIn" | "hosts" | "releases";
+export type PlanKind = "mixed" | "tasksOnly" | "builtIn" | "hosts" | "releases" | "priorities";
 
 /** The tests pin lower seeds for what they do without these frameworks. */
 const FIRST_MIXED_SEED = 256;
@@ -67,6 +68,7 @@ export function planOfSeed(seed: number, kind: PlanKind = "mixed", durationMs?: 
   const plan = drawPlan(seed, durationMs);
   if (kind === "tasksOnly") return tasksOnly(plan);
   const isMixed = kind === "mixed" && seed >= FIRST_MIXED_SEED;
+  if (kind === "priorities" || (isMixed && seed % 8 === 1)) return seed % 3 === 0 ? withBatchLoad(withBuiltIn(plan)) : withClaimants(plan);
   if (kind === "hosts" || (isMixed && seed % 8 === 5)) return withHostEpisodes(plan);
   if (kind === "releases" || (isMixed && seed % 16 === 11)) return withReleases(withBuiltIn(plan));
   if (kind === "builtIn" || (isMixed && seed % 4 === 3)) return withBuiltIn(plan);

@@ -14,6 +14,8 @@ import { planOnVolume, type VolumeUse } from "../../sdk/resources/volume-plans.t
 import type { DesiredTask, Placement, TaskChange } from "../../sdk/tracker/types.ts";
 import { type TaskInfo, TaskState, type Offer, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import { buildTask, type TaskExtras } from "./task-options.ts";
+import { claimOf } from "./claim.ts";
+import { toMesarchError } from "../../util/base/errors.ts";
 
 export interface JobOptions {
   readonly instances: number;
@@ -91,13 +93,13 @@ export class Job {
         const task = buildTask({ ...options.task, name: label }, extras, chosen);
         return volumes.length === 0 ? task : planOnVolume(offer, task, volumes)!;
       };
-      this.#desired.set(label, { key: label, priority: options.task.priority, resources, ports, placement, build });
+      this.#desired.set(label, { key: label, priority: options.task.priority, resources, ports, placement, claim: () => claimOf(options.constraints), build });
     }
     for (const desired of this.#desired.values()) this.#tracker.add(desired);
     this.#driver = new TrackerDriver(session, this.#tracker, {
       onEvent: (event) => this.#onEvent(event),
       onChange: (change) => this.#onChange(change),
-      onCallError: (error, call) => void (call.type === "accept" && this.giveUp(error)),
+      onCallError: (error, call) => void ((call.type === "accept" || (call.type === "claim" && toMesarchError(error).code === "refused")) && this.giveUp(error)),
     });
   }
 

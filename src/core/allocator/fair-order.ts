@@ -25,7 +25,13 @@ export class FairOrder {
 
   #isOwed({ role }: Client): boolean {
     const { quota } = this.#state;
-    return quota.hasUnmetGuarantee && quota.scopeOf(role).accounts.values().some((account) => account.isOwed);
+    return (
+      quota.hasUnmetGuarantee &&
+      quota
+        .scopeOf(role)
+        .accounts.values()
+        .some((account) => account.isOwed)
+    );
   }
 
   #shareOf(node: ShareNode): number {

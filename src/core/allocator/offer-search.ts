@@ -10,6 +10,7 @@ import { Client, type ShareNode } from "./share-tree.ts";
 import { isWorthOffering, mismatchReason, usableResources } from "./offer-requirements.ts";
 import type { AllocatorState } from "./state.ts";
 import { FairOrder } from "./fair-order.ts";
+import type { QuotaAccount } from "./quota-account.ts";
 
 /** The unit of cost is one client considered. An offer includes its message; a refusal is charged when it expires. */
 const OFFER_COST = 50;
@@ -143,8 +144,7 @@ export class OfferSearch {
     if (!visit.hasUnreserved) return false;
     const exhausted = quota.hasQuotaBelow && !(node instanceof Client) ? undefined : exhaustedAccount(quota);
     if (exhausted === undefined) return true;
-    visit.isWithheld = true;
-    this.#state.withheld.watch(exhausted, UNRESERVED, 0);
+    this.#withhold(visit, exhausted, UNRESERVED, 0);
     return false;
   }
 
@@ -161,8 +161,14 @@ export class OfferSearch {
     this.#budget -= CHOP_COST;
     const { resources, shortages } = chop(quota, usable);
     this.#offerUnlessRefused(client, visit, resources, out);
-    for (const { account, reservedTo } of shortages) this.#state.withheld.watch(account, reservedTo);
-    visit.isWithheld ||= shortages.length > 0;
+    for (const { account, reservedTo } of shortages) this.#withhold(visit, account, reservedTo);
+  }
+
+  #withhold(visit: AgentVisit, account: QuotaAccount, reservedTo: string, allowance?: number): void {
+    // While a hold is lifted, an allowance can be smaller than it really is. It would seem to grow, and cause sweeps without end.
+    if (visit.admits !== undefined) return;
+    visit.isWithheld = true;
+    this.#state.withheld.watch(account, reservedTo, allowance);
   }
 
   #offerUnlessRefused(client: Client, visit: AgentVisit, resources: Resources, out: Allocation[]): void {

@@ -11,7 +11,7 @@ export const claimLimits = {
   ports: 256,
   avoidedHosts: 64,
   /** Characters and fields of all claims in one call, which is read in one step. */
-  size: 256 * 1024,
+  size: 100_000,
   lifetimeMs: 30_000,
   /** The longest grace period of a preempted task. */
   graceMs: 30_000,

@@ -1,5 +1,5 @@
 import { NO_NETWORK_ATTRIBUTE } from "../../core/model/cluster-network.ts";
-import type { AgentTraits } from "../../sdk/index.ts";
+import type { AgentCondition, AgentTraits } from "../../sdk/index.ts";
 
 /** Returns why a task on these networks cannot run on the agent, or undefined. */
 export function networkRefusal(
@@ -8,4 +8,9 @@ export function networkRefusal(
 ): string | undefined {
   const isMissing = networks.some(({ name }) => name === "cluster") && attributes.some(({ name }) => name === NO_NETWORK_ATTRIBUTE);
   return isMissing ? "it lacks the cluster network; see `mesarch network list`" : undefined;
+}
+
+/** The same rule for a claim. */
+export function networkConditions(networks: readonly { readonly name?: string | undefined }[] = []): AgentCondition[] {
+  return networks.some(({ name }) => name === "cluster") ? [{ attribute: NO_NETWORK_ATTRIBUTE, exists: false }] : [];
 }

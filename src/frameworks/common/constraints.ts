@@ -9,7 +9,7 @@ export interface Constraint {
 }
 
 /** How many of the service's instances have each value of a field. */
-type ValueCounts = ReadonlyMap<string, number>;
+export type ValueCounts = ReadonlyMap<string, number>;
 
 /** The total size and length of the patterns that are kept compiled. They take about 15 MiB at most. */
 const MAX_CACHED_SIZE = 100_000;
@@ -126,7 +126,12 @@ function hasRoomInGroup(here: number, spread: ValueCounts, groups: number, insta
 
 /** An agent's attribute `1.0` is the scalar 1. */
 function isSameValue(value: string, given: string): boolean {
-  return value === given || (/^\d{1,15}(?:\.\d{1,15})?$/.test(given) && value === scalarText(Number(given)));
+  return value === given || value === asScalar(given);
+}
+
+/** The text that an agent's attribute has if it was given as this number. Any other text is returned as it is. */
+export function asScalar(given: string): string {
+  return /^\d{1,15}(?:\.\d{1,15})?$/.test(given) ? scalarText(Number(given)) : given;
 }
 
 function scalarText(value: number): string {

@@ -1,5 +1,5 @@
 /** Keeps tasks in the masters' region unless their definition asks for more. A framework with REGION_AWARE is offered every region. */
-import type { Offer } from "../../sdk/index.ts";
+import type { AgentCondition, Offer } from "../../sdk/index.ts";
 import { type Constraint, fieldOf } from "./constraints.ts";
 
 /**
@@ -11,6 +11,16 @@ import { type Constraint, fieldOf } from "./constraints.ts";
 export function regionRefusal(offer: Offer, localRegion: string | undefined, constraints: readonly Constraint[]): string | undefined {
   const region = fieldOf(offer, "@region");
   if (region === undefined || localRegion === undefined || region === localRegion) return undefined;
-  if (constraints.some(({ field }) => field === "@region" || field === "@zone")) return undefined;
+  if (constraints.some(isAboutDomain)) return undefined;
   return `it is in the remote region ${region}, which needs a constraint on @region or @zone`;
+}
+
+/** The same rule as alternatives, for a claim. */
+export function regionConditions(localRegion: string | undefined, constraints: readonly Constraint[]): AgentCondition[][] {
+  if (localRegion === undefined || constraints.some(isAboutDomain)) return [[]];
+  return [[{ of: "region", equals: localRegion }], [{ of: "region", exists: false }]];
+}
+
+function isAboutDomain({ field }: Constraint): boolean {
+  return field === "@region" || field === "@zone";
 }

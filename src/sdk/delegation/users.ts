@@ -157,7 +157,11 @@ class AuthorizedUser implements User {
     if (denial !== "") throw new MesarchError("refused", denial!);
   }
 
-  async authorizeLaunch({ role, task: { command, container, resources, limits: taskLimits }, usesVolumes = false }: LaunchRequest): Promise<Owner> {
+  async authorizeLaunch({
+    role,
+    task: { command, container, resources, priority, limits: taskLimits },
+    usesVolumes = false,
+  }: LaunchRequest): Promise<Owner> {
     const scalars = resources.flatMap(({ name, type, scalar }) => (scalar === undefined ? [] : [{ name, type, scalar, reservations: [] }]));
     const task: TaskInfo = {
       taskId: undefined,
@@ -166,6 +170,7 @@ class AuthorizedUser implements User {
       container,
       resources: scalars,
       limits: taskLimits,
+      priority,
     };
     const launch = { role, task, usesVolumes, frameworkUser: this.#frameworkUser };
     const key = JSON.stringify(launch);

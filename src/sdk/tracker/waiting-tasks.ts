@@ -60,7 +60,10 @@ export class WaitingTasks {
   }
 
   queuesByOwner(): Iterable<SimilarTasks[]> {
-    const byOwner = Map.groupBy(this.#byAgent.values().flatMap((owners) => owners), ([owner]) => owner);
+    const byOwner = Map.groupBy(
+      this.#byAgent.values().flatMap((owners) => owners),
+      ([owner]) => owner,
+    );
     return byOwner.values().map((entries) => entries.flatMap(([, { queues }]) => [...queues]));
   }
 

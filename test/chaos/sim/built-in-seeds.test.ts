@@ -22,6 +22,12 @@ test.serial("I58: release steps start once through takeovers and a restore", asy
   t.true(tested["I58"] > 0);
 });
 
+test.serial("I59 to I61: services and cron converge on a cluster that is full of batch tasks", async (t) => {
+  const { flaws, tested } = await judge(planOfSeed(3, "priorities"));
+  t.deepEqual(flaws, []);
+  for (const invariant of ["I59", "I60", "I61"]) t.true(tested[invariant] > 0, invariant);
+});
+
 test.serial("a seed with services and cron gives the same history twice", async (t) => {
   const run = async () => (await judge(planOfSeed(SEEDS[0], "builtIn"))).digest;
   t.is(await run(), digests.get(SEEDS[0]) ?? (await run()));

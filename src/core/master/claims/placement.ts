@@ -12,7 +12,11 @@ import { type MasterState, wallClock } from "../state/state.ts";
 /** An offer constraint lets every attribute pass that is not text. For a claim, that would preempt on rack 2 for a task that needs rack 1. */
 const textualFacts = memoized((agent: AgentRecord): AgentFacts => {
   const read = attributesFromMesos(offeredAttributes(agent));
-  const attributes = (read.ok ? read.value : []).map((each) => ({ name: each.name, type: Value_Type.TEXT, text: { value: attributeValueText(each) } }));
+  const attributes = (read.ok ? read.value : []).map((each) => ({
+    name: each.name,
+    type: Value_Type.TEXT,
+    text: { value: attributeValueText(each) },
+  }));
   return { ...factsOf(agent.info), attributes };
 });
 

@@ -15,11 +15,10 @@ import * as delivery from "../tasks/delivery.ts";
 import { launchIdsOf, type Occupant } from "./occupants.ts";
 import { noteServed } from "./ranking.ts";
 import type { Plan } from "./victims.ts";
+import { MAX_AGENT_ROW_BYTES } from "../operations/commit.ts";
 
 /** A firm hold outlasts the grace periods, and a change of leader, by this long. */
 export const HOLD_MARGIN_MS = 20_000;
-/** An agent's row must still fit a batch with its hold. */
-const MAX_HOLD_BYTES = 16 * 1024;
 
 /** The claimant could not launch while the registry takes no tasks. */
 export function canPreempt({ stalled, readOnly, nearlyFull }: MasterState): boolean {
@@ -35,7 +34,7 @@ export function preempt(state: MasterState, tx: Tx, claim: Claim, { agentId, ids
   const row = state.tables.agents.get(agentId)!;
   const stored = { frameworkId, claimIds: [...ids], role, priority, resources: resources.toMesos(), until: clusterClock(state, expiresAt) };
   const change = { table: "agents", id: agentId, record: { ...row, hold: stored } } as const;
-  if (tx.sizeOf(change) - tx.sizeOf({ ...change, record: { ...row, hold: undefined } }) > MAX_HOLD_BYTES) return false;
+  if (tx.sizeOf(change) > MAX_AGENT_ROW_BYTES) return false;
   // Any prefix of a step may commit (3.8). The hold comes first, so that no victim is without one.
   tx.put(change);
   const hold: Hold = { frameworkId, role, priority, agentId, ids, resources, isFirm: true, awaited: launchIdsOf(awaited), expiresAt };

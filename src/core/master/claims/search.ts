@@ -15,6 +15,7 @@ import { countTasks, type Plan, planFor, Trial } from "./victims.ts";
 
 /** In the units of `costOf`. */
 const STEP_BUDGET = 1_000;
+const AGENTS_AT_ONCE = 200;
 /** The pause between steps. Claims that have failed before take only a small part of the leader's time. */
 const PAUSE_MS = { first: 1, repeated: 50 } as const;
 /** A search ends with this many candidates if one of them has at most one victim, and otherwise with ten times as many. */
@@ -75,16 +76,20 @@ function advance(state: MasterState, now: number, forecast: Forecast, claim: Cla
   const { agents } = state.tables;
   const { candidates } = search;
   const pinned = claim.message.agentId?.value;
-  for (let spent = 0; spent < STEP_BUDGET && search.agentsLeft > 0; search.agentsLeft -= 1) {
-    const agentId = pinned ?? agents.idsAfter(search.after, 1)[0] ?? agents.idsAfter("", 1)[0] ?? "";
+  const count = Math.min(search.agentsLeft, AGENTS_AT_ONCE);
+  const next = pinned === undefined ? agents.idsAfter(search.after, count) : [pinned];
+  let spent = 0;
+  for (const agentId of new Set([...next, ...agents.idsAfter("", count - next.length)])) {
     const candidate = examine(state, now, forecast, claim, agentId);
     if (candidate !== undefined) candidates.push(candidate);
     if (pinned !== undefined) return true;
     search.after = agentId;
+    search.agentsLeft -= 1;
     spent += costOf(state, claim, agentId);
+    if (spent >= STEP_BUDGET) break;
   }
   const enough = candidates.some(({ victims }) => victims <= 1) ? ENOUGH_CANDIDATES : 10 * ENOUGH_CANDIDATES;
-  return search.agentsLeft <= 0 || candidates.length >= enough;
+  return search.agentsLeft <= 0 || spent === 0 || candidates.length >= enough;
 }
 
 function examine(state: MasterState, now: number, forecast: Forecast, claim: Claim, agentId: string): Candidate | undefined {
@@ -127,7 +132,9 @@ function mayReplace(state: MasterState, forecast: Forecast, claim: Claim, hold: 
   // After a failover, the framework may have given the same task a new id.
   if (hold.isPaused === true) return holder === undefined && hold.frameworkId === claim.frameworkId;
   if (hold.isFirm === true || hold.offerId !== undefined) return false;
-  return holder === claim || (victims.length > 0 && comparePriorities(claim.priority, hold.priority) >= 0) || mayDisplace(state, forecast, claim, hold);
+  return (
+    holder === claim || (victims.length > 0 && comparePriorities(claim.priority, hold.priority) >= 0) || mayDisplace(state, forecast, claim, hold)
+  );
 }
 
 /** Unused resources are taken only if two searches in a row find them. An ordinary offer is fairer, and lets the framework choose. */

@@ -105,7 +105,13 @@ function isSuitable(state: MasterState, now: number, claim: Claim, agentId: stri
 
 type Wait = Pick<Hold, "resources" | "awaited" | "expiresAt">;
 
-function planWait(state: MasterState, { ended, occupants, now }: Vacancy, claim: Claim, agent: AgentForecast, current: Hold | undefined): Wait | undefined {
+function planWait(
+  state: MasterState,
+  { ended, occupants, now }: Vacancy,
+  claim: Claim,
+  agent: AgentForecast,
+  current: Hold | undefined,
+): Wait | undefined {
   // The replacement of a service's instance needs the room that it leaves.
   if (movesTasks(state.tables, ended.frameworkId)) return undefined;
   const stall = state.claims.stalls.get(ended.agentId);

@@ -60,7 +60,8 @@ function expire(state: MasterState, tx: Tx, hold: Hold): void {
   const { agentId, offerId, isFirm } = hold;
   const claim = state.claims.claimOf(hold);
   // A claimant that was cut off before it could answer has not declined.
-  if (hold.wasOffered === true && claim !== undefined && isCurrent(state, claim) && state.agents.confirmed.has(agentId)) holds.spend(state, hold, tx.now);
+  if (hold.wasOffered === true && claim !== undefined && isCurrent(state, claim) && state.agents.confirmed.has(agentId))
+    holds.spend(state, hold, tx.now);
   else holds.release(state, hold, tx.now);
   if (isFirm === true && offerId !== undefined) offers.due(state, tx, offerId);
   if (isFirm === true || hold.wasOffered === true || hold.awaited.size === 0) return;

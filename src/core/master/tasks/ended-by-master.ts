@@ -15,6 +15,7 @@ import * as notices from "../outbound/operator-events.ts";
 import type { MasterState } from "../state/state.ts";
 import { masterStatus } from "../outbound/task-status.ts";
 import type { Tx } from "../step/tx.ts";
+import { withPreemptionReason } from "./preemption-reason.ts";
 
 /**
  * What was said on a stream that is open still after this long was received: a dead peer is noticed within 45 s, by
@@ -54,7 +55,7 @@ export function end(state: MasterState, tx: Tx, before: TaskRecord, ending: Endi
   }
   // Where it ran stays known: clients read the container of the newest status.
   const { executorId, containerStatus } = before.status ?? {};
-  const said = masterStatus(state, tx.now, { taskId: taskIdOf(before), agentId: before.agentId }, ending);
+  const said = masterStatus(state, tx.now, { taskId: taskIdOf(before), agentId: before.agentId }, withPreemptionReason(before, ending));
   const status = { ...said, ...(executorId && { executorId }), ...(containerStatus && { containerStatus }) };
   const record: TaskRecord = {
     ...before,

@@ -3,7 +3,7 @@ import { forOwner, MesarchError } from "../../../sdk/index.ts";
 import type { ServiceAccess } from "../../common/service-access.ts";
 import { accessRequestOf, roleOf } from "../jobs/job.ts";
 import { hostPortsOf, resourcesOf, taskInfoOf } from "../jobs/task-info.ts";
-import { placementOf } from "./placement.ts";
+import { claimOf, placementOf } from "./placement.ts";
 import { endAttempt, holdReason, reviewRun, withdraw } from "./runs.ts";
 import { type ActiveRun, type Job, type Lookup, principalOf, type State } from "./state.ts";
 
@@ -91,6 +91,7 @@ function requestOffer(state: State, { key, job, run }: ActiveRun, access: Servic
     priority: spec.priority,
     ports: hostPortsOf(spec),
     placement: placementOf(state, spec),
+    claim: () => claimOf(state, spec, owner.principal),
     // The machine relaunches, because the run must pass its deadline and the queue again.
     relaunch: "never",
     build: ({ offer: { hostname = "" }, ports }) => {

@@ -1,5 +1,5 @@
 /** Decides on which agents a job may run. */
-import { type Offer, type Placement, timeWindowOf } from "../../../sdk/index.ts";
+import { type Offer, type Placement, type TaskClaim, timeWindowOf } from "../../../sdk/index.ts";
 import { networkRefusal } from "../../common/cluster-network.ts";
 import { type Constraint, describeConstraint } from "../../common/constraints.ts";
 import { regionRefusal } from "../../common/regions.ts";
@@ -7,6 +7,7 @@ import { constraintObstacle, type Demand } from "../../common/waiting/demand.ts"
 import { type JobSpec, roleOf } from "../jobs/job.ts";
 import { hostPortsOf, resourcesOf } from "../jobs/task-info.ts";
 import type { State } from "./state.ts";
+import { claimTerms } from "../../common/claim-terms.ts";
 
 export function placementOf(state: State, spec: JobSpec): Placement {
   const constraints = constraintsOf(spec);
@@ -29,6 +30,11 @@ export function demandOf(state: State, spec: JobSpec, now: number): Demand {
     return refusal === undefined ? undefined : { code: "placement", subject: refusal };
   };
   return { role: roleOf(spec), scalars: resourcesOf(spec), ports: hostPortsOf(spec), rules };
+}
+
+/** The same rules as a claim. */
+export function claimOf({ localRegion }: State, spec: JobSpec, principal: string): TaskClaim {
+  return claimTerms({ principal, constraints: constraintsOf(spec), localRegion, networks: spec.container?.networkInfos, maintenanceLeadMs: 0 });
 }
 
 function constraintsOf({ constraints = [] }: JobSpec): Constraint[] {

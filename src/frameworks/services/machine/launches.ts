@@ -1,6 +1,7 @@
 /** Describes a new instance to the task tracker, and builds its task when an offer fits. */
 import {
   type DesiredTask,
+  type TaskClaim,
   forOwner,
   type LaunchContext,
   type LaunchPlan,
@@ -29,6 +30,7 @@ import { newTaskId } from "./task-ids.ts";
 import { awaitAgent } from "./volume-agents.ts";
 import { createOperations, reservedPorts, reservedScalar, volumeResources } from "./volume-resources.ts";
 import { saveVolume } from "./volumes.ts";
+import { claimOf } from "./claims.ts";
 
 /** Estimated microseconds to render one character of a template. */
 const TEMPLATE_COST = 0.1;
@@ -61,6 +63,8 @@ export function requestOffer(state: State, instance: Instance, reservesOnly: boo
     priority: app.priority,
     ports: wantedHostPorts(app),
     buildCost: buildCostOf(app),
+    // An instance on a volume has its resources reserved.
+    claim: volume && isStateful(app) ? undefined : (): TaskClaim | undefined => claimOf(state, service, app, record.runVersion),
     relaunch: "never",
     ...requirements,
   });

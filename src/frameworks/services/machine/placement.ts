@@ -84,7 +84,7 @@ export function uncountLocations(state: State, service: Service): void {
   service.spreads.clear();
 }
 
-function spreadsOf(service: Service, runVersion: string, app: App): Map<string, Counter<string>> {
+export function spreadsOf(service: Service, runVersion: string, app: App): Map<string, Counter<string>> {
   const spreads = service.spreads.get(runVersion) ?? countSpreads(service, runVersion, app);
   service.spreads.set(runVersion, spreads);
   return spreads;

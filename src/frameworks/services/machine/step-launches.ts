@@ -11,6 +11,7 @@ import { needRole } from "./roles.ts";
 import { attemptOf } from "./rollout-view.ts";
 import { currentVersion, type Service, type State, updateService } from "./state.ts";
 import { newStepTaskId } from "./task-ids.ts";
+import { claimOf } from "./claims.ts";
 
 export function requestStep(state: State, service: Service): void {
   const app = stepAppOf(currentVersion(service).app);
@@ -25,6 +26,7 @@ export function requestStep(state: State, service: Service): void {
     resources: scalarsOf(app).map((resource) => restricted(app, resource)),
     ports: wantedHostPorts(app),
     placement: stepPlacementOf(state, service, app),
+    claim: () => claimOf(state, service, app),
     buildCost: buildCostOf(app),
     relaunch: "never",
     build: (context) => place(state, service, app, context),

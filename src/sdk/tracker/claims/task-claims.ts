@@ -18,7 +18,7 @@ const MAX_SIMILAR_TASKS = 32;
 /** Bounds the work of one review. */
 const MAX_EXAMINED_QUEUES = 4 * claimLimits.tasksPerFramework;
 /** The rest of the master's limit is left for the ids, and for conditions that grow between two reviews. */
-const MAX_SIZE = claimLimits.size / 2;
+const MAX_SIZE = claimLimits.size * 0.6;
 
 interface Entry {
   readonly queue: SimilarTasks;
@@ -132,7 +132,8 @@ export class TaskClaims {
       const oldest = entry.queue.tasks.values().take(entry.terms.oneAtATime === true ? 1 : MAX_SIMILAR_TASKS);
       return oldest.filter((demand) => demand.serial <= serial).map((demand) => ({ entry, demand }));
     });
-    for (const { entry, demand } of roundRobin(candidates).take(claimLimits.tasksPerFramework)) entry.tasks.push(demand);
+    for (const { entry, demand } of roundRobin<{ entry: Entry; demand: Demand }>(candidates).take(claimLimits.tasksPerFramework))
+      entry.tasks.push(demand);
     this.#entries = entries.filter(({ tasks }) => tasks.length > 0);
   }
 

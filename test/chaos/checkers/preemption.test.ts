@@ -1,0 +1,31 @@
+import test from "ava";
+import { calm, type Story, TOTAL } from "../history-builder.ts";
+import { rejected, verdictOn } from "../verdicts.ts";
+
+const hold = (story: Story, priority = "normal"): Story =>
+  story.commit({ table: "agent", id: "s1", standing: "in", term: 1, total: TOTAL, hold: { framework: "f2", ids: ["c"], priority } });
+const preempt = (story: Story, task: string, more = {}): Story =>
+  story.running(task).row(task, { killed: true, preempted: true, priority: "batch", ...more });
+const findings = (story: Story, invariant: string) => verdictOn(story.events, invariant).findings;
+
+test("I11 and I59: a kill mark needs no request if it preempts a batch task for a higher priority", (t) => {
+  for (const invariant of ["I11", "I59"]) t.deepEqual(findings(preempt(hold(calm()), "a"), invariant), []);
+  rejected(t, preempt(hold(calm()), "a", { preempted: undefined }), "I11", /nobody had asked/);
+  rejected(t, preempt(hold(calm()), "a", { priority: undefined }), "I59", /priority normal/);
+  rejected(t, preempt(hold(calm()), "a", { volumes: ["v"] }), "I59", /persistent volume/);
+  for (const story of [calm(), hold(calm(), "batch")]) rejected(t, preempt(story, "a"), "I59", /without a stored hold/);
+});
+
+test("I60: a claim preempts again only after its hold has expired", (t) => {
+  const twice = (ms: number): Story => preempt(preempt(hold(calm()), "a").after(ms), "b");
+  rejected(t, twice(5_000), "I60", /and then/);
+  t.deepEqual(findings(twice(25_000), "I60"), []);
+});
+
+test("I61: a hold, or a claim above batch, does not stay open", (t) => {
+  const later = (story: Story): Story => story.after(100_000).phase("final");
+  const claim = (priority: string): Story => calm().observe("claim", "framework/f1", { framework: "f1", id: "c", priority, isOpen: true });
+  rejected(t, later(hold(calm())), "I61", /lasted/);
+  rejected(t, later(claim("normal")), "I61", /not met/);
+  t.deepEqual(findings(later(claim("batch")), "I61"), []);
+});
