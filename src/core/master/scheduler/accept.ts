@@ -181,7 +181,8 @@ function claimOffers(state: MasterState, subscription: Subscription, ids: readon
     if (role !== first!.role) message ??= "Offers are of different roles";
   }
   if (first !== undefined && confirmedStream(state, first.agentId) === undefined) message ??= "The agent is disconnected";
-  for (const id of taken.keys()) holds.offerAnswered(state, offers.take(state, id)!, now);
+  for (const id of taken.keys()) offers.take(state, id);
+  for (const offer of taken.values()) holds.offerAnswered(state, offer, now);
   if (message !== undefined || first === undefined) {
     for (const offer of taken.values()) offers.release(state, offer, now);
     return denialOf(state, ids, message ?? "No offers specified");
