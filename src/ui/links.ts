@@ -13,6 +13,8 @@ export function pageUrl(segments: readonly string[], query: Query = {}): string 
 
 export const links = {
   overview: (): string => pageUrl([]),
+  service: (id: string): string => pageUrl(["services", ...id.split("/").slice(1)]),
+  job: (name: string): string => pageUrl(["cron", name]),
   agents: (query?: Query): string => pageUrl(["agents"], query),
   agent: (id: string): string => pageUrl(["agents", id]),
   frameworks: (query?: Query): string => pageUrl(["frameworks"], query),

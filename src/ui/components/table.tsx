@@ -2,6 +2,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import type { List } from "../data/use-list.ts";
 import { Icon } from "./icon.tsx";
+import { useFittedTable } from "./use-fitted-table.ts";
 
 export interface Column<Row> {
   readonly header: string;
@@ -32,9 +33,9 @@ export function Table<Row>({
   isSelected,
   list,
 }: TableProps<Row>): JSX.Element {
+  const box = useFittedTable();
   return (
-    // It is focusable so that the keyboard can scroll it in a narrow window.
-    <div class="table-scroll" role="group" aria-label={label} tabIndex={0}>
+    <div ref={box} class="table-scroll" role="group" aria-label={label}>
       <table aria-label={label}>
         <thead>
           <tr>
@@ -46,8 +47,10 @@ export function Table<Row>({
         <tbody>
           {rows.map((row) => (
             <tr key={rowKey(row)} class={isSelected?.(row) ? "selected" : undefined}>
-              {columns.map(({ cell, align }) => (
-                <td class={align}>{cell(row)}</td>
+              {columns.map(({ cell, align, header, hideHeader }) => (
+                <td class={align} data-label={hideHeader ? undefined : header}>
+                  {cell(row)}
+                </td>
               ))}
             </tr>
           ))}

@@ -54,16 +54,16 @@ async function locate(name: FrameworkName, signal: AbortSignal | undefined): Pro
 async function attempt<T>(
   name: FrameworkName,
   path: string,
-  { signal, headers, method }: Pick<RequestInit, "signal" | "method"> & { headers?: Record<string, string> },
+  { signal, headers, method, body }: Pick<RequestInit, "signal" | "method" | "body"> & { headers?: Record<string, string> },
 ): Promise<T> {
   const { origin, isConnected } = await locate(name, signal ?? undefined);
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
-  const init = { method, headers: { ...authHeaders(), ...headers }, signal: signal ? AbortSignal.any([signal, timeout]) : timeout };
+  const init = { method, body, headers: { ...authHeaders(), ...headers }, signal: signal ? AbortSignal.any([signal, timeout]) : timeout };
   const unknownOutcome = method === undefined ? "" : " Check whether the request took effect before you repeat it.";
   let response: Response;
   try {
     response = await fetch(`${origin}/mesarch/v1/${path}`, { ...init, credentials: "omit", redirect: "error" });
-    if (response.ok) return (await response.json()) as T;
+    if (response.ok) return (response.status === 204 ? undefined : await response.json()) as T;
   } catch {
     signal?.throwIfAborted();
     const outage = blockedOrigins.has(origin) ? "blocked" : isConnected ? "unreachable" : "down";
@@ -86,15 +86,22 @@ export async function readFramework<T>(name: FrameworkName, path: string, signal
 }
 
 /** Sends a command once. */
-export function commandFramework<T>(name: FrameworkName, method: "POST" | "PUT", path: string, headers: Record<string, string> = {}): Promise<T> {
-  return attempt<T>(name, path, { method, headers });
+export function commandFramework<T>(
+  name: FrameworkName,
+  method: "POST" | "PUT",
+  path: string,
+  headers: Record<string, string> = {},
+  body?: string,
+): Promise<T> {
+  return attempt<T>(name, path, { method, headers, body });
 }
 
 /** Reads the page of a list that the URL selects. */
 export async function readFrameworkList<Row>(name: FrameworkName, path: string, list: ListState, signal: AbortSignal): Promise<RowPage<Row>> {
   const { search, filters, sort, descending, page } = list;
   const wanted = Math.max(0, Number.parseInt(page) || 0);
-  const parameters = { search, status: filters["status"] ?? "", sort, descending: `${descending}`, offset: `${wanted}`, limit: `${PAGE_SIZE}` };
+  const { status = "", health = "" } = filters;
+  const parameters = { search, status, health, sort, descending: `${descending}`, offset: `${wanted}`, limit: `${PAGE_SIZE}` };
   const { rows, matched, offset } = await readFramework<ListPage<Row>>(name, `${path}?${new URLSearchParams(parameters)}`, signal);
   const end = offset + rows.length;
   return {

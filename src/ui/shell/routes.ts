@@ -13,6 +13,7 @@ import { MaintenancePage } from "../pages/maintenance/maintenance-page.tsx";
 import { Overview } from "../pages/overview/overview.tsx";
 import { ReservationsPage } from "../pages/reservations/reservations-page.tsx";
 import { RolesPage } from "../pages/roles/roles-page.tsx";
+import { SecretsPage } from "../pages/services/secrets-page.tsx";
 import { ServicesPage } from "../pages/services/service-list.tsx";
 import { ServicePage } from "../pages/services/service-page.tsx";
 import { TaskPage } from "../pages/task/task-page.tsx";
@@ -34,6 +35,7 @@ export const routes: Readonly<Record<string, ComponentType<any>>> = {
   "/tasks/:id": TaskPage,
   "/services": ServicesPage,
   "/services/:id+": ServicePage,
+  "/secrets": SecretsPage,
   "/cron": JobsPage,
   "/cron/:name": JobPage,
 };
@@ -53,6 +55,7 @@ export const navigation: readonly { readonly heading?: string; readonly items: r
     items: [
       { title: "Services", path: "/services", icon: "service", key: "s" },
       { title: "Cron", path: "/cron", icon: "clock", key: "c" },
+      { title: "Secrets", path: "/secrets", icon: "lock", key: "e" },
       { title: "Tasks", path: "/tasks", icon: "task", key: "t" },
       { title: "Frameworks", path: "/frameworks", icon: "framework", key: "f" },
     ],

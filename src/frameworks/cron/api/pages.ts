@@ -29,9 +29,9 @@ const UPCOMING = 5;
 const RULES: ListRules<JobView & { readonly status: JobStatus }> = {
   searchIn: ({ name, owner }) => [name, owner.principal],
   orders: {
+    health: ({ health }) => rankOf(health.state),
     name: ({ name }) => name,
     status: ({ status }) => status,
-    health: ({ health }) => rankOf(health.state),
     next: ({ nextDueAt }) => nextDueAt ?? Infinity,
     last: ({ last }) => last?.endedAt ?? 0,
   },

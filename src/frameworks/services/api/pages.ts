@@ -4,6 +4,7 @@ import { systemClock } from "../../../sdk/index.ts";
 import { listPage, type ListRules } from "../../common/list-page.ts";
 import { pacer } from "../../common/machine-runner.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
+import { isStep } from "../definitions/app.ts";
 import { differences, type FieldChange } from "../definitions/difference.ts";
 import type { ServiceView } from "../views.ts";
 import { type ApiContext, targetOf, visibleService } from "./access.ts";
@@ -25,8 +26,17 @@ export interface ServiceSummary extends Pick<ServiceView, "id" | "status" | "hea
 
 export interface ServiceReport extends ServiceDetails {
   readonly frameworkId: string;
+  /** It only runs a release step for its group. */
+  readonly isStep: boolean;
+  /** The last number of instances above 0 in its stored versions. */
+  readonly resumesWith: number | undefined;
   /** A caller that may only stop the service may scale it down. */
   readonly may: { readonly stop: boolean; readonly change: boolean };
+}
+
+export interface SecretsReport {
+  readonly names: readonly string[];
+  readonly mayChange: boolean;
 }
 
 export interface VersionSummary {
@@ -41,9 +51,9 @@ const MAX_CHANGES = 20;
 const RULES: ListRules<ServiceView> = {
   searchIn: ({ id, owner }) => [id, owner.principal],
   orders: {
+    health: ({ health }) => rankOf(health.state),
     id: ({ id }) => id,
     status: ({ status }) => status,
-    health: ({ health }) => rankOf(health.state),
     instances: ({ desired }) => desired,
     restarts: ({ restarts }) => restarts,
     version: ({ version }) => version,
@@ -58,7 +68,18 @@ export const pageRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/pages/services/*": async (context, { user }, name) => {
     const details = await serviceDetails(context, user, name);
     const [[stop], [change]] = await Promise.all([user.may("stop", [targetOf(details)]), user.may("change", [targetOf(details)])]);
-    return json({ ...details, frameworkId: context.frameworkId, may: { stop: stop!, change: change! } } satisfies ServiceReport);
+    const sizes = details.versions.map((version) => context.services.queries.definition(details.id, version)?.app.instances ?? 0);
+    return json({
+      ...details,
+      frameworkId: context.frameworkId,
+      isStep: isStep(details.app),
+      resumesWith: sizes.find((size) => size > 0),
+      may: { stop: stop!, change: change! },
+    } satisfies ServiceReport);
+  },
+  "GET /mesarch/v1/pages/secrets": async ({ services }, { user }) => {
+    const [mayChange = false] = await user.may("change", [{ owner: { principal: user.principal } }]);
+    return json({ names: services.queries.secretNames(user.principal), mayChange } satisfies SecretsReport);
   },
   "GET /mesarch/v1/pages/versions/*": async (context, { user }, name) => {
     const { id, redact } = await visibleService(context, user, name);

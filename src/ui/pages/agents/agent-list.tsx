@@ -50,6 +50,8 @@ const stateFilter: Filter<Agent> = {
   },
 };
 
+const OUT_OF_CONTACT = ["silent", "disconnected", "unreachable"];
+
 export function AgentsPage(): JSX.Element {
   const list = useList();
   const { state } = list.filters;
@@ -59,7 +61,11 @@ export function AgentsPage(): JSX.Element {
       { query: { ...page, states: state ? [state] : [] } },
       signal,
     );
-    return { rows: agents, next, scan };
+    if (state || page.sort !== "" || page.after !== undefined) return { rows: agents, next, scan };
+    // The first page begins with the agents that are out of contact.
+    const lost = await query("listAgents", { query: { ...page, states: OUT_OF_CONTACT } }, signal);
+    const byId = new Map([...lost.agents, ...agents].map((agent) => [agent.id, agent]));
+    return { rows: [...byId.values()], next, scan };
   });
   return (
     <Page title="Agents" description="The hosts that run tasks, and how much of each is allocated.">

@@ -1,7 +1,9 @@
 import type { JSX } from "preact";
 import type { JobSummary } from "../../../frameworks/cron/api/pages.ts";
+import { Badge } from "../../components/badge.tsx";
 import { FrameworkState } from "../../components/framework-state.tsx";
-import { type Filter, PagedList } from "../../components/list.tsx";
+import { HEALTH_FILTER, HealthCell } from "../../components/health.tsx";
+import { PagedList } from "../../components/list.tsx";
 import { Card, Page } from "../../components/page.tsx";
 import { Empty } from "../../components/states.tsx";
 import type { Column } from "../../components/table.tsx";
@@ -9,28 +11,30 @@ import { Time } from "../../components/time.tsx";
 import { readFrameworkList } from "../../data/framework-api.ts";
 import { useList } from "../../data/use-list.ts";
 import { useLive } from "../../data/use-live.ts";
-import { formatEnum, NONE } from "../../format.ts";
-import { pageUrl } from "../../links.ts";
-import { JOB_STATUSES, JobStatusBadge, OutcomeBadge, Schedule } from "./job-status.tsx";
+import { NONE } from "../../format.ts";
+import { links } from "../../links.ts";
+import { OutcomeBadge, Schedule } from "./job-status.tsx";
 
 const COLUMNS: readonly Column<JobSummary>[] = [
   {
     id: "name",
     header: "Job",
     cell: ({ name }) => (
-      <a class="truncate" href={pageUrl(["cron", name])}>
+      <a class="truncate" href={links.job(name)}>
         {name}
       </a>
     ),
   },
-  { id: "status", header: "Status", cell: ({ status }) => <JobStatusBadge status={status} /> },
+  { id: "health", header: "Health", cell: (job) => <HealthCell {...job} /> },
   { header: "Schedule", cell: (job) => <Schedule {...job} /> },
   { id: "next", header: "Next run", cell: ({ nextDueAt }) => <Time ms={nextDueAt} /> },
   {
     id: "last",
     header: "Last run",
-    cell: ({ last }) =>
-      last === undefined ? (
+    cell: ({ last, status }) =>
+      status === "running" ? (
+        <Badge tone="info">Running</Badge>
+      ) : last === undefined ? (
         NONE
       ) : (
         <span class="nowrap">
@@ -39,16 +43,6 @@ const COLUMNS: readonly Column<JobSummary>[] = [
       ),
   },
   { header: "Owner", cell: ({ owner }) => <span class="truncate">{owner || NONE}</span> },
-];
-
-const FILTERS: readonly Filter<JobSummary>[] = [
-  {
-    id: "status",
-    label: "Status",
-    options: Object.fromEntries(
-      Object.keys(JOB_STATUSES).map((status) => [status, formatEnum(status)]),
-    ),
-  },
 ];
 
 export function JobsPage(): JSX.Element {
@@ -73,7 +67,7 @@ export function JobsPage(): JSX.Element {
               list={list}
               live={live}
               columns={COLUMNS}
-              filters={FILTERS}
+              filters={[HEALTH_FILTER]}
               rowKey={({ name }) => name}
               empty={empty}
             />

@@ -1,10 +1,12 @@
 /** One cron job: its definition, and its next, current and past runs. */
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
+import { isUnhealthy } from "../../../core/model/workload-health.ts";
 import type { JobReport } from "../../../frameworks/cron/api/pages.ts";
 import { Action } from "../../components/action.tsx";
-import { Tags } from "../../components/badge.tsx";
+import { Notice, Tags } from "../../components/badge.tsx";
 import { FrameworkState } from "../../components/framework-state.tsx";
+import { HEALTH_TONES, HealthBadge } from "../../components/health.tsx";
 import { Card, Facts, Page } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { Time } from "../../components/time.tsx";
@@ -12,7 +14,8 @@ import { commandFramework, pathSegment, readFramework } from "../../data/framewo
 import { useLive } from "../../data/use-live.ts";
 import { formatAmount, formatCount, formatNumber, formatTime } from "../../format.ts";
 import { pageUrl } from "../../links.ts";
-import { JobStatusBadge, Schedule } from "./job-status.tsx";
+import { LastOutput } from "../task/last-output.tsx";
+import { Schedule } from "./job-status.tsx";
 import { CurrentRuns, PastRuns } from "./runs.tsx";
 
 type Props = { readonly job: JobReport };
@@ -35,7 +38,7 @@ export function JobPage({ name }: { readonly name: string }): JSX.Element {
     <Page
       title={name}
       parent={{ title: "Cron", href: pageUrl(["cron"]) }}
-      badges={data && <JobStatusBadge status={data.status} />}
+      badges={data && <HealthBadge {...data} />}
       description={data?.spec.description}
       actions={data && <Actions job={data} />}
     >
@@ -44,6 +47,7 @@ export function JobPage({ name }: { readonly name: string }): JSX.Element {
           <Loaded live={live}>
             {(job) => (
               <>
+                <Problem job={job} />
                 <div class="columns">
                   <Definition job={job} />
                   <NextRuns job={job} />
@@ -56,6 +60,21 @@ export function JobPage({ name }: { readonly name: string }): JSX.Element {
         )}
       </FrameworkState>
     </Page>
+  );
+}
+
+function Problem({ job: { health, runs, history } }: Props): JSX.Element | null {
+  if (health === undefined || !isUnhealthy(health.state)) return null;
+  const remedy = runs.find((run) => run.remedy !== undefined)?.remedy;
+  const last = history.find(({ taskId }) => taskId !== undefined);
+  const hasFailed =
+    health.state !== "waiting" && last !== undefined && last.outcome !== "succeeded";
+  return (
+    <Notice tone={HEALTH_TONES[health.state]}>
+      <p class="sentence">{health.reason}</p>
+      {remedy !== undefined && <p>{remedy}</p>}
+      {hasFailed && <LastOutput taskId={last.taskId!} />}
+    </Notice>
   );
 }
 

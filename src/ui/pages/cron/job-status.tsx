@@ -1,16 +1,8 @@
 import type { JSX } from "preact";
-import type { JobStatus, JobSummary } from "../../../frameworks/cron/api/pages.ts";
+import type { JobSummary } from "../../../frameworks/cron/api/pages.ts";
 import type { Outcome } from "../../../frameworks/cron/machine/records.ts";
 import { Badge, type Tone } from "../../components/badge.tsx";
 import { formatEnum } from "../../format.ts";
-
-export const JOB_STATUSES: Readonly<Record<JobStatus, Tone>> = {
-  running: "info",
-  waiting: "warn",
-  failing: "bad",
-  paused: "neutral",
-  idle: "neutral",
-};
 
 const OUTCOMES: Readonly<Record<Outcome, Tone>> = {
   succeeded: "good",
@@ -21,10 +13,6 @@ const OUTCOMES: Readonly<Record<Outcome, Tone>> = {
   skipped: "neutral",
   unknown: "warn",
 };
-
-export function JobStatusBadge({ status }: { readonly status: JobStatus }): JSX.Element {
-  return <Badge tone={JOB_STATUSES[status]}>{formatEnum(status)}</Badge>;
-}
 
 export function OutcomeBadge({ outcome }: { readonly outcome: Outcome }): JSX.Element {
   return <Badge tone={OUTCOMES[outcome]}>{formatEnum(outcome)}</Badge>;

@@ -39,11 +39,7 @@ function columnsWith<Row extends Run>(
       cell: (row) => (
         <>
           {state(row)}
-          {row.message && (
-            <small class="truncate" title={row.message}>
-              {row.message}
-            </small>
-          )}
+          {row.message && <small class="reason">{row.message}</small>}
         </>
       ),
     },

@@ -23,6 +23,7 @@ import { links } from "../../links.ts";
 import { gapMs, isFailover } from "../leadership/failovers.ts";
 import { type Leaders, MasterTable, useLeaders } from "../leadership/masters.tsx";
 import { Timeline } from "../leadership/timeline.tsx";
+import { Attention } from "./attention.tsx";
 
 type Status = AnswerOf<"getStatus">;
 
@@ -53,6 +54,15 @@ export function Overview(): JSX.Element {
                 {remedy}
               </Notice>
             ))}
+            {(data.agentsSilent ?? 0) > 0 && (
+              <Notice tone="warn" title={formatCount(data.agentsSilent!, "silent host")}>
+                <p>
+                  The masters get no answer. Check the power and the network of{" "}
+                  <a href={links.agents({ state: "silent" })}>these agents</a>.
+                </p>
+              </Notice>
+            )}
+            <Attention />
             <Figures status={data} leaders={leaders.data} />
             <div class="columns">
               <Card title="Allocated resources">
@@ -104,9 +114,7 @@ const etcdColumns: readonly Column<Json<EtcdMember>>[] = [
     cell: ({ endpoint, version, error }) => (
       <>
         <strong class="truncate">{endpoint.replace(/^\w+:\/\//, "")}</strong>
-        <small class="truncate" title={error}>
-          {error || version}
-        </small>
+        <small class={error ? "reason" : undefined}>{error || version}</small>
       </>
     ),
   },

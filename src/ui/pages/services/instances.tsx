@@ -1,13 +1,15 @@
 import type { JSX } from "preact";
+import { instanceName } from "../../../core/model/task-name.ts";
 import type { ServiceReport } from "../../../frameworks/services/api/pages.ts";
 import type { InstanceView } from "../../../frameworks/services/views.ts";
 import { Badge, type Tone } from "../../components/badge.tsx";
+import { NameLink } from "../../components/cells.tsx";
 import { LocalList } from "../../components/list.tsx";
 import { Card } from "../../components/page.tsx";
 import { Empty } from "../../components/states.tsx";
 import type { Column } from "../../components/table.tsx";
 import { Time } from "../../components/time.tsx";
-import { formatEnum, NONE } from "../../format.ts";
+import { formatEnum, formatNumber, NONE } from "../../format.ts";
 import { links } from "../../links.ts";
 
 function stateOf({ phase, isReady, stopReason, hostState }: InstanceView): readonly [string, Tone] {
@@ -25,8 +27,29 @@ function stateOf({ phase, isReady, stopReason, hostState }: InstanceView): reado
   ];
 }
 
+function Checks({ checks = [], healthy, hostState }: InstanceView): JSX.Element {
+  // The results from a silent host are out of date.
+  if (hostState !== undefined || (checks.length === 0 && healthy === undefined)) return <>{NONE}</>;
+  if (checks.length === 0)
+    return <Badge tone={healthy ? "good" : "bad"}>{healthy ? "Healthy" : "Unhealthy"}</Badge>;
+  return (
+    <>
+      {checks.map(({ kind, isPassing, result }) => (
+        <div class="check-result">
+          <Badge
+            tone={isPassing ? "good" : "bad"}
+          >{`${formatEnum(kind)} ${isPassing ? "passes" : "fails"}`}</Badge>
+          <div>
+            <small>{result}</small>
+          </div>
+        </div>
+      ))}
+    </>
+  );
+}
+
 export function Instances({
-  service: { instances, runVersion },
+  service: { id, instances, runVersion },
 }: {
   readonly service: ServiceReport;
 }): JSX.Element {
@@ -36,7 +59,11 @@ export function Instances({
       header: "Instance",
       sortBy: ({ index }) => index,
       cell: ({ index, taskId, phase }) =>
-        phase === "waiting" ? `#${index}` : <a href={links.task(taskId)}>#{index}</a>,
+        phase === "waiting" ? (
+          <span class="truncate">{instanceName(id, index)}</span>
+        ) : (
+          <NameLink href={links.task(taskId)} name={instanceName(id, index)} id={taskId} />
+        ),
     },
     {
       id: "state",
@@ -46,23 +73,17 @@ export function Instances({
         <>
           <Badge tone={stateOf(instance)[1]}>{stateOf(instance)[0]}</Badge>
           {instance.stopReason !== undefined && <small>{formatEnum(instance.stopReason)}</small>}
+          {instance.runVersion !== runVersion && <small>Earlier version</small>}
         </>
       ),
     },
+    { header: "Checks", cell: (instance) => <Checks {...instance} /> },
     {
-      header: "Health",
-      cell: ({ healthy, hostState }) =>
-        healthy === undefined || hostState !== undefined ? (
-          NONE
-        ) : (
-          <Badge tone={healthy ? "good" : "bad"}>{healthy ? "Healthy" : "Unhealthy"}</Badge>
-        ),
-    },
-    {
-      id: "version",
-      header: "Version",
-      sortBy: (each) => each.runVersion,
-      cell: (each) => (each.runVersion === runVersion ? "Current" : "Earlier"),
+      id: "restarts",
+      header: "Restarts",
+      align: "right",
+      sortBy: ({ restarts = 0 }) => restarts,
+      cell: ({ restarts = 0 }) => formatNumber(restarts),
     },
     {
       id: "host",
@@ -96,14 +117,22 @@ export function Instances({
         phase !== "waiting" && <a href={links.task(taskId, { tab: "logs" })}>Logs</a>,
     },
   ];
+  const isServing = ({ isReady, hostState }: InstanceView): number =>
+    Number(isReady && hostState === undefined);
+  const unreadyFirst = [...instances].sort((a, b) => isServing(a) - isServing(b));
   return (
     <Card flush>
       <LocalList
         label="instances"
-        live={{ data: instances, error: undefined, refresh: () => {} }}
+        live={{ data: unreadyFirst, error: undefined, refresh: () => {} }}
         columns={columns}
         rowKey={({ taskId }) => taskId}
-        searchIn={(instance) => [instance.host, instance.taskId, stateOf(instance)[0]]}
+        searchIn={(instance) => [
+          instanceName(id, instance.index),
+          instance.host,
+          instance.taskId,
+          stateOf(instance)[0],
+        ]}
         empty={<Empty icon="task" title="No instances" />}
       />
     </Card>

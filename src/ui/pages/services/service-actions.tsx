@@ -38,7 +38,7 @@ export function Scale({ service }: { readonly service: ServiceReport }): JSX.Ele
     <Action
       label="Scale"
       title={`Scale ${id}?`}
-      permitted={may.stop && status !== "removing"}
+      permitted={may.stop && status !== "removing" && !app.everyHost && !service.isStep}
       primary
       run={run}
     >
@@ -98,5 +98,62 @@ export function RollBack({
       )}
       <ReplacesRollout service={service} />
     </Action>
+  );
+}
+
+export function Restart({ service }: { readonly service: ServiceReport }): JSX.Element {
+  const { id, app, may, status } = service;
+  const run = async (fields: FormData): Promise<string> => {
+    await change("POST", "restart", id, fields);
+    return `Restarting ${id}.`;
+  };
+  return (
+    <Action
+      label="Restart"
+      title={`Restart ${id}?`}
+      permitted={may.change && app.instances > 0 && status !== "removing"}
+      run={run}
+    >
+      <p>A rolling update replaces all of its instances.</p>
+      <ReplacesRollout service={service} />
+    </Action>
+  );
+}
+
+export function SuspendOrResume({ service }: { readonly service: ServiceReport }): JSX.Element {
+  const { id, app, may, status, resumesWith = 1 } = service;
+  const scaleTo =
+    (instances: number, toast: string) =>
+    async (fields: FormData): Promise<string> => {
+      fields.set("instances", String(instances));
+      await change("PUT", "scale", id, fields);
+      return toast;
+    };
+  const isScalable = status !== "removing" && !service.isStep;
+  return (
+    <>
+      <Action
+        label="Suspend"
+        title={`Suspend ${id}?`}
+        permitted={may.stop && isScalable && app.instances > 0}
+        danger
+        run={scaleTo(0, `Suspending ${id}.`)}
+      >
+        <p>All of its instances stop. It keeps its definition and its volumes.</p>
+        <ReplacesRollout service={service} />
+      </Action>
+      <Action
+        label="Resume"
+        title={`Resume ${id}?`}
+        permitted={may.change && isScalable && app.instances === 0}
+        run={scaleTo(resumesWith, `Resuming ${id}.`)}
+      >
+        <p>
+          It starts{" "}
+          {app.everyHost ? "an instance on every host" : formatCount(resumesWith, "instance")}.
+        </p>
+        <ReplacesRollout service={service} />
+      </Action>
+    </>
   );
 }

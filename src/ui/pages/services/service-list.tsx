@@ -1,7 +1,9 @@
 import type { JSX } from "preact";
 import type { ServiceSummary } from "../../../frameworks/services/api/pages.ts";
+import { NameLink } from "../../components/cells.tsx";
 import { FrameworkState } from "../../components/framework-state.tsx";
-import { type Filter, PagedList } from "../../components/list.tsx";
+import { HEALTH_FILTER, HealthCell } from "../../components/health.tsx";
+import { PagedList } from "../../components/list.tsx";
 import { Card, Page } from "../../components/page.tsx";
 import { Empty } from "../../components/states.tsx";
 import type { Column } from "../../components/table.tsx";
@@ -9,29 +11,26 @@ import { Time } from "../../components/time.tsx";
 import { readFrameworkList } from "../../data/framework-api.ts";
 import { useList } from "../../data/use-list.ts";
 import { useLive } from "../../data/use-live.ts";
-import { formatAmount, formatNumber, NONE } from "../../format.ts";
-import { SERVICE_STATUSES, ServiceStatus, serviceUrl } from "./service-status.tsx";
+import { formatAmount, formatCount, formatNumber, NONE } from "../../format.ts";
+import { links } from "../../links.ts";
+import { RouteLink } from "./service-routes.tsx";
 
 const COLUMNS: readonly Column<ServiceSummary>[] = [
   {
     id: "id",
     header: "Service",
-    cell: ({ id }) => (
-      <a class="truncate" href={serviceUrl(id)}>
-        {id}
-      </a>
-    ),
-  },
-  {
-    id: "status",
-    header: "Status",
-    cell: ({ status, waiting }) => (
+    cell: ({ id, url }) => (
       <>
-        <ServiceStatus status={status} />
-        {waiting !== undefined && <small class="truncate">{waiting}</small>}
+        <NameLink href={links.service(id)} name={id} id={id} />
+        {url !== undefined && (
+          <small class="truncate route-link">
+            <RouteLink url={url} />
+          </small>
+        )}
       </>
     ),
   },
+  { id: "health", header: "Health", cell: (service) => <HealthCell {...service} /> },
   {
     id: "instances",
     header: "Ready",
@@ -43,24 +42,24 @@ const COLUMNS: readonly Column<ServiceSummary>[] = [
       </>
     ),
   },
-  { header: "CPUs", align: "right", cell: ({ cpus, instances }) => formatNumber(cpus * instances) },
   {
-    header: "Memory",
+    id: "restarts",
+    header: "Restarts",
     align: "right",
-    cell: ({ mem, instances }) => formatAmount("mem", mem * instances),
+    cell: ({ restarts = 0 }) => formatNumber(restarts),
+  },
+  {
+    header: "Resources",
+    align: "right",
+    cell: ({ cpus, mem, instances }) => (
+      <>
+        {formatAmount("mem", mem * instances)}
+        <small>{formatCount(cpus * instances, "CPU")}</small>
+      </>
+    ),
   },
   { header: "Owner", cell: ({ owner }) => <span class="truncate">{owner || NONE}</span> },
   { id: "version", header: "Changed", cell: ({ version }) => <Time ms={Date.parse(version)} /> },
-];
-
-const FILTERS: readonly Filter<ServiceSummary>[] = [
-  {
-    id: "status",
-    label: "Status",
-    options: Object.fromEntries(
-      Object.entries(SERVICE_STATUSES).map(([status, [title]]) => [status, title]),
-    ),
-  },
 ];
 
 export function ServicesPage(): JSX.Element {
@@ -88,7 +87,7 @@ export function ServicesPage(): JSX.Element {
               list={list}
               live={live}
               columns={COLUMNS}
-              filters={FILTERS}
+              filters={[HEALTH_FILTER]}
               rowKey={({ id }) => id}
               empty={empty}
             />

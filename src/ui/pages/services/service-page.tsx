@@ -1,27 +1,34 @@
-/** One service: its rollout, why it is waiting, its instances, versions and definition. */
+/** One service: its problems, URLs and rollout, and its instances, logs, events, versions and definition. */
 import type { JSX } from "preact";
 import type { ServiceReport } from "../../../frameworks/services/api/pages.ts";
-import type { Waiting } from "../../../frameworks/services/views.ts";
-import { Notice, Tags } from "../../components/badge.tsx";
+import { Tags } from "../../components/badge.tsx";
 import { FrameworkState } from "../../components/framework-state.tsx";
+import { HealthBadge } from "../../components/health.tsx";
 import { Card, Facts, Page, Stat, Tabs, useTab } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { Time } from "../../components/time.tsx";
 import { pathSegment, readFramework } from "../../data/framework-api.ts";
 import { useLive } from "../../data/use-live.ts";
-import { formatAmount, formatCount, formatNumber, NONE } from "../../format.ts";
-import { links, pageUrl } from "../../links.ts";
-import { info } from "../../login/session.ts";
+import { formatAmount, formatCount, formatNumber } from "../../format.ts";
+import { pageUrl } from "../../links.ts";
 import { Instances } from "./instances.tsx";
-import { RollBack, Scale } from "./service-actions.tsx";
+import { Restart, RollBack, Scale, SuspendOrResume } from "./service-actions.tsx";
+import { ServiceEvents } from "./service-events.tsx";
+import { ServiceLogs } from "./service-logs.tsx";
+import { Problems } from "./service-problems.tsx";
 import { ServiceRoutes } from "./service-routes.tsx";
-import { ServiceStatus } from "./service-status.tsx";
 import { Versions } from "./versions.tsx";
 import "./services.css";
 
 type Props = { readonly service: ServiceReport };
 
-const TABS = { instances: "Instances", versions: "Versions", definition: "Definition" } as const;
+const TABS = {
+  instances: "Instances",
+  logs: "Logs",
+  events: "Events",
+  versions: "Versions",
+  definition: "Definition",
+} as const;
 
 export function ServicePage({ id }: { readonly id: string }): JSX.Element {
   const loaded = useLive(
@@ -33,6 +40,8 @@ export function ServicePage({ id }: { readonly id: string }): JSX.Element {
   const { data } = loaded;
   const actions = data && (
     <>
+      <SuspendOrResume service={data} />
+      <Restart service={data} />
       <RollBack service={data} />
       <Scale service={data} />
     </>
@@ -41,7 +50,8 @@ export function ServicePage({ id }: { readonly id: string }): JSX.Element {
     <Page
       title={`/${id}`}
       parent={{ title: "Services", href: pageUrl(["services"]) }}
-      badges={data && <ServiceStatus status={data.status} />}
+      badges={data && <HealthBadge {...data} />}
+      description={data?.health?.reason}
       actions={actions}
     >
       <FrameworkState name="services" live={loaded}>
@@ -52,22 +62,25 @@ export function ServicePage({ id }: { readonly id: string }): JSX.Element {
 }
 
 function Details({ service }: Props): JSX.Element {
-  const { app, counts, status, waiting, lastFailure, version, owner } = service;
+  const { app, counts, status, lastFailure, version, owner } = service;
+  const { desired = app.instances, restarts = 0 } = service;
   const tab = useTab(TABS);
-  const hasChecks = app.healthChecks.length > 0;
   return (
     <>
+      <Problems service={service} />
       <div class="stats">
-        <Stat
-          label="Ready"
-          value={`${formatNumber(counts.ready)} of ${formatNumber(app.instances)}`}
-        >
+        <Stat label="Ready" value={`${formatNumber(counts.ready)} of ${formatNumber(desired)}`}>
           {counts.unreachable > 0
             ? `${formatNumber(counts.unreachable)} unreachable`
             : `${formatNumber(counts.running)} running`}
+          {app.everyHost && ", one on every host"}
         </Stat>
-        <Stat label="Healthy" value={hasChecks ? formatNumber(counts.healthy) : NONE}>
-          {hasChecks ? `${formatNumber(counts.unhealthy)} unhealthy` : "No health check"}
+        <Stat label="Restarts" value={formatNumber(restarts)}>
+          {lastFailure && (
+            <span>
+              Last: <Time ms={lastFailure.at} />
+            </span>
+          )}
         </Stat>
         <Stat label="Each instance" value={formatAmount("mem", app.mem)}>
           and {formatCount(app.cpus, "CPU")}
@@ -77,34 +90,19 @@ function Details({ service }: Props): JSX.Element {
         </Stat>
       </div>
       {service.routes && <ServiceRoutes routes={service.routes} />}
-      {status === "deploying" && <Rollout service={service} />}
-      {waiting.length > 0 && <WhyWaiting service={service} />}
-      {service.notices?.map(({ code, message, indexes }) => (
-        <Notice
-          key={message}
-          tone={code === "min_ready" ? "info" : "warn"}
-          title={formatCount(indexes.length, "instance")}
-        >
-          <p class="sentence">{message}</p>
-        </Notice>
-      ))}
-      {lastFailure && status !== "running" && status !== "suspended" && (
-        <Notice tone="bad" title={`Instance ${lastFailure.index} failed on ${lastFailure.host}`}>
-          <p>
-            {lastFailure.message} · <Time ms={lastFailure.at} /> ·{" "}
-            <a href={links.task(lastFailure.taskId)}>See its task</a>
-          </p>
-        </Notice>
-      )}
+      {status === "deploying" && desired > 0 && <Rollout service={service} />}
       <Tabs tabs={TABS} />
       {tab === "instances" && <Instances service={service} />}
+      {tab === "logs" && <ServiceLogs service={service} />}
+      {tab === "events" && <ServiceEvents id={service.id} />}
       {tab === "versions" && <Versions service={service} />}
       {tab === "definition" && <Definition service={service} />}
     </>
   );
 }
 
-function Rollout({ service: { app, counts, instances, runVersion, version } }: Props): JSX.Element {
+function Rollout({ service }: Props): JSX.Element {
+  const { app, counts, instances, runVersion, version, rollout, desired = app.instances } = service;
   const active = instances.filter(({ phase }) => phase !== "ended");
   const current = active.filter((instance) => instance.runVersion === runVersion);
   const starting = current.filter(
@@ -114,24 +112,33 @@ function Rollout({ service: { app, counts, instances, runVersion, version } }: P
   const parts = [
     { tone: "good", title: "up to date", count: counts.updated },
     { tone: "info", title: "starting", count: starting },
-    { tone: "warn", title: "not launched yet", count: app.instances - counts.updated - starting },
+    { tone: "warn", title: "not launched yet", count: desired - counts.updated - starting },
     {
       tone: "neutral",
       title: "to be stopped",
       count: active.filter((each) => each.runVersion !== runVersion || each.stopReason).length,
     },
   ].filter(({ count }) => count > 0);
-  const width = (count: number): string => `${(100 * count) / Math.max(1, app.instances)}%`;
+  const width = (count: number): string => `${(100 * count) / Math.max(1, desired)}%`;
   const started = (
     <span class="muted">
       Started <Time ms={Date.parse(version)} />
+      {rollout?.deadlineAt !== undefined && (
+        <>
+          {" "}
+          · Deadline for progress: <Time ms={rollout.deadlineAt} />
+        </>
+      )}
     </span>
   );
   return (
-    <Card title="Rollout in progress" aside={started}>
+    <Card
+      title={rollout?.state === "rolling_back" ? "Rollback in progress" : "Rollout in progress"}
+      aside={started}
+    >
       <p>
         <strong>
-          {formatNumber(counts.updated)} of {formatCount(app.instances, "instance")}
+          {formatNumber(counts.updated)} of {formatCount(desired, "instance")}
         </strong>{" "}
         ready at the current version
       </p>
@@ -150,43 +157,10 @@ function Rollout({ service: { app, counts, instances, runVersion, version } }: P
   );
 }
 
-const WAITS: Readonly<Record<Waiting["code"], string>> = {
-  dependency: "A dependency is not ready",
-  backoff: "Launches are delayed after failures",
-  offers: "No agent fits",
-  volume: "A volume is not available",
-};
-
-function WhyWaiting({ service: { waiting, frameworkId } }: Props): JSX.Element {
-  return (
-    <Card title="Why is this waiting?">
-      {waiting.map(({ code, message, indexes, until, rejected = {} }) => (
-        <Notice tone="warn" title={`${WAITS[code]} (${formatCount(indexes.length, "instance")})`}>
-          <p class="sentence">{message}</p>
-          {until !== undefined && (
-            <p>
-              Next attempt: <Time ms={until} />
-            </p>
-          )}
-          {code === "offers" && (
-            <p>
-              {Object.entries(rejected).map(
-                ([reason, count]) => `${formatCount(count, "offer")} rejected for ${reason}. `,
-              )}
-              {info.value?.may["viewFramework"] === "all" && (
-                <a href={links.framework(frameworkId)}>See what the framework is offered</a>
-              )}
-            </p>
-          )}
-        </Notice>
-      ))}
-    </Card>
-  );
-}
-
 function Definition({ service: { app } }: Props): JSX.Element {
   const tags = (values: readonly string[]): JSX.Element | false =>
     values.length > 0 && <Tags values={values} />;
+  const step = app.releaseStep?.cmd ?? app.releaseStep?.args?.join(" ");
   const command = app.cmd ?? app.args?.join(" ");
   return (
     <Card>
@@ -204,6 +178,8 @@ function Definition({ service: { app } }: Props): JSX.Element {
               ),
             ),
           ],
+          ["Release step", step && <pre>{step}</pre>],
+          ["Secrets", tags(Object.values(app.secrets).map(({ source }) => source))],
           ["Dependencies", tags(app.dependencies)],
           ["Labels", tags(Object.entries(app.labels).map(([name, value]) => `${name}=${value}`))],
         ]}

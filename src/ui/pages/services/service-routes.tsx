@@ -17,18 +17,11 @@ export function ServiceRoutes({ routes }: { readonly routes: readonly RouteView[
 
 function Route({ route }: { readonly route: RouteView }): JSX.Element {
   const { url, certificateExpiresAt, problem } = route;
-  const isLink = /^https?:\/\/[^*]/.test(url);
   const isPending = problem?.code === "certificate_pending";
   return (
     <>
       <p>
-        {isLink ? (
-          <a href={url} target="_blank" rel="noreferrer">
-            {url}
-          </a>
-        ) : (
-          <code>{url}</code>
-        )}
+        <RouteLink url={url} />
         {certificateExpiresAt !== undefined && (
           <span class="muted">
             {" "}
@@ -45,5 +38,14 @@ function Route({ route }: { readonly route: RouteView }): JSX.Element {
         </Notice>
       )}
     </>
+  );
+}
+
+export function RouteLink({ url }: { readonly url: string }): JSX.Element {
+  if (!/^https?:\/\/[^*]/.test(url)) return <code>{url}</code>;
+  return (
+    <a href={url} target="_blank" rel="noreferrer">
+      {url}
+    </a>
   );
 }

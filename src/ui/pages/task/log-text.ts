@@ -108,11 +108,16 @@ function blockEnd(text: string): number {
   return lineEnd > 0 ? lineEnd : text.codePointAt(BLOCK_LENGTH - 1)! > 0xffff ? BLOCK_LENGTH - 1 : BLOCK_LENGTH;
 }
 
-/** Returns the lines that contain `search`, ignoring case. */
+/** Returns the lines that contain `search`, ignoring case and colours. */
 export function matchingLines(text: string, search: string): string {
   const wanted = search.toLowerCase();
   return text
     .split(/(?<=\n)/)
-    .filter((line) => line.toLowerCase().includes(wanted))
+    .filter((line) => withoutColours(line).toLowerCase().includes(wanted))
     .join("");
+}
+
+export function matchingBlocks(blocks: readonly LogBlock[], search: string): LogBlock[] {
+  const filtered = blocks.map((block) => (search === "" || block.isNote ? block : { ...block, text: matchingLines(block.text, search) }));
+  return filtered.filter(({ text }) => text !== "");
 }

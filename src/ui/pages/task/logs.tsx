@@ -4,10 +4,11 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/ho
 import { Badge, Notice, type Tone } from "../../components/badge.tsx";
 import { Card } from "../../components/page.tsx";
 import { Empty, Failure, Loading } from "../../components/states.tsx";
-import { useList } from "../../data/use-list.ts";
+import { type List, useList } from "../../data/use-list.ts";
 import { links } from "../../links.ts";
 import { followLog, type LogState } from "./follow-log.ts";
-import { type LogBlock, LogText, matchingLines, withoutColours } from "./log-text.ts";
+import { spansOf } from "./log-colours.ts";
+import { type LogBlock, LogText, matchingBlocks } from "./log-text.ts";
 
 type Stream = "stdout" | "stderr";
 
@@ -34,14 +35,9 @@ export function Logs({
   const list = useList();
   const stream: Stream = list.filters["stream"] === "stderr" ? "stderr" : "stdout";
   const [isPaused, setPaused] = useState(false);
-  const [hidesColours, setHidesColours] = useState(false);
   const { text, state } = useLog(launchId, stream, hasEnded, isPaused);
   const [tone, title] = BADGES[isPaused && state.kind !== "ended" ? "paused" : state.kind];
-  const blocks = text.blocks.flatMap((block) => {
-    const plain = hidesColours ? withoutColours(block.text) : block.text;
-    const shown = list.search === "" || block.isNote ? plain : matchingLines(plain, list.search);
-    return shown === "" ? [] : [{ ...block, text: shown }];
-  });
+  const blocks = matchingBlocks(text.blocks, list.search);
   return (
     <Card flush>
       <div class="table-toolbar row">
@@ -53,21 +49,7 @@ export function Logs({
           <option value="stdout">stdout</option>
           <option value="stderr">stderr</option>
         </select>
-        <input
-          type="search"
-          aria-label="Filter lines"
-          placeholder="Filter lines"
-          value={list.search}
-          onInput={(event) => list.update({ q: event.currentTarget.value })}
-        />
-        <label class="row check">
-          <input
-            type="checkbox"
-            checked={hidesColours}
-            onChange={(event) => setHidesColours(event.currentTarget.checked)}
-          />
-          Hide colour codes
-        </label>
+        <LineFilter list={list} />
         <span class="row toolbar-end">
           <span role="status">
             <Badge tone={tone}>{title}</Badge>
@@ -155,7 +137,32 @@ function useLog(
   return log;
 }
 
-function LogView({
+export function LineFilter({ list }: { readonly list: List }): JSX.Element {
+  return (
+    <input
+      type="search"
+      aria-label="Filter lines"
+      placeholder="Filter lines"
+      value={list.search}
+      onInput={(event) => list.update({ q: event.currentTarget.value })}
+    />
+  );
+}
+
+function ColouredText({ text }: { readonly text: string }): JSX.Element {
+  return useMemo(
+    () => (
+      <>
+        {spansOf(text).map((span) =>
+          span.classes === "" ? span.text : <span class={span.classes}>{span.text}</span>,
+        )}
+      </>
+    ),
+    [text],
+  );
+}
+
+export function LogView({
   label,
   blocks,
 }: {
@@ -179,7 +186,7 @@ function LogView({
     >
       {blocks.map(({ id, text, isNote }) => (
         <div key={id} class={isNote ? "log-note" : undefined}>
-          {text}
+          <ColouredText text={text} />
         </div>
       ))}
     </div>

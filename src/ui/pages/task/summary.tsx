@@ -15,6 +15,7 @@ import {
   formatTime,
 } from "../../format.ts";
 import { links } from "../../links.ts";
+import { userCommand } from "./user-command.ts";
 
 export type Task = Json<TaskView>;
 
@@ -91,10 +92,7 @@ export function Summary({ task }: { readonly task: Task }): JSX.Element {
   const others = resources
     .filter(({ scalar }) => scalar === undefined)
     .map((resource) => `${resource.name} ${valueText(resource)}`);
-  const commandLine =
-    command?.shell === false && command.arguments.length > 0
-      ? command.arguments.join(" ")
-      : command?.value;
+  const commandLine = command && userCommand(command);
   const addresses = status?.containerStatus?.networkInfos.flatMap(({ ipAddresses }) =>
     ipAddresses.flatMap(({ ipAddress }) => ipAddress ?? []),
   );

@@ -1,5 +1,6 @@
 /** One task: why it ended, its timeline and definition, and tabs that reach its agent through the master. */
 import type { JSX } from "preact";
+import { displayName } from "../../../core/model/task-name.ts";
 import { type TaskDenials, TASKS_PATH } from "../../../core/model/task-relay.ts";
 import { Badge, Notice } from "../../components/badge.tsx";
 import { Card, Page, Tabs, useTab } from "../../components/page.tsx";
@@ -9,6 +10,7 @@ import { query, request } from "../../data/client.ts";
 import { type Live, useLive } from "../../data/use-live.ts";
 import { links } from "../../links.ts";
 import { KillTask } from "../tasks/kill-task.tsx";
+import { workloadOf } from "../tasks/workload-of.ts";
 import { explainEnding } from "./ending.ts";
 import { Files } from "./files.tsx";
 import { Logs } from "./logs.tsx";
@@ -50,8 +52,8 @@ export function TaskPage({ id }: { readonly id: string }): JSX.Element {
   );
   return (
     <Page
-      title={info?.name || info?.taskId?.value || id}
-      parent={{ title: "Tasks", href: links.tasks() }}
+      title={displayName(info) || info?.taskId?.value || id}
+      parent={(task && workloadOf(task)) ?? { title: "Tasks", href: links.tasks() }}
       badges={badges}
       actions={task && denials.data && denials.data.kill === undefined && <KillTask task={task} />}
     >

@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { displayName } from "../../../core/model/task-name.ts";
 import type { TaskView } from "../../../wire/gen/mesarch/v1/operator.ts";
 import { Action } from "../../components/action.tsx";
 import { hasEnded } from "../../components/task-state.tsx";
@@ -13,7 +14,7 @@ export function KillTask({
   readonly small?: boolean;
 }): JSX.Element {
   const { launchId = "", info } = task.record ?? {};
-  const name = info?.name || info?.taskId?.value || launchId;
+  const name = displayName(info) || info?.taskId?.value || launchId;
   async function kill(): Promise<string> {
     await command("killTask", { id: launchId });
     return `Killing ${name}`;

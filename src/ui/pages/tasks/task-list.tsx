@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { displayName } from "../../../core/model/task-name.ts";
 import type { TaskView } from "../../../wire/gen/mesarch/v1/operator.ts";
 import { NameLink } from "../../components/cells.tsx";
 import { type Filter, PagedList } from "../../components/list.tsx";
@@ -14,6 +15,7 @@ import { usePaged } from "../../data/use-paged.ts";
 import { formatAmount, formatEnum } from "../../format.ts";
 import { links } from "../../links.ts";
 import { KillTask } from "./kill-task.tsx";
+import { workloadOf } from "./workload-of.ts";
 
 type Task = Json<TaskView>;
 
@@ -30,23 +32,14 @@ const columns: readonly Column<Task>[] = [
     cell: ({ record }) => (
       <NameLink
         href={links.task(record!.launchId)}
-        name={record?.info?.name}
+        name={displayName(record?.info)}
         id={record?.info?.taskId?.value ?? ""}
         showId
       />
     ),
   },
   { header: "State", id: "state", cell: ({ shownState }) => <TaskStateBadge state={shownState} /> },
-  {
-    header: "Framework",
-    cell: ({ record, frameworkName }) => (
-      <NameLink
-        href={links.framework(record!.frameworkId)}
-        name={frameworkName}
-        id={record!.frameworkId}
-      />
-    ),
-  },
+  { header: "Belongs to", cell: (task) => <Parent task={task} /> },
   {
     header: "Agent",
     id: "host",
@@ -68,6 +61,14 @@ const columns: readonly Column<Task>[] = [
     cell: (task) => <KillTask task={task} small />,
   },
 ];
+
+/** A link to the task's service or job, or else to its framework. */
+function Parent({ task }: { readonly task: Task }): JSX.Element {
+  const { frameworkId } = task.record!;
+  const { href = links.framework(frameworkId), title = task.frameworkName } =
+    workloadOf(task) ?? {};
+  return <NameLink href={href} name={title} id={frameworkId} />;
+}
 
 const stateFilter: Filter<Task> = {
   id: "state",
@@ -102,7 +103,7 @@ export function TaskList({ frameworkId, agentId }: TaskListProps): JSX.Element {
     return { rows: tasks, next, scan };
   });
   const redundant =
-    frameworkId !== undefined ? "Framework" : agentId !== undefined ? "Agent" : undefined;
+    frameworkId !== undefined ? "Belongs to" : agentId !== undefined ? "Agent" : undefined;
   return (
     <PagedList
       label="tasks"
