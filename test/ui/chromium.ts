@@ -90,6 +90,29 @@ export class Tab {
     await dialog.waitFor({ state: "detached" });
   }
 
+  /** Switches to a wide font, and returns the tables and the page if they do not fit a laptop or a phone. */
+  async clippedParts(): Promise<string[]> {
+    const { page } = this;
+    const size = page.viewportSize()!;
+    await page.evaluate(`document.documentElement.style.setProperty("--font", "DejaVu Sans, monospace")`);
+    const found: string[] = [];
+    for (const width of [1280, 360]) {
+      await page.setViewportSize({ ...size, width });
+      // A table adapts in the frame after a change, and a live list may change at any time.
+      const clipped: string[] = await page.evaluate(`(async () => {
+        let parts = [...document.querySelectorAll("html, .table-scroll")];
+        for (let frame = 0; frame < 10 && parts.length > 0; frame++) {
+          await new Promise(requestAnimationFrame);
+          parts = parts.filter((part) => part.scrollWidth > part.clientWidth);
+        }
+        return parts.map((part) => part.ariaLabel ?? "the page");
+      })()`);
+      found.push(...clipped.map((name) => `${name} at ${width} pixels`));
+    }
+    await page.setViewportSize(size);
+    return found;
+  }
+
   /** Returns what axe-core finds against WCAG 2.2 AA on the page as it is now, in both themes. */
   async accessibilityViolations(): Promise<string[]> {
     if (!(await this.page.evaluate("'axe' in window"))) await this.page.evaluate(axe.source);

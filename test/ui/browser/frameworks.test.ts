@@ -75,7 +75,7 @@ inBrowser("a service is listed, shown with its instances and its fields as text,
   await follow(tab, "Definition");
   await tab.shows(`note=${HOSTILE}`);
   await follow(tab, "Instances");
-  await follow(tab, "#1");
+  await follow(tab, "/shop/web #1");
   await page.getByRole("list", { name: "Timeline" }).getByText("Running").waitFor();
 });
 
@@ -140,6 +140,59 @@ inBrowser("a job shows its next and past runs, and is run, paused and resumed", 
   await tab.page.getByRole("log").getByText("ran").waitFor();
 });
 
+inBrowser("a crash loop heads the overview and the list, and is in the status and the metrics", async (t) => {
+  await asBob("services", "PUT", "services", { id: "/zebra", cmd: "exit 3", cpus: 0.1, mem: 32, backoffSeconds: 300 });
+  const tab = await site.open(t, "bob", "");
+  await tab.page
+    .getByRole("list", { name: "Needs attention" })
+    .getByText(/keeps failing.*status 3/)
+    .waitFor();
+  t.deepEqual([await tab.accessibilityViolations(), await tab.clippedParts()], [[], []]);
+  await tab.page.goto(`${site.origins[0]}/ui/services`);
+  t.regex(await tab.page.locator("tbody tr").first().innerText(), /zebra\s+Failing.*status 3/s);
+  t.deepEqual(await tab.clippedParts(), []);
+
+  const status = (...flags) => site.cluster.command("status", "-o", "json", `--identity=${site.file("bob")}`, ...flags);
+  const [plain, strict] = await Promise.all([status(), status("--workloads")]);
+  const printed = JSON.parse(plain.out);
+  t.like(printed.workloads.services.workloads, [{ name: "/zebra", health: { state: "failing" } }]);
+  t.deepEqual([plain.code, strict.code], [printed.status.warnings.length === 0 ? 0 : 5, 5]);
+  const admin = new ApiClient({ name: "services", operator: site.operator, identity: site.file("ann"), timeoutMs: WAIT_TIMEOUT_MS });
+  t.regex((await admin.call({ path: "/metrics" })).body, /^mesarch_service_health{service="\/zebra",state="failing"} 1$/m);
+  await asBob("services", "DELETE", "services/zebra?force=true");
+});
+
+inBrowser("a secret is set, and a service that uses it shows its logs and events, and is suspended, resumed and restarted", async (t) => {
+  const tab = await site.open(t, "bob", "secrets");
+  const { page } = tab;
+  await page.getByRole("button", { name: "Set secret" }).click();
+  await page.getByRole("dialog").getByLabel("Name").fill("db/word");
+  await page.getByRole("dialog").getByLabel("Value").fill(HOSTILE);
+  await page.getByRole("dialog").getByRole("button", { name: "Set secret" }).click();
+  await page.getByRole("cell", { name: "db/word" }).waitFor();
+
+  const cmd = `echo "$WORD"; echo oops >&2; exec sleep 600`;
+  const inputs = { secrets: { word: { source: "db/word" } }, env: { WORD: { secret: "word" } }, templates: [{ path: "a.conf", text: "a" }] };
+  await asBob("services", "PUT", "services", { id: "/talk", cmd, instances: 2, cpus: 0.1, mem: 32, ...inputs });
+  await page.goto(`${site.origins[0]}/ui/services/talk?tab=logs`);
+  for (const line of [`#0 | ${HOSTILE}`, `#1 | ${HOSTILE}`, "#1 | oops"]) await page.getByRole("log").getByText(line).waitFor();
+  await follow(tab, "Instances");
+  await follow(tab, "/talk #1");
+  t.is(await page.locator("dd pre").innerText(), cmd);
+  await follow(tab, "‹ /talk");
+  await follow(tab, "Events");
+  for (const [action, event] of [
+    ["Suspend", "scaled from 2 to 0"],
+    ["Resume", "scaled from 0 to 2"],
+    ["Restart", "restarted"],
+  ]) {
+    await tab.confirm(action);
+    await page.getByRole("cell", { name: `${event} by bob` }).waitFor();
+  }
+  t.deepEqual([await tab.accessibilityViolations(), await tab.clippedParts()], [[], []]);
+  await asBob("services", "DELETE", "services/talk?force=true");
+});
+
 inBrowser("a viewer sees no secrets and cannot act, an operator can only stop, and another tenant sees nothing", async (t) => {
   const buttons = ({ page }) => page.locator(".page-header").getByRole("button").allTextContents();
   const vic = await site.open(t, "vic", "services/shop/web?tab=versions");
@@ -154,7 +207,7 @@ inBrowser("a viewer sees no secrets and cannot act, an operator can only stop, a
 
   const otto = await site.open(t, "otto", "services/shop/web");
   await otto.shows("Each instance");
-  t.deepEqual(await buttons(otto), ["Scale"]);
+  t.deepEqual(await buttons(otto), ["Suspend", "Scale"]);
 
   const eve = await site.open(t, "eve", "services");
   await eve.shows("No services");

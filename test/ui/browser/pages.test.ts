@@ -188,6 +188,7 @@ test.serial.skipIf(Chromium.missing)("each page shows its objects and hostile te
     await tab.loaded();
     t.is(await page.locator("main img, [onload], [onerror], a[href^=javascript]").count(), 0, path);
     t.deepEqual(await tab.accessibilityViolations(), [], path);
+    t.deepEqual(await tab.clippedParts(), [], path);
     await page.setViewportSize({ width: 360, height: 700 });
     t.is(await page.evaluate("document.documentElement.scrollWidth"), 360, path);
   }

@@ -61,8 +61,8 @@ inBrowser("a log is live, and markup, escape sequences, binary data and a huge l
   await tab.shows("Nothing on stdout yet");
   await web.print(Buffer.concat([Buffer.from(`${HOSTILE}\n\x1b[31mred\x1b[0m\n`), Buffer.of(0, 0xff, 10)]));
   await tab.shows("^@�");
-  t.is(await logOf(tab), `${HOSTILE}\n^[[31mred^[[0m\n^@�\n`);
-  await tab.page.getByLabel("Hide colour codes").check();
+  t.is(await logOf(tab), `${HOSTILE}\nred\n^@�\n`);
+  t.is(await tab.page.locator(".log-red").textContent(), "red");
   await tab.page.getByLabel("Filter lines").fill("RED");
   await eventually("the filter", async () => (await logOf(tab)) === "red\n");
   await tab.page.getByLabel("Filter lines").fill("");

@@ -23,6 +23,7 @@ export function taskInfoOf(launch: Launch, shownName: string = instanceName(laun
     agentId: undefined,
     resources: scalarsOf(app),
     limits: limitsOf(app),
+    priority: app.priority,
     command: commandOf(launch),
     container: containerOf(launch),
     ...checksOf(launch),

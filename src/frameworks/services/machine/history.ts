@@ -2,7 +2,8 @@
  * A service's events and restart counts. No decision depends on them, so they are stored with a delay, in one record for each service.
  * A crash of the framework can lose the last seconds.
  */
-import type { HistoryEvent } from "../views.ts";
+import type { CheckResult, HistoryEvent } from "../views.ts";
+import { checkResultsOf } from "./check-results.ts";
 import { type HistoryRecord, keys } from "./records.ts";
 import type { Instance, Service, State } from "./state.ts";
 
@@ -40,6 +41,15 @@ export function recordRestart(state: State, instance: Instance, cause: string): 
   history.restarts += 1;
   history.restartsByIndex.set(index, (history.restartsByIndex.get(index) ?? 0) + 1);
   recordInstanceEvent(state, instance, "restart", cause);
+}
+
+/** Checks also fail while a program starts or stops. Before it is ready, only results that point to a mistake are recorded. */
+export function recordFailedChecks(state: State, instance: Instance, before: readonly CheckResult[]): void {
+  if (instance.record.stopReason !== undefined) return;
+  for (const { kind, isPassing, result, remedy } of checkResultsOf(instance)) {
+    if (isPassing || before.some((each) => each.kind === kind && each.result === result)) continue;
+    if (instance.wasReady || remedy !== undefined) recordInstanceEvent(state, instance, "check", `the ${kind} check failed: ${result}`);
+  }
 }
 
 export function storeHistory(state: State, { record, history }: Service): void {

@@ -6,9 +6,9 @@ import { causeOf } from "../health.ts";
 import { isCheckPassed } from "../launch/checks.ts";
 import { diagnosisOf } from "../launch/diagnosis.ts";
 import { isLoopbackOnly } from "../launch/loopback.ts";
-import { checkResultsOf } from "./check-results.ts";
 import { failureRemedy } from "./failure-remedy.ts";
-import { recordInstanceEvent, recordRestart } from "./history.ts";
+import { checkResultsOf } from "./check-results.ts";
+import { recordFailedChecks, recordInstanceEvent, recordRestart } from "./history.ts";
 import { healthOf, stateName } from "./instance-view.ts";
 import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
 import { addOrphan, forgetOrphan } from "./orphans.ts";
@@ -63,7 +63,8 @@ function wasNeverSent({ settings }: State, { record: { origin } }: Instance, sta
 
 function update(state: State, instance: Instance, status: TaskStatus): void {
   const [before, wasHealthy] = [instance.status?.state, healthOf(instance)];
-  state.unconfirmed.delete(instance);
+  const checksBefore = checkResultsOf(instance);
+  const isReconciled = state.unconfirmed.delete(instance);
   const isUnreachable = status.state === TaskState.TASK_UNREACHABLE;
   if (status.state === TaskState.TASK_RUNNING && instance.record.startedAt === undefined)
     updateInstance(state, instance, { startedAt: state.now, origin: undefined });
@@ -95,6 +96,7 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
     state.dirty.add(instance.service);
     emitInstance(state, instance, "status");
   }
+  if (!isReconciled) recordFailedChecks(state, instance, checksBefore);
   if (wasHealthy !== healthOf(instance)) emitInstance(state, instance, "health");
   reviewInstance(state, instance);
 }
