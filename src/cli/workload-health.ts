@@ -5,6 +5,7 @@ import { printable } from "../util/base/printable.ts";
 import type { Client } from "./client.ts";
 import { frameworkApi } from "./framework-api.ts";
 import type { Colors } from "./output/color.ts";
+import { lastOutput, outputLines } from "./task/last-output.ts";
 
 type Reading = HealthReport | { readonly error: string };
 type Line = [label: string, text: string];
@@ -13,11 +14,15 @@ type Line = [label: string, text: string];
 export interface Workloads {
   readonly services?: Reading | undefined;
   readonly jobs?: Reading | undefined;
+  /** The last lines of failed tasks, by task id. */
+  readonly output?: ReadonlyMap<string | undefined, readonly string[]>;
 }
 
 /** A framework that does not respond must not hold up the status of the cluster for long. */
 const TIMEOUT_MS = 5_000;
 const MAX_REASONS = 20;
+const MAX_OUTPUTS = 10;
+const OUTPUT_LINES = 3;
 
 /** Without `all`, the reports list only the most urgent unhealthy workloads. */
 export async function readWorkloads(client: Client, all: boolean = false): Promise<Workloads> {
@@ -42,23 +47,34 @@ async function read(client: Client, name: "services" | "cron", all: boolean): Pr
   }
 }
 
+export async function withOutput({ operator }: Client, workloads: Workloads): Promise<Workloads> {
+  const listed = [workloads.services, workloads.jobs].flatMap((reading) => (reading === undefined || "error" in reading ? [] : reading.workloads));
+  const taskIds = listed.flatMap(({ failedTaskId }) => failedTaskId ?? []).slice(0, MAX_OUTPUTS);
+  const excerpts = await Promise.all(taskIds.map((taskId) => lastOutput(operator, taskId, OUTPUT_LINES)));
+  return { ...workloads, output: new Map(taskIds.map((taskId, index) => [taskId, outputLines(excerpts[index]!)])) };
+}
+
 export function needsAttention({ services, jobs }: Workloads): boolean {
   return [services, jobs].some((reading) => reading !== undefined && ("error" in reading || unhealthyCount(reading) > 0));
 }
 
-export function workloadLines({ services, jobs }: Workloads, colors: Colors): Line[] {
-  return [...linesOf("Services", services, colors, "`mesarch service status ID`"), ...linesOf("Jobs", jobs, colors, "`mesarch cron history NAME`")];
+export function workloadLines({ services, jobs, output }: Workloads, colors: Colors): Line[] {
+  return [
+    ...linesOf("Services", services, colors, "`mesarch service status ID`", output),
+    ...linesOf("Jobs", jobs, colors, "`mesarch cron history NAME`", output),
+  ];
 }
 
-function linesOf(label: string, reading: Reading | undefined, colors: Colors, command: string): Line[] {
+function linesOf(label: string, reading: Reading | undefined, colors: Colors, command: string, output: Workloads["output"]): Line[] {
   if (reading === undefined) return [];
   if ("error" in reading) return [[label, colors.yellow(`health unknown: ${printable(reading.error)}`)]];
   const { counts, workloads } = reading;
   const summary = HEALTH_STATES.filter((state) => (counts[state] ?? 0) > 0).map((state) => `${counts[state]} ${state}`);
   if (workloads.length === 0) return [[label, summary.join(", ") || "none"]];
-  const lines = workloads.map(({ name, health: { state, reason } }): Line => {
+  const lines = workloads.flatMap(({ name, health: { state, reason }, failedTaskId }): Line[] => {
     const color = state === "down" || state === "failing" ? colors.red : colors.yellow;
-    return [`  ${printable(state)}`, `${color(printable(name))}: ${printable(reason)}`];
+    const last = output?.get(failedTaskId)?.map((line): Line => ["", line]) ?? [];
+    return [[`  ${printable(state)}`, `${color(printable(name))}: ${printable(reason)}`], ...last];
   });
   const omitted = unhealthyCount(reading) - workloads.length;
   if (omitted > 0) lines.push(["", `and ${omitted} more`]);

@@ -10,7 +10,7 @@ import type { Define } from "../commands.ts";
 import type { Io } from "../io.ts";
 import { Exit, exitCodeOf, explain } from "../exit-codes.ts";
 import { age, measuredSize } from "../output/render.ts";
-import { needsAttention, readWorkloads, workloadLines, type Workloads } from "../workload-health.ts";
+import { needsAttention, readWorkloads, withOutput, workloadLines, type Workloads } from "../workload-health.ts";
 
 /** How long any master is asked for what it knows, when none leads. */
 const LAST_KNOWN_MS = 5_000;
@@ -51,7 +51,7 @@ async function show(status: Status, client: Client, io: Io, workloads: Workloads
   const { output, color } = client.config;
   if (output === "json" || output === "yaml") await client.document({ kind: "Status", status, workloads });
   // As bytes: text would lose its colours.
-  else io.stdout.write(Buffer.from(screen(status, colors(color, io), workloads)));
+  else io.stdout.write(Buffer.from(screen(status, colors(color, io), await withOutput(client, workloads))));
 }
 
 /** A mixed cluster is normal during an upgrade, so it is not a warning. */

@@ -5,7 +5,7 @@ import { printable } from "../../util/base/printable.ts";
 import type { Client } from "../client.ts";
 import { lastOutput, outputLines } from "../task/last-output.ts";
 import { API, call } from "./requests.ts";
-import { problemsOf } from "./views.ts";
+import { waitLine } from "./views.ts";
 
 /** More ids than these do not fit a URL. */
 const MAX_NAMED = 20;
@@ -27,6 +27,6 @@ export async function noteWaits(client: Client, { changes }: ChangeReport): Prom
   const views = await call(client, { path: `${API}/services?${new URLSearchParams(ids.slice(0, MAX_NAMED))}` }).catch(() => []);
   for (const view of views as ServiceView[]) {
     const waiting = view.waiting.filter(({ causes }) => causes !== undefined);
-    for (const line of problemsOf({ ...view, waiting, notices: [], lastFailure: undefined })) client.note(printable(`${view.id}: ${line}`));
+    for (const line of waiting.map(waitLine)) client.note(printable(`${view.id}: ${line}`));
   }
 }

@@ -4,13 +4,13 @@ import { errorTable, MesarchError, toMesarchError } from "../../util/base/errors
 import { printable } from "../../util/base/printable.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import { isStep } from "../../frameworks/services/definitions/app.ts";
-import type { Failure, Notice, ServiceChange, ServiceView } from "../../frameworks/services/views.ts";
+import type { Failure, Notice, ServiceChange, ServiceView, Waiting } from "../../frameworks/services/views.ts";
 import type { ApiClient } from "../../sdk/delegation/api-client.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { age } from "../output/render.ts";
 import { lastOutput, outputLines } from "../task/last-output.ts";
 import { hasEnded, rolloutError, stepLine } from "./release.ts";
-import { problemsOf, progressOf } from "./views.ts";
+import { failureLine, noticeLine, progressOf, waitLine } from "./views.ts";
 
 export interface RolloutOptions {
   readonly waitMs: number;
@@ -25,6 +25,7 @@ const STEP_OUTPUT_LINES = 40;
 const MAX_FAILURES = 3;
 /** A program may open its published address a little later than its loopback address. */
 const LOOPBACK_WAIT_MS = 15_000;
+const PENDING_MS = 3_000;
 const PORT_WAIT_MS = 3_000;
 /** More ids than these do not fit a URL. */
 const MAX_NAMED = 20;
@@ -86,8 +87,10 @@ class Watch {
   #updated = 0;
   #heldSince: number | undefined;
   #readySince: number | undefined;
-  #readTaskId: string | undefined;
-  #explainedFailure: string | undefined;
+  #pendingSince: number | undefined;
+  readonly #shownWaits = new Set<string>();
+  #lastFailure: Failure | undefined;
+  #hasShownOutput = false;
 
   constructor(id: string, action: ServiceChange["action"], runsStep: boolean, { note, operator }: RolloutOptions) {
     this.#id = id;
@@ -110,18 +113,40 @@ class Watch {
     if (hasEnded(step)) for (const each of outputLines(await lastOutput(this.#operator, step.taskId, STEP_OUTPUT_LINES))) this.#note(each);
   }
 
-  /** Prints what is new, with the output of a failed instance unless the one before it failed in the same way. */
+  /** Prints what is new. */
   async showProgress(view: ServiceView | undefined): Promise<void> {
     const lines = view === undefined ? ["removed"] : linesOf(view);
     for (const line of lines) if (!this.#shown.includes(line)) this.#note(printable(`${this.#id}: ${line}`));
     this.#shown = lines;
-    this.reason = view?.health?.state === "deploying" ? view.notices?.[0]?.message : view?.health?.reason;
-    const failure = view && failureDuringRollout(view);
-    if (failure === undefined || failure.taskId === this.#readTaskId || failure.message === this.#explainedFailure) return;
-    this.#readTaskId = failure.taskId;
+    if (view === undefined) return;
+    this.reason = view.health?.state === "deploying" ? view.notices?.[0]?.message : view.health?.reason;
+    await this.#showFailure(view);
+    this.#showWaits(view);
+  }
+
+  /** Prints each wait once. A backoff only repeats the failure, and most waits without a known cause end within moments. */
+  #showWaits({ waiting }: ServiceView): void {
+    const isUnexplained = ({ code, causes }: Waiting): boolean => code === "offers" && causes === undefined;
+    this.#pendingSince = waiting.some(isUnexplained) ? (this.#pendingSince ?? performance.now()) : undefined;
+    const isOverdue = performance.now() - (this.#pendingSince ?? Infinity) > PENDING_MS;
+    for (const wait of waiting) {
+      if (wait.code === "backoff" ? this.#lastFailure !== undefined : isUnexplained(wait) && !isOverdue) continue;
+      if (!this.#shownWaits.has(wait.message)) this.#note(printable(`${this.#id}: ${waitLine(wait)}`));
+      this.#shownWaits.add(wait.message);
+    }
+  }
+
+  /** Prints a failure and its output, unless the one before it was the same. */
+  async #showFailure(view: ServiceView): Promise<void> {
+    const failure = failureDuringRollout(view);
+    const before = this.#lastFailure;
+    if (failure === undefined || failure.taskId === before?.taskId) return;
+    this.#lastFailure = failure;
+    if (failure.message !== before?.message) this.#note(printable(`${this.#id}: ${failureLine(failure)}`));
+    else if (this.#hasShownOutput) return;
     const output = outputLines(await lastOutput(this.#operator, failure.taskId));
     for (const line of output) this.#note(line);
-    if (output.length > 0) this.#explainedFailure = failure.message;
+    this.#hasShownOutput = output.length > 0;
   }
 
   /** Throws if the rollout keeps failing, and the framework will not end it. */
@@ -171,11 +196,11 @@ function failureDuringRollout({ lastFailure, rollout, version }: ServiceView): F
 }
 
 function linesOf(view: ServiceView): string[] {
-  const { app, rollout, version } = view;
+  const { app, rollout, notices = [] } = view;
   return [
     ...(rollout?.state === "rolling_back" ? [`rolling back: ${rollout.failure!.message}`] : []),
     ...(isStep(app) ? [] : [progressOf(view)]),
-    ...problemsOf(view, Date.parse(version)),
+    ...notices.map(noticeLine),
   ];
 }
 

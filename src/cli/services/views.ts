@@ -3,7 +3,7 @@ import { isUnhealthy } from "../../core/model/workload-health.ts";
 import { printable } from "../../util/base/printable.ts";
 import { withRemedy } from "../../frameworks/common/waiting/explanation.ts";
 import type { ChangeReport, ServiceDetails } from "../../frameworks/services/api/native.ts";
-import type { InstanceView, ServiceView } from "../../frameworks/services/views.ts";
+import type { Failure, InstanceView, Notice, ServiceView, Waiting } from "../../frameworks/services/views.ts";
 import { age, type Column, type Kind, table } from "../output/render.ts";
 import { releaseLines } from "./release.ts";
 
@@ -62,19 +62,26 @@ export function progressOf({ status, counts, app, desired = app.instances }: Ser
   );
 }
 
-/** Why instances wait, the notices, and the last failure unless it is older than `since`. */
-export function problemsOf({ waiting, notices = [], lastFailure: failure }: ServiceView, since: number = 0): string[] {
-  const which = (indexes: readonly number[]): string => {
-    if (indexes.length === 0) return "";
-    return indexes.length === 1 ? ` (instance ${indexes[0]})` : ` (${indexes.length} instances)`;
-  };
-  const lines = [
-    ...waiting.map((wait) => (wait.indexes.length === 0 ? wait.message : `waiting${which(wait.indexes)}: ${withRemedy(wait)}`)),
-    ...notices.map(({ code, indexes, message }) => (code === "min_ready" ? message : `warning${which(indexes)}: ${message}`)),
-  ];
-  if (failure === undefined || failure.at < since) return lines;
+function problemsOf({ waiting, notices = [], lastFailure }: ServiceView): string[] {
+  return [...waiting.map(waitLine), ...notices.map(noticeLine), ...(lastFailure === undefined ? [] : [failureLine(lastFailure)])];
+}
+
+export function waitLine(wait: Waiting): string {
+  return wait.indexes.length === 0 ? withRemedy(wait) : `waiting${which(wait.indexes)}: ${withRemedy(wait)}`;
+}
+
+export function noticeLine({ code, indexes, message }: Notice): string {
+  return code === "min_ready" ? message : `warning${which(indexes)}: ${message}`;
+}
+
+export function failureLine(failure: Failure): string {
   const place = failure.host === "" ? "" : ` on ${failure.host}`;
-  return [...lines, `last failure: ${failure.taskId}${place}, ${failure.state}: ${withRemedy(failure)}`];
+  return `last failure: ${failure.taskId}${place}, ${failure.state}: ${withRemedy(failure)}`;
+}
+
+function which(indexes: readonly number[]): string {
+  if (indexes.length === 0) return "";
+  return indexes.length === 1 ? ` (instance ${indexes[0]})` : ` (${indexes.length} instances)`;
 }
 
 export function changesText({ changes, steps = [] }: ChangeReport): string {

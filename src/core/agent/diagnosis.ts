@@ -5,7 +5,7 @@
 import type { Label, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { ListeningSocket, ProbeResult } from "../interfaces/checks.ts";
 import { CHECK_FAILURE_LABEL, DIAGNOSE_LABEL, HEALTH_FAILURE_LABEL, labelOf, OTHER_PORTS_LABEL } from "../model/labels.ts";
-import { listensOnlyOnLoopback } from "./loopback.ts";
+import { listensOnlyOnLoopback, publishedPorts } from "./loopback.ts";
 import { type AgentState, type AgentTask, type CheckKind, latestUpdate } from "./state.ts";
 
 const MAX_FAILURE_LENGTH = 200;
@@ -25,7 +25,11 @@ export function needsOtherPorts(state: AgentState, task: AgentTask | undefined, 
 
 /** Returns the label for these ports, if it has changed. */
 export function otherPortsLabel(task: AgentTask, ports: readonly number[]): Label[] {
-  const lowest = [...new Set(ports)].sort((a, b) => a - b).slice(0, MAX_OTHER_PORTS);
+  // The task may have opened the right port between the scan of the network and that of its processes.
+  const { check, healthCheck } = task.accepted.task!;
+  const expected = new Set([...(publishedPorts(task) ?? []), ...[check, healthCheck].map((each) => (each?.http ?? each?.tcp)?.port)]);
+  const others = ports.some((port) => expected.has(port)) ? [] : ports;
+  const lowest = [...new Set(others)].sort((a, b) => a - b).slice(0, MAX_OTHER_PORTS);
   return changedLabel(task, OTHER_PORTS_LABEL, lowest.join(","));
 }
 

@@ -12,6 +12,8 @@ export interface Health {
 }
 
 export interface WorkloadHealth {
+  /** For a failing workload: the task whose output may show the cause. */
+  readonly failedTaskId?: string | undefined;
   /** The id of a service, or the name of a job. */
   readonly name: string;
   readonly health: Health;

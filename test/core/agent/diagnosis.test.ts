@@ -33,6 +33,7 @@ test("7.7 a failure during the grace period is reported once, without a verdict,
 test("7.7 other ports are reported until the published one opens, and each label keeps the others", (t) => {
   const deliver = running("mesarch.diagnose", "mesarch.published_ports");
   deliver(answered(404));
+  t.deepEqual(deliver({ kind: "scanned", sockets: [], otherPorts: [80, 8080] }), [], "it opened its port during the scan");
   t.deepEqual(deliver({ kind: "scanned", sockets: [], otherPorts: [8080, 8080] }), [[undefined, "health_failure=404", "other_ports=8080"]]);
   const sockets = [{ address: "0.0.0.0", port: 80 }];
   t.deepEqual(deliver({ kind: "scanned", sockets }), [[undefined, "health_failure=404", "loopback_only=false", "other_ports="]]);

@@ -36,5 +36,5 @@ export interface Explanation {
 }
 
 export function withRemedy({ message = "", remedy }: { readonly message?: string | undefined; readonly remedy?: string | undefined }): string {
-  return remedy ? `${message}. ${remedy}` : message;
+  return remedy ? `${message}${message.endsWith(".") ? "" : "."} ${remedy}` : message;
 }

@@ -40,7 +40,8 @@ export const nativeRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/health": async (context, { user, query }) => {
     const survey = await surveyHealth(await visibleJobs(context, user));
     const jobs = await explainJobs(context, user, reportedOf(survey, query));
-    return json({ counts: survey.counts, workloads: jobs.map(({ name, health }) => ({ name, health })) } satisfies HealthReport);
+    const workloads = jobs.map(({ name, health, last }) => ({ name, health, ...(health.state === "failing" && { failedTaskId: last?.taskId }) }));
+    return json({ counts: survey.counts, workloads } satisfies HealthReport);
   },
 };
 

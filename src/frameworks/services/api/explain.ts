@@ -5,6 +5,7 @@ import { inTurns } from "../../common/turns.ts";
 import { describeFor, LAUNCH_PENDING } from "../../common/waiting/describe.ts";
 import { type Cause, type Explanation, withRemedy } from "../../common/waiting/explanation.ts";
 import { type Shortfall, Trial } from "../../common/waiting/trial.ts";
+import { usesHostNetwork } from "../definitions/app.ts";
 import { withHealth } from "../health.ts";
 import type { Finding } from "../machine/demands.ts";
 import type { Notice, ServiceChange, ServiceView, Waiting } from "../views.ts";
@@ -15,6 +16,8 @@ const MAX_EXPLAINED = 50;
 /** For each service. */
 const MAX_WAITS = 20;
 const MAX_DEPENDENCIES = 10;
+/** Service ports from this one up are meant for load balancers. */
+const FIRST_SERVICE_PORT = 10_000;
 /** Stopping the old instance first would remove these causes. */
 const CAUSES_OF_OVERLAP: ReadonlySet<Cause["code"]> = new Set(["quota_limit", "quota_guarantees", "port_held_by_old_instance", "in_use"]);
 const STOP_FIRST = "Or let the update stop old instances first: lower upgradeStrategy.minimumHealthCapacity, to 0 for a single instance.";
@@ -49,6 +52,18 @@ export async function forecast(context: ApiContext, user: User, changes: readonl
     warnings.push(`${change.id} ${subject}: ${withRemedy(await explainFinding(user, finding))}`);
   }
   return warnings;
+}
+
+/** In Marathon's format, `port: 80` without `requirePorts` opens nothing on port 80, which surprises newcomers. */
+export function unopenedPortWarnings(changes: readonly ServiceChange[]): string[] {
+  return changes.flatMap(({ id, action, after: app }) => {
+    if (app === undefined || (action !== "start" && action !== "restart") || !usesHostNetwork(app) || (app.routes ?? app.labelRoutes) !== undefined)
+      return [];
+    const position = app.ports.findIndex(({ hostPort, servicePort }) => hostPort === 0 && servicePort > 0 && servicePort < FIRST_SERVICE_PORT);
+    if (position < 0) return [];
+    const port = app.ports[position]!.servicePort;
+    return [`${id} does not get port ${port}, but any free port in $PORT${position}. To serve clients on port ${port}, give it routes.`];
+  });
 }
 
 async function startTrial({ cluster }: ApiContext): Promise<Trial | undefined> {

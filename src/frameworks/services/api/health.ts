@@ -11,7 +11,12 @@ export const healthRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/health": async (context, { user, query }) => {
     const survey = await surveyHealth(await visibleViews(context, user));
     const views = await explainServices(context, user, reportedOf(survey, query));
-    return json({ counts: survey.counts, workloads: views.map(({ id, health }) => ({ name: id, health })) } satisfies HealthReport);
+    const workloads = views.map(({ id, health, lastFailure }) => ({
+      name: id,
+      health,
+      ...(health.state === "failing" && { failedTaskId: lastFailure?.taskId }),
+    }));
+    return json({ counts: survey.counts, workloads } satisfies HealthReport);
   },
   "GET /mesarch/v1/events/*": async (context, { user }, name) => {
     const { id } = await visibleService(context, user, name);

@@ -9,7 +9,7 @@ import type { Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, RouteView, ServiceChange, ServiceView } from "../views.ts";
 import { type ApiContext, applyAs, changeAs, notFound, requireOnServices, type Visible, visibleService, visibleServices } from "./access.ts";
 import { drainImpactResponse } from "./drain-impact.ts";
-import { explainServices, forecast } from "./explain.ts";
+import { explainServices, forecast, unopenedPortWarnings } from "./explain.ts";
 import { readBody } from "./read-body.ts";
 import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
 import { changeOptions, flag } from "./requests.ts";
@@ -156,7 +156,7 @@ async function report(context: ApiContext, request: ApiRequest, result: ChangeRe
     changes: listed,
     ...(steps.length > 0 && { steps }),
     volumeRetentionMs,
-    warnings: [...earlier, ...warnings, ...waits],
+    warnings: [...earlier, ...warnings, ...unopenedPortWarnings(changes), ...waits],
     ...(routes.length > 0 && { routes }),
   } satisfies ChangeReport);
 }

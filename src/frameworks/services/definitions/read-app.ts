@@ -36,6 +36,7 @@ export function readApp(field: Field, base: string): App {
 }
 
 function readFields(fields: Fields, base: string): App {
+  if (fields.get("id") === undefined) fields.nonEmpty("name")?.refuse("is unknown, and id is missing", "Did you mean id?");
   const id = readId(fields.require("id"), base);
   if (id === ROOT) fields.require("id").refuse("names no service", "Use an id such as /web.");
   refuseUnsupported(fields);
@@ -110,7 +111,12 @@ function refuseUnsupported(fields: Fields): void {
 function readCommand(fields: Fields, hasImage: boolean): Pick<App, "cmd" | "args"> {
   const [cmd, args] = [fields.nonEmpty("cmd"), fields.nonEmpty("args")];
   if (cmd && args) args.refuse("cannot be combined with cmd", "Use cmd for a shell command, or args for a program and its arguments.");
-  if (!cmd && !args && !hasImage) fields.self.refuse("the service has nothing to run", "Add cmd, args or container.docker.image.");
+  if (!cmd && !args && !hasImage) {
+    const problem = "has no effect here, so the service has nothing to run";
+    fields.nonEmpty("image")?.refuse(problem, "Move it to container.docker.image.");
+    fields.nonEmpty("command")?.refuse(problem, "Use cmd for a shell command, or args for a list.");
+    fields.self.refuse("the service has nothing to run", "Add cmd, args or container.docker.image.");
+  }
   return { cmd: cmd?.string(limits.definitionBytes), args: args?.list(limits.entries).map((argument) => argument.string(limits.definitionBytes)) };
 }
 

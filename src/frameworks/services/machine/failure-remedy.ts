@@ -18,6 +18,8 @@ export function failureRemedy(app: App, status: TaskStatus | undefined, error: u
     return "A service must keep running: start the program in the foreground. For a command that ends, use mesarch cron or mesarch run.";
   }
   if (status.state === TaskState.TASK_FAILED && status.reason === Reason.REASON_CONTAINER_LAUNCH_FAILED) return launchRemedy(app);
+  if (status.state === TaskState.TASK_ERROR && status.reason !== Reason.REASON_TASK_UNAUTHORIZED)
+    return "Correct the definition or the host, and apply it again.";
   return BY_REASON.get(status.reason) ?? BY_EXIT_STATUS.get(exitStatus(status));
 }
 

@@ -144,6 +144,15 @@ test("a dry run adds up the services of a file", async (t) => {
   t.regex(warnings.join("\n"), /^\/b has room for 1 of 2 instances: not enough free memory/);
 });
 
+test("a port that would not be opened, and a field that leaves nothing to run, are named", async (t) => {
+  const { call, dryRun } = start();
+  t.regex((await dryRun({ ports: [80] })).join(), /does not get port 80, but any free port in \$PORT0.* routes/);
+  const remedyFor = async (fields) => (await call("PUT /mesarch/v1/services", fields)).remedy;
+  t.is(await remedyFor({ id: "web", image: "nginx" }), "Move it to container.docker.image.");
+  t.regex(await remedyFor({ id: "web", command: "serve" }), /^Use cmd/);
+  t.is(await remedyFor({ name: "web", cmd: "serve" }), "Did you mean id?");
+});
+
 test("a release step that fits nowhere is explained", async (t) => {
   const { deploy, view } = start();
   deploy({ mem: 2048, releaseStep: { cmd: "migrate" } });
