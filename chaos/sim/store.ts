@@ -12,7 +12,7 @@ import type { SimProcess, VirtualTime } from "./virtual-time.ts";
 
 /** etcd notices an expired lease this much late at most, in milliseconds. */
 const EXPIRY_LATE_MS = 600;
-const BACKUP_EVERY_MS = 15_000;
+export const BACKUP_EVERY_MS = 15_000;
 const WALL_START_S = 1_700_000_000;
 
 /** The cluster of etcd members as one: what it did is what a majority did. */

@@ -33,8 +33,8 @@ const bugs: readonly Bug[] = [
   {
     name: "a repeated request begins another attempt",
     file: `${MACHINE}/apply.ts`,
-    find: "repeatedEdit(state, app.id, options) ??",
-    replace: "",
+    find: "repeatedEdit(state, app.id, options)",
+    replace: "undefined",
   },
 ];
 

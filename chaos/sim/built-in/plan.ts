@@ -4,6 +4,7 @@ import { withHostEpisodes } from "../hosts/plan.ts";
 import type { Order } from "../orders.ts";
 import { drawPlan, type Fault, healAt, type Plan, QUIET_MS, tasksOnly } from "../plan.ts";
 import { withBatchLoad, withClaimants } from "../priority-plans.ts";
+import { BACKUP_EVERY_MS } from "../store.ts";
 
 export const builtInFaultNames = [
   "killInstance",
@@ -43,7 +44,7 @@ export interface UserCommand {
   readonly target: number;
 }
 
-const releaseCommandNames = ["release", "releaseBroken", "applyAgain", "repeatRequest", "resize", "forceCancel"] as const;
+const releaseCommandNames = ["release", "releaseDatabase", "releaseBroken", "applyAgain", "repeatRequest", "resize", "forceCancel"] as const;
 
 export interface ReleaseCommand extends Omit<UserCommand, "name"> {
   readonly name: (typeof releaseCommandNames)[number];
@@ -104,6 +105,9 @@ function withReleases(plan: Plan): Plan {
     const times = name === "release" ? drawTimes(plan, chance, 1, [8_000, 20_000]) : drawTimes(plan, chance, 0.7, [12_000, 40_000]);
     return times.map((at) => ({ at, name, target: chance.integer(0, 999) }));
   });
+  // Each backup then has a step that waits for the database, and that runs after the backup.
+  const restoredAt = plan.faults.find(({ name }) => name === "restoreBackup")?.at ?? 0;
+  for (let at = BACKUP_EVERY_MS; at < restoredAt; at += BACKUP_EVERY_MS) releases.push({ at: at - 1_000, name: "releaseDatabase", target: 1 });
   const faults = plan.faults.map((fault) => (builtInFaultNames.some((name) => name === fault.name) ? { ...fault, target: 0 } : fault));
   return { ...plan, faults, builtIn: { ...plan.builtIn!, commands: [], releases: byTime(releases) } };
 }

@@ -27,6 +27,7 @@ export class ReleasesWorkload implements BuiltInWorkload {
   readonly #cluster: SimCluster;
   readonly #lastRequests = new Map<Application, Request>();
   #serial = 0;
+  #databaseVersion = 0;
 
   constructor(framework: Instances<Services>, cluster: SimCluster) {
     this.framework = framework;
@@ -42,7 +43,8 @@ export class ReleasesWorkload implements BuiltInWorkload {
     const id = MEMBERS[application].at(-1)!;
     this.framework.newest.request(async (services) => {
       const last = this.#lastRequests.get(application);
-      if (name === "release" || last === undefined) return this.#release(services, application);
+      if (name === "releaseDatabase") this.#databaseVersion += 1;
+      if (name === "release" || name === "releaseDatabase" || last === undefined) return this.#release(services, application);
       if (name === "releaseBroken") return this.#release(services, application, target % 4 < 2 ? "step" : "instances");
       if (name === "applyAgain") return this.#attempt(services, application, last);
       if (name === "repeatRequest") return this.#repeat(services, last);
@@ -83,7 +85,10 @@ export class ReleasesWorkload implements BuiltInWorkload {
 
   #release(services: Services, application: Application, defect?: Defect): Promise<unknown> {
     const serial = ++this.#serial;
-    return this.#attempt(services, application, { release: String(serial), definitions: definitionsOf(application, serial, defect) });
+    return this.#attempt(services, application, {
+      release: String(serial),
+      definitions: definitionsOf(application, serial, this.#databaseVersion, defect),
+    });
   }
 
   #attempt(services: Services, application: Application, { release, definitions }: Omit<Request, "requestId">): Promise<unknown> {
@@ -101,13 +106,13 @@ export class ReleasesWorkload implements BuiltInWorkload {
   }
 }
 
-function definitionsOf(application: Application, serial: number, defect: Defect | undefined): Definitions {
+function definitionsOf(application: Application, serial: number, databaseVersion: number, defect: Defect | undefined): Definitions {
   const step = `run ${[200, 2_000, 6_000][serial % 3]} ${defect === "step" ? 1 : 0}`;
   const app = { ...COMMON, env: { RELEASE: String(serial) }, cmd: defect === "instances" ? "run 500 1" : "serve" };
   if (application === "solo")
     return readDefinitions(documentOf({ ...app, id: "solo", instances: 2, releaseStep: step, autoRollback: serial % 4 < 2 }));
   const apps = [
-    { ...COMMON, id: "db", cmd: "serve", env: { SETTING: String(Math.floor(serial / 8)) } },
+    { ...COMMON, id: "db", cmd: "serve", env: { VERSION: String(databaseVersion) } },
     { ...app, id: "migrate", cmd: step, releaseStep: true, dependencies: ["db"] },
     { ...app, id: "web", dependencies: ["migrate"], autoRollback: true },
     { ...app, id: "worker", dependencies: ["migrate"] },
