@@ -31,7 +31,7 @@ services:
 
   web:
     <<: *app
-    ports: ["8080:8080"]
+    ports: ["80:8080"]
     depends_on:
       migrate: { condition: service_completed_successfully }
     healthcheck:

@@ -17,7 +17,7 @@ for (const seed of SEEDS) {
 }
 
 test.serial("I58: release steps start once through takeovers and a restore", async (t) => {
-  const { flaws, tested } = await judge(planOfSeed(17, "releases"));
+  const { flaws, tested } = await judge(planOfSeed(27, "releases"));
   t.deepEqual(flaws, []);
   t.true(tested["I58"] > 0);
 });
