@@ -13,6 +13,7 @@ import { LogRecorder } from "../../src/telemetry/recorder.ts";
 import { startTelemetry } from "../../src/telemetry/start.ts";
 import type { Telemetry } from "../../src/telemetry/telemetry.ts";
 import { parseTraceparent } from "../../src/telemetry/traces/traceparent.ts";
+import { eventually } from "../support/eventually.ts";
 import { Collector } from "./collector.ts";
 import { startTimeout } from "../../src/util/async/timeout.ts";
 import { backgroundClock, systemClock } from "../../src/util/async/clock.ts";
@@ -189,6 +190,19 @@ test.serial("a failover arrives as one trace rebuilt from kept times", async (t)
   t.is(collector.metric("mesarch.failover.duration").histogram!.dataPoints.length, 6);
   t.is(collector.latest("m1", "mesarch.failover.total", { cause: "crash" }), 1);
   t.is(collector.latest("m1", "mesarch.failover.total", { cause: "silence" }), 0);
+});
+
+test.serial("a gauge's series is not exported again after it has ended", async (t) => {
+  await using collector = await Collector.start();
+  const { telemetry } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: collector.url("http/protobuf"), OTEL_METRIC_EXPORT_INTERVAL: "1000" });
+  const stop = telemetry.instruments.epoch.observe((report) => report(1, { state: "before" }));
+  const latest = (state) => collector.latest("m1", "mesarch.epoch", { state });
+  await eventually("the first series", () => latest("before") === 1);
+  stop();
+  telemetry.instruments.epoch.observe((report) => report(1, { state: "after" }));
+  await eventually("the second series", () => latest("after") === 1);
+  t.is(latest("before"), undefined);
+  await telemetry[Symbol.asyncDispose]();
 });
 
 test.serial("metrics arrive with unit, attributes and buckets; an ended observation does not", async (t) => {

@@ -12,7 +12,7 @@ export const services: Kind<ServiceView> = {
   columns: [
     { header: "ID", value: ({ id }) => id },
     { header: "STATUS", value: ({ health, status }) => health?.state ?? status },
-    { header: "READY", value: ({ counts, app, desired = app.instances }) => `${counts.ready}/${desired}` },
+    { header: "READY", value: ({ counts, app, desired }) => `${counts.ready}/${desired ?? app.instances}` },
     { header: "RESTARTS", value: ({ restarts }) => restarts, align: "right", wide: true },
     { header: "CPUS", value: ({ app }) => app.cpus, align: "right" },
     { header: "MEM", value: ({ app }) => `${app.mem}MiB`, align: "right" },
@@ -49,7 +49,7 @@ export function statusText(service: ServiceDetails, output: readonly string[] = 
   return `${lines.map((line) => printable(line)).join("\n")}\n${instances.length === 0 ? "" : `\n${table(instanceColumns, instances)}`}`;
 }
 
-export function progressOf({ status, counts, app, desired = app.instances }: ServiceView): string {
+export function progressOf({ status, counts, app, desired }: ServiceView): string {
   if (status === "removing") return `${counts.running + counts.staged + counts.unreachable} left`;
   const others = {
     "of an earlier version": counts.ready - counts.updated,
@@ -57,9 +57,10 @@ export function progressOf({ status, counts, app, desired = app.instances }: Ser
     stopping: counts.stopping,
     unreachable: counts.unreachable,
   };
-  return [`${counts.updated}/${desired} ready`, ...Object.entries(others).flatMap(([what, count]) => (count > 0 ? [`${count} ${what}`] : []))].join(
-    ", ",
-  );
+  return [
+    `${counts.updated}/${desired ?? app.instances} ready`,
+    ...Object.entries(others).flatMap(([what, count]) => (count > 0 ? [`${count} ${what}`] : [])),
+  ].join(", ");
 }
 
 function problemsOf({ waiting, notices = [], lastFailure }: ServiceView): string[] {

@@ -11,10 +11,10 @@ export const healthRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/health": async (context, { user, query }) => {
     const survey = await surveyHealth(await visibleViews(context, user));
     const views = await explainServices(context, user, reportedOf(survey, query));
-    const workloads = views.map(({ id, health, lastFailure }) => ({
+    const workloads = views.map(({ id, health, lastFailure, releaseStep }) => ({
       name: id,
       health,
-      ...(health.state === "failing" && { failedTaskId: lastFailure?.taskId }),
+      ...(health.state === "failing" && { failedTaskId: (releaseStep?.state === "failed" ? releaseStep : lastFailure)?.taskId }),
     }));
     return json({ counts: survey.counts, workloads } satisfies HealthReport);
   },

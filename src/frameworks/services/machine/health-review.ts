@@ -39,8 +39,10 @@ function recordHealth(state: State, service: Service, view: ServiceView): void {
   const { health } = withHealth({ ...view, waiting });
   const { history } = service;
   // Every launch waits briefly for an offer, and rollouts have events of their own.
-  const isBrief = service.instances.values().some(({ phase, readinessSince }) => phase === "waiting" && state.now - readinessSince < 1_000);
-  if (isBrief) return state.reviews.setEarlier(view.id, state.now + REPEAT_MS);
+  const isRecent = (time: number): boolean => state.now - time < 1_000;
+  const isBrief = service.instances.values().some(({ phase, readinessSince }) => phase === "waiting" && isRecent(readinessSince));
+  const isNewStep = view.releaseStep?.state === "waiting" && isRecent(history.events.at(-1)?.at ?? 0);
+  if (isBrief || isNewStep) return state.reviews.setEarlier(view.id, state.now + REPEAT_MS);
   if (health.state === history.health || health.state === "deploying" || health.state === "removing") return;
   history.health = health.state;
   recordEvent(state, service, { kind: "health", state: health.state, message: health.reason });

@@ -46,7 +46,7 @@ const COLUMNS: readonly Column<ServiceSummary>[] = [
     id: "restarts",
     header: "Restarts",
     align: "right",
-    cell: ({ restarts = 0 }) => formatNumber(restarts),
+    cell: ({ restarts }) => formatNumber(restarts ?? 0),
   },
   {
     header: "Resources",

@@ -63,7 +63,7 @@ export function ServicePage({ id }: { readonly id: string }): JSX.Element {
 
 function Details({ service }: Props): JSX.Element {
   const { app, counts, status, lastFailure, version, owner } = service;
-  const { desired = app.instances, restarts = 0 } = service;
+  const desired = service.desired ?? app.instances;
   const tab = useTab(TABS);
   return (
     <>
@@ -75,7 +75,7 @@ function Details({ service }: Props): JSX.Element {
             : `${formatNumber(counts.running)} running`}
           {app.everyHost && ", one on every host"}
         </Stat>
-        <Stat label="Restarts" value={formatNumber(restarts)}>
+        <Stat label="Restarts" value={formatNumber(service.restarts ?? 0)}>
           {lastFailure && (
             <span>
               Last: <Time ms={lastFailure.at} />
@@ -102,7 +102,8 @@ function Details({ service }: Props): JSX.Element {
 }
 
 function Rollout({ service }: Props): JSX.Element {
-  const { app, counts, instances, runVersion, version, rollout, desired = app.instances } = service;
+  const { app, counts, instances, runVersion, version, rollout } = service;
+  const desired = service.desired ?? app.instances;
   const active = instances.filter(({ phase }) => phase !== "ended");
   const current = active.filter((instance) => instance.runVersion === runVersion);
   const starting = current.filter(

@@ -105,7 +105,7 @@ function Step({
   const [tone, text] = STEPS[state];
   return (
     <Notice tone={tone} title={`The release step ${text}`}>
-      <p>
+      <p class="row">
         {message} {host !== "" && <a href={links.task(taskId, { tab: "logs" })}>Read its output</a>}
       </p>
       {tone === "bad" && host !== "" && <LastOutput taskId={taskId} />}

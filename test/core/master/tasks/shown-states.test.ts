@@ -85,3 +85,12 @@ test("4.1 what is lost with its agent is shown with what the master concludes, a
   s.advance(180_000);
   t.deepEqual(s.historyRow("t1")!.status, status);
 });
+
+test("the results of health checks do not move a task's start time", (t) => {
+  const s = new Scenario();
+  const agent = confirmedAgent(s);
+  s.subscribe(AWARE).launch(agent, "t1");
+  agent.hold("t1");
+  for (const timestamp of [10, 20, 30]) agent.update("t1", TaskState.TASK_RUNNING, { timestamp, healthy: timestamp !== 20 });
+  t.like(taskView(s.tables, s.taskRow("t1")!).record, { status: { timestamp: 30 }, times: { runningMs: 10_000, states: [{ atMs: 10_000 }] } });
+});
