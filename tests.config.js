@@ -9,6 +9,7 @@ const { ava } = JSON.parse(readFileSync(new URL("package.json", import.meta.url)
 /** Each may be a cluster with its store. */
 const MOST_AT_ONCE = 12;
 const FIRST = [
+  "test/e2e/application",
   "test/e2e/host-loss",
   "test/e2e/setup",
   "test/chaos/sim/seeds",
