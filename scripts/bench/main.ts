@@ -41,6 +41,7 @@ import { busySeconds, processorSecondsOfAll } from "./processes.ts";
 import { hottest, profiling, type ProfileKind } from "./profile.ts";
 import { reads } from "./reads.ts";
 import { reregister } from "./reregister.ts";
+import { routes } from "./routes.ts";
 import { scale } from "./scale.ts";
 import { security } from "./security.ts";
 import { services } from "./services.ts";
@@ -75,6 +76,8 @@ const benchmarks: Readonly<Record<string, Entry>> = {
   ui: { run: ui, profile: "cpu" },
   stores: { run: stores, profile: "cpu" },
   services: { run: services, profile: "cpu" },
+  routes: { run: routes, profile: "cpu" },
+  traffic: { run: onIsolatedHosts(async () => (await import("./traffic/traffic.ts")).traffic), profile: "cpu" },
   cron: { run: cron, profile: "cpu" },
   memory: { run: memory, profile: "heap" },
   security: { run: security, profile: "cpu" },
@@ -89,7 +92,7 @@ const benchmarks: Readonly<Record<string, Entry>> = {
   scale: { run: scale, profile: "cpu", optional: true },
   growth: { run: growth, profile: "cpu", optional: true },
   nomad: { run: nomad, profile: "cpu", optional: true },
-  "host-loss": { run: hostLoss, profile: "cpu", optional: true },
+  "host-loss": { run: onIsolatedHosts(async () => (await import("./host-loss/host-loss.ts")).hostLoss), profile: "cpu", optional: true },
 };
 
 /** The benchmarks that have figures for `--against`. */
@@ -154,10 +157,12 @@ if (values.json !== undefined) {
 }
 process.exit(failures.length > 0 ? 1 : 0);
 
-/** It uses the tests' isolated hosts, which check for namespaces and choose between sources and build when they are loaded. */
-async function hostLoss(context: BenchmarkContext): Promise<Findings> {
-  process.env["MESARCH_E2E_DIST"] = "1";
-  return (await import("./host-loss/host-loss.ts")).hostLoss(context);
+/** Loads a benchmark late, because the tests' isolated hosts check for namespaces and choose between sources and build when they are loaded. */
+function onIsolatedHosts(load: () => Promise<Benchmark>): Benchmark {
+  return async (context) => {
+    process.env["MESARCH_E2E_DIST"] = "1";
+    return (await load())(context);
+  };
 }
 
 /** Adds the share of the cores that other programs took meanwhile, because it changes every rate and latency. */

@@ -11,11 +11,11 @@ import { peakResidentMb, processorSeconds } from "./processes.ts";
 import { round, spread, summarize, type Summary } from "./samples.ts";
 import { Simulated } from "./simulated.ts";
 
-const SERVICES = Number(process.env["MESARCH_BENCH_SERVICES"] ?? 1_000);
+export const SERVICES = Number(process.env["MESARCH_BENCH_SERVICES"] ?? 1_000);
 const INSTANCES = 10;
 const SIMULATED_AGENTS = Math.ceil(SERVICES / 5);
-const SERVICES_PER_REQUEST = 50;
-const REAL_AGENT = "agent-1";
+export const SERVICES_PER_REQUEST = 50;
+export const REAL_AGENT = "agent-1";
 const ROUNDS = 5;
 /** Crashes and plain launches are quick, so each round has several. */
 const LAUNCHES_PER_ROUND = 4;
@@ -179,7 +179,7 @@ async function startServices(
   };
 }
 
-async function untilDeployed(framework: FrameworkInstance, progress: (text: string) => void): Promise<void> {
+export async function untilDeployed(framework: FrameworkInstance, progress: (text: string) => void): Promise<void> {
   for (let open = Infinity, deadline = performance.now() + TIMEOUT_MS; open > 0; await delay(5 * PAUSE_MS)) {
     const { length } = JSON.parse(await framework.request("GET", "/v2/deployments")) as unknown[];
     if (length === 0) return;

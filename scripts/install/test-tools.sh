@@ -13,7 +13,7 @@ install_programs() {
   # shellcheck disable=SC2086
   scripts/install/unpack-debian.sh etcd-client prometheus pebble $containers $networks $shells $libraries
   scripts/install/common-programs.sh iproute2:bin/ip iproute2:sbin/bridge curl:usr/bin/curl jq:usr/bin/jq \
-    haproxy:usr/sbin/haproxy unbound:usr/sbin/unbound keepalived:usr/sbin/keepalived redis-server:usr/bin/redis-server
+    haproxy:usr/sbin/haproxy unbound:usr/sbin/unbound keepalived:usr/sbin/keepalived redis-server:usr/bin/redis-server wrk:usr/bin/wrk
 }
 
 install_browser() {
