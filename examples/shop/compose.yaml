@@ -19,7 +19,7 @@ services:
     volumes: [data:/var/lib/postgresql/data]
     healthcheck:
       # Over TCP, because the image first runs a temporary server on a Unix socket.
-      test: pg_isready -h 127.0.0.1 -U shop
+      test: pg_isready -q -h 127.0.0.1 -U shop
       interval: 5s
       start_period: 2m
 
@@ -35,7 +35,7 @@ services:
     depends_on:
       migrate: { condition: service_completed_successfully }
     healthcheck:
-      test: curl -fsS http://127.0.0.1:8080/health
+      test: curl -fsS -o /dev/null http://127.0.0.1:8080/health
       interval: 5s
       start_period: 1m
     deploy:
