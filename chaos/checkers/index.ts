@@ -9,6 +9,7 @@ import { coverage } from "./coverage.ts";
 import { cron } from "./cron.ts";
 import { disturbance } from "./disturbance.ts";
 import { drains } from "./drains.ts";
+import { everyHost } from "./every-host.ts";
 import { Evidence } from "./evidence.ts";
 import { executors } from "./executors.ts";
 import { frameworkTerms } from "./framework-terms.ts";
@@ -77,6 +78,7 @@ const CHECKERS: readonly Checker[] = [
   services,
   serviceChanges,
   releaseSteps,
+  everyHost,
   cron,
   hostDetection,
   discovery,
@@ -119,6 +121,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I47",
   "I48",
   "I58",
+  "I62",
   "I49",
   "I50",
   "I51",

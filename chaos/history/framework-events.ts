@@ -68,6 +68,10 @@ export interface FrameworkObservations {
   readonly volumesReleased: { readonly volumes: readonly string[]; readonly retentionMs: number };
   /** The last definition, and the tasks that the framework lists at the end of the run. */
   readonly serviceListed: { readonly service: string; readonly release: string; readonly instances: number; readonly tasks: readonly string[] };
+  /** A process of the service with `everyHost`. `agent` is an id. */
+  readonly everyHostProcess: WitnessedProcess & { readonly agent: string; readonly release: string };
+  /** The agents of the healed cluster, and the release that each should run. */
+  readonly everyHostWanted: { readonly agents: readonly string[]; readonly release: string };
   /** `dueAt` is in milliseconds since 1970, and the first attempt is 1. */
   readonly cronProcess: WitnessedProcess & { readonly job: string; readonly dueAt: number; readonly attempt: number };
   /** All times at which the job was due, and its history after the last run. */

@@ -83,6 +83,8 @@ const observations: Readonly<Record<ObservationName, true>> = {
   serviceCapacity: true,
   serviceProcess: true,
   serviceListed: true,
+  everyHostProcess: true,
+  everyHostWanted: true,
   cronProcess: true,
   cronHistory: true,
   frameworkUnfenced: true,

@@ -32,7 +32,7 @@ export const exitCodes: readonly (readonly [code: string, meaning: string])[] = 
   ["124", "timed out"],
   ["130", "interrupted (Ctrl-C)"],
   ["143", "terminated (SIGTERM)"],
-  ["any", "mesarch run, task exec and task attach return the exit code of the task or command, or 128 + n if it was killed by signal n"],
+  ["any", "mesarch run, service run, task exec and task attach return the exit code of the task or command, or 128 + n if it was killed by signal n"],
 ];
 
 /** The exit code for something thrown. */

@@ -5,6 +5,7 @@ import { HOST_SERVICES, HostServices } from "../hosts/services.ts";
 import { healAt } from "../plan.ts";
 import type { OperatorsWorld } from "../watchers.ts";
 import { CronWorkload } from "./cron-workload.ts";
+import { EveryHostWorkload } from "./every-host-workload.ts";
 import type { Instance, Instances } from "./instances.ts";
 import type { BuiltInPlan, UserCommand } from "./plan.ts";
 import { processesOf } from "./processes.ts";
@@ -40,8 +41,10 @@ export class BuiltInFrameworks {
     this.#hostServices = hasEpisodes ? new HostServices(cluster, this.#services) : undefined;
     this.#cron = new CronWorkload(world, cluster.plan);
     this.#releases = plan.releases && new ReleasesWorkload(this.#services.framework, cluster);
-    this.#workloads = [this.#releases ?? this.#services, this.#cron];
-    this.frameworks = this.#workloads.map(({ framework }) => framework);
+    const hasEveryHost = !hasEpisodes && plan.releases === undefined && cluster.plan.seed % 3 === 2;
+    const everyHost = hasEveryHost ? [new EveryHostWorkload(this.#services.framework, cluster)] : [];
+    this.#workloads = [this.#releases ?? this.#services, this.#cron, ...everyHost];
+    this.frameworks = [this.#services.framework, this.#cron.framework];
     this.instances = this.frameworks.flatMap(({ all }) => all);
   }
 
@@ -63,9 +66,9 @@ export class BuiltInFrameworks {
     this.#stopPolling();
     await this.#hostServices?.finish();
     const processes = processesOf(new Evidence([...history]), agents);
-    for (const workload of this.#workloads) {
-      workload.framework.observe("wishes", { of: workload.framework.name, open: workload.unmet() });
-      workload.report(processes);
+    for (const [framework, workloads] of Map.groupBy(this.#workloads, (workload) => workload.framework)) {
+      framework.observe("wishes", { of: framework.name, open: workloads.flatMap((workload) => workload.unmet()) });
+      for (const workload of workloads) workload.report(processes);
     }
     await time.runUntil(time.now + POLL_MS);
   }

@@ -117,7 +117,7 @@ export class Instance<Active extends Running = Running> {
     });
     const framework = { ...info, id: name, user: "root", failoverTimeoutSeconds: FAILOVER_TIMEOUT_S };
     this.#campaign = new Campaign(
-      { masters: world.masters, address: this.host, framework, clock, watchHosts: info.watchHosts },
+      { masters: world.masters, address: this.host, framework, clock, watchHosts: info.watchHosts, watchAgents: info.watchAgents },
       { transport, random },
     );
     for await (const term of this.#campaign) {

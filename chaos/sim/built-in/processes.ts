@@ -8,6 +8,8 @@ import type { AgentHost } from "../agents.ts";
 export interface TaskProcess {
   readonly witnessed: WitnessedProcess;
   readonly startedAt: number;
+  /** The id of its agent. */
+  readonly agent: string;
   readonly environment: Readonly<Record<string, string>>;
   /** Set if a fault or an operator ended the task. It lasts until the process has ended and its framework knows that. */
   readonly loss: { readonly from: number; readonly until: number } | undefined;
@@ -20,7 +22,8 @@ export function processesOf(evidence: Evidence, agents: readonly AgentHost[]): T
     const signalledAt = signals[0]?.t;
     const status = signalledAt === undefined && exit?.value.status !== -1 ? exit?.value.status : undefined;
     const witnessed = { task, endedAt: exit?.t, signalledAt, status };
-    return { witnessed, startedAt: start.t, environment: environments.get(launch) ?? {}, loss: lossOf(evidence, life, witnessed) };
+    const agent = evidence.registry.launches.get(launch)?.agent ?? life.agent;
+    return { witnessed, agent, startedAt: start.t, environment: environments.get(launch) ?? {}, loss: lossOf(evidence, life, witnessed) };
   });
 }
 

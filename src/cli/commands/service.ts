@@ -25,6 +25,7 @@ import { chosenStreams, printServiceLogs } from "../services/logs.ts";
 import { API, call, details, pathOf } from "../services/requests.ts";
 import { followRollout } from "../services/rollout.ts";
 import { defineRouteCommands, noteRoutes } from "../services/routes.ts";
+import { defineRun } from "../services/run.ts";
 import { changesText, services, statusText } from "../services/views.ts";
 import { confirmRemoval, defineVolumeCommands, removalNotes } from "../services/volumes.ts";
 import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../task/exec-command.ts";
@@ -122,6 +123,8 @@ export const define: Define = (command, io) => {
     ),
   );
 
+  defineRun(command, io);
+
   change("scale <id> <instances>", "change the number of instances", ([id = "", instances = ""]) => {
     if (!/^\d+$/.test(instances)) throw new UsageError(`"${instances}" must be a whole number of instances`);
     return { method: "PUT", path: pathOf("scale", id), query: { instances } };
@@ -154,7 +157,7 @@ export const define: Define = (command, io) => {
   defineVolumeCommands(command, io);
   defineRouteCommands(command, io);
 
-  defineSecrets(command.command("secret").description("store values that only your own services can use"), io);
+  defineSecrets(command.command("secret").description("store values that only your own services and jobs can use"), io);
   defineServe(command.command("serve").description("run an instance of the services framework; further instances wait as standbys"), io);
 };
 

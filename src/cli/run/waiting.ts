@@ -1,5 +1,6 @@
 /** Reports why a task of `mesarch run` has no agent yet, and ends the wait when it takes too long. */
 import { attributesFromMesos } from "../../core/model/attributes.ts";
+import { networkRefusal } from "../../frameworks/common/cluster-network.ts";
 import { runToEnd } from "../../frameworks/common/steps.ts";
 import { constraintObstacle, type Demand, type Obstacle } from "../../frameworks/common/waiting/demand.ts";
 import { describe } from "../../frameworks/common/waiting/describe.ts";
@@ -61,7 +62,9 @@ export async function watchPlaces(options: Waiting): Promise<never> {
 /** The masters have left out of the snapshot what the user may not see. */
 export function whyWaiting(task: TaskInfo, { role, ports, constraints }: RunRequest, snapshot: ClusterSnapshot): Reason {
   const scalars = task.resources.filter(({ scalar }) => scalar !== undefined);
-  const outcome = runToEnd(new Trial(snapshot).place({ role, ports, scalars, rules: (offer) => unmetConstraint(offer, constraints) }, 0));
+  const outcome = runToEnd(
+    new Trial(snapshot).place({ role, ports, scalars, rules: (offer) => unmetConstraint(offer, constraints) ?? missingNetwork(offer, task) }, 0),
+  );
   return typeof outcome === "string" ? { message: HAS_ROOM } : describe(outcome);
 }
 
@@ -70,4 +73,9 @@ function unmetConstraint(offer: Offer, constraints: readonly Constraint[]): Obst
   const agent = { hostname: offer.hostname ?? "", attributes: attributes.ok ? attributes.value : [] };
   const unmet = constraints.find((constraint) => !satisfies(agent, [constraint]));
   return unmet && constraintObstacle(unmet, offer);
+}
+
+function missingNetwork(offer: Offer, { container }: TaskInfo): Obstacle | undefined {
+  const subject = networkRefusal(offer, container?.networkInfos);
+  return subject === undefined ? undefined : { code: "placement", subject };
 }

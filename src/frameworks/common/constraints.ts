@@ -1,5 +1,5 @@
 /** The placement constraints of Marathon and Chronos. */
-import { type AgentTraits, type Offer, type Pattern, readPattern, type Spend } from "../../sdk/index.ts";
+import { type AgentTraits, type Pattern, readPattern, type Spend } from "../../sdk/index.ts";
 
 export interface Constraint {
   /** `@hostname`, `@region`, `@zone`, `hostname`, or the name of an agent attribute. */
@@ -27,7 +27,7 @@ export class ConstraintChecker {
   /** Returns the first constraint that the offer's agent does not meet. `spreads` is keyed by field. */
   violated(
     constraints: readonly Constraint[],
-    offer: Offer,
+    offer: AgentTraits,
     spend: Spend,
     spreads?: ReadonlyMap<string, ValueCounts>,
     instances: number = 0,

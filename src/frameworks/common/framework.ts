@@ -53,6 +53,7 @@ export interface Framework {
   readonly capabilities?: readonly FrameworkCapability[];
   readonly labels?: Readonly<Record<string, string>>;
   readonly watchHosts?: boolean;
+  readonly watchAgents?: boolean;
   /** Loads the stored state. Requests wait until it resolves. */
   start(term: Term, context: FrameworkContext): Promise<ActiveFramework>;
 }

@@ -87,13 +87,14 @@ export async function hostFramework(framework: Framework, options: HostOptions):
   await requireTrust(users, options);
   if (signal.aborted) return;
 
-  const { name, capabilities = [], labels, watchHosts } = framework;
+  const { name, capabilities = [], labels, watchHosts, watchAgents } = framework;
   const joined = (instance = campaign({
     masters,
     mastersFile,
     identity,
     address: url,
     watchHosts,
+    watchAgents,
     framework: { name, user: FRAMEWORK_USER, webuiUrl: url, capabilities, ...(labels && { labels }) },
   }));
   const stop = (): void => void joined.close();

@@ -1,5 +1,5 @@
 /** Keeps tasks in the masters' region unless their definition asks for more. A framework with REGION_AWARE is offered every region. */
-import type { AgentCondition, Offer } from "../../sdk/index.ts";
+import type { AgentCondition, AgentTraits } from "../../sdk/index.ts";
 import { type Constraint, fieldOf } from "./constraints.ts";
 
 /**
@@ -8,7 +8,7 @@ import { type Constraint, fieldOf } from "./constraints.ts";
  *
  * @param localRegion the `region` of the latest `subscribed` event.
  */
-export function regionRefusal(offer: Offer, localRegion: string | undefined, constraints: readonly Constraint[]): string | undefined {
+export function regionRefusal(offer: AgentTraits, localRegion: string | undefined, constraints: readonly Constraint[]): string | undefined {
   const region = fieldOf(offer, "@region");
   if (region === undefined || localRegion === undefined || region === localRegion) return undefined;
   if (constraints.some(isAboutDomain)) return undefined;

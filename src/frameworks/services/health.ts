@@ -34,13 +34,15 @@ function duringStep({ rollout, releaseStep, waiting }: Facts): Health | undefine
   return { state: "waiting", reason: `the release step has not started: ${waiting[0]?.message ?? releaseStep.message}` };
 }
 
-function withoutInstances({ app, desired, rollout, releaseStep }: Facts): Health | undefined {
+function withoutInstances(view: Facts): Health | undefined {
+  const { app, desired, rollout, releaseStep } = view;
   if (desired > 0 || rollout?.state === "blocked") return undefined;
   if (isStep(app)) {
     const hasFailed = releaseStep?.state === "failed" || releaseStep?.state === "unknown";
     return hasFailed ? { state: "failing", reason: releaseStep.message } : { state: "healthy", reason: "the step has completed" };
   }
-  if (app.everyHost === true && app.instances > 0) return { state: "waiting", reason: "no agent meets its constraints" };
+  if (app.everyHost === true && app.instances > 0)
+    return { state: "waiting", reason: noticeOf(view, "every_host") ?? "no agent meets its constraints" };
   return { state: "suspended", reason: "it is scaled to 0 instances" };
 }
 
@@ -57,7 +59,7 @@ function duringRollout(view: Facts): Health {
   const lost = lostHosts(view);
   if (lost !== undefined && counts.ready < desired) return shortage(view, lost);
   const held = slow.length > 0 ? (failingCheck(view) ?? `instance #${slow[0]} is still starting`) : undefined;
-  const obstacle = waiting[0]?.message ?? noticeOf(view, "loopback_holds_rollout") ?? held;
+  const obstacle = waiting[0]?.message ?? noticeOf(view, "loopback_holds_rollout", "every_host") ?? held;
   if (obstacle !== undefined) return { state: "waiting", reason: obstacle };
   return { state: "deploying", reason: `${counts.updated} of ${desired} instances are ready at the current version` };
 }

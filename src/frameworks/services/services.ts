@@ -11,6 +11,7 @@ import { apply, type ApplyOptions } from "./machine/apply.ts";
 import * as commands from "./machine/commands.ts";
 import { LOAD_ORDER } from "./machine/load.ts";
 import { ServicesMachine } from "./machine/machine.ts";
+import { killOneOff, type OneOffRequest, renewOneOff, startOneOff } from "./machine/one-offs.ts";
 import type { Queries } from "./machine/queries.ts";
 import { RECORD_FORMAT } from "./machine/records.ts";
 import { putSecret, removeSecret } from "./machine/secrets.ts";
@@ -19,7 +20,7 @@ import type { State } from "./machine/state.ts";
 import { LINEAGE_LENGTH } from "./machine/task-ids.ts";
 import { purge, restore, wipe } from "./machine/volume-commands.ts";
 import { Routing } from "./routing.ts";
-import type { ChangeOptions, ChangeResult, InstanceView, ServicesEvent } from "./views.ts";
+import type { ChangeOptions, ChangeResult, InstanceView, OneOffView, ServicesEvent } from "./views.ts";
 
 export type { ApplyOptions } from "./machine/apply.ts";
 export { DeploymentConflictError } from "./machine/proposal.ts";
@@ -47,6 +48,7 @@ export const servicesInfo: Omit<Framework, "start"> = {
   // A safe drain then never kills an instance, even while this framework is down.
   labels: { "mesarch.moves_tasks": "true" },
   watchHosts: true,
+  watchAgents: true,
 };
 
 /**
@@ -171,6 +173,19 @@ export class Services {
   /** Stops instances, and scales their services down by as many. */
   killAndScale(taskIds: readonly string[], options: ChangeOptions = {}): Promise<ChangeResult> {
     return this.#command((state) => commands.killAndScale(state, taskIds, options));
+  }
+
+  /** Launches a command with a service's definition. It is dropped unless `renewOneOff` is called while it waits. */
+  startOneOff(request: OneOffRequest): Promise<OneOffView> {
+    return this.#command((state) => startOneOff(state, request));
+  }
+
+  renewOneOff(taskId: string): OneOffView {
+    return this.#machine.command(this.#now(), (state) => renewOneOff(state, taskId));
+  }
+
+  killOneOff(taskId: string): Promise<void> {
+    return this.#command((state) => killOneOff(state, taskId));
   }
 
   resetBackoff(id: string): Promise<void> {

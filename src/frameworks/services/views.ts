@@ -138,6 +138,7 @@ export interface Notice {
     | "restart_delayed"
     | "cancelled"
     | "volume_too_small"
+    | "every_host"
     | "host_silent"
     | "listed_while_silent"
     | "surplus";
@@ -336,4 +337,15 @@ export interface ChangeOptions {
   readonly author?: string | undefined;
   /** The caller needs no grant to claim host names and public ports. */
   readonly isAdmin?: boolean | undefined;
+}
+
+/** A command of `mesarch service run`. */
+export interface OneOffView {
+  readonly taskId: string;
+  readonly state: "waiting" | "starting" | "running" | "ended";
+  readonly host?: string | undefined;
+  /** Once it has ended: whether its program is known to have started. */
+  readonly hasRun?: boolean | undefined;
+  /** Why it waits, or how it ended. */
+  readonly message?: string | undefined;
 }

@@ -22,8 +22,7 @@ export function useOffer(state: TrackerState, offer: Offer): void {
   agents?.noteOffer(offer, offeredRole(offer));
   const plan: OfferPlan = new OfferPlan(offer, state.nextPort);
   try {
-    for (const id of offer.claims?.ids ?? []) state.claims.answer(id, (demand) => launchClaimed(state, plan, demand));
-    state.waiting.place(plan, (demand, allocation) => launch(state, plan, demand, allocation));
+    fill(state, plan);
   } finally {
     // Even if a placement function throws, the tasks that were placed before it must be launched.
     answerOffer(state, offerId, plan);
@@ -31,7 +30,29 @@ export function useOffer(state: TrackerState, offer: Offer): void {
   }
 }
 
-/** The master made room for this task, so it comes first and does not wait for a better spread. Returns whether it fits. */
+/**
+ * Tasks that are pinned to the agent can run nowhere else, so only a claim of a higher priority goes before them. Otherwise a claim
+ * would take the room that a pinned task's predecessor has just released.
+ */
+function fill(state: TrackerState, plan: OfferPlan): void {
+  const { claims, waiting } = state;
+  const agentId = plan.offer.agentId?.value ?? "";
+  const ids = plan.offer.claims?.ids ?? [];
+  const place = (pinnedTo: string): void => waiting.place(plan, pinnedTo, (demand, allocation) => launch(state, plan, demand, allocation));
+  const answer = (id: string, wasOvertaken: boolean): void => claims.answer(id, (demand) => launchClaimed(state, plan, demand), wasOvertaken);
+  const { before = [], after = [] } = Object.groupBy(ids, (id) => {
+    const desired = claims.taskOf(id)?.desired;
+    return desired?.agentId === undefined && waiting.hasPinned(agentId, desired?.priority) ? "after" : "before";
+  });
+  for (const id of before) answer(id, false);
+  const planned = plan.planned.length;
+  if (agentId !== "") place(agentId);
+  const hasPlacedPinned = plan.planned.length > planned;
+  for (const id of after) answer(id, hasPlacedPinned);
+  place("");
+}
+
+/** The master made room for this task, so it does not wait for a better spread. Returns whether it fits. */
 function launchClaimed(state: TrackerState, plan: OfferPlan, demand: Demand): boolean {
   const { desired, request, executor } = demand;
   if (desired.role !== undefined && desired.role !== (plan.pool.role ?? desired.role)) return false;

@@ -1,4 +1,6 @@
 /** The tasks that wait for an offer, by agent ("" for any) and owner. The owners take turns on each offer. */
+import { comparePriorities, type Priority } from "../../core/model/priority.ts";
+import { firstOf } from "./claims/selection.ts";
 import type { Demand } from "./demand.ts";
 import type { OfferPlan } from "./offer-plan.ts";
 import { type Launch, OwnerTasks, type SimilarTasks } from "./owner-tasks.ts";
@@ -47,16 +49,20 @@ export class WaitingTasks {
     if (owners.size === 0) this.#byAgent.delete(agentId);
   }
 
-  /** Fills the offer, and removes the launched tasks. Tasks that are pinned to its agent come first, because they can run nowhere else. */
-  place(plan: OfferPlan, launch: Launch): void {
-    for (const agentId of new Set([plan.offer.agentId?.value ?? "", ""])) {
-      const owners = this.#byAgent.get(agentId);
-      if (owners === undefined) continue;
-      takeTurns(owners, plan, (demand, allocation) => {
-        this.delete(demand);
-        launch(demand, allocation);
-      });
-    }
+  /** Fills the offer with the tasks that are pinned to this agent, or for "" with the others. Removes the launched tasks. */
+  place(plan: OfferPlan, agentId: string, launch: Launch): void {
+    const owners = this.#byAgent.get(agentId);
+    if (owners === undefined) return;
+    takeTurns(owners, plan, (demand, allocation) => {
+      this.delete(demand);
+      launch(demand, allocation);
+    });
+  }
+
+  /** Whether a task with at least this priority is pinned to the agent. */
+  hasPinned(agentId: string, priority: Priority = "normal"): boolean {
+    const queues = [...(this.#byAgent.get(agentId)?.values() ?? [])].flatMap((tasks) => [...tasks.queues]);
+    return queues.some((queue) => comparePriorities(firstOf(queue).desired.priority ?? "normal", priority) >= 0);
   }
 
   queuesByOwner(): Iterable<SimilarTasks[]> {

@@ -30,7 +30,7 @@ export class DirectConnection extends FrameworkDouble {
   /** Undelivered events are lost. */
   override subscribe(): void {
     this.inbox = this.session === 0 ? [] : [{ type: "disconnected", leader: undefined as never, reason: "failover" }];
-    super.subscribe({ principal: this.info.principal!, suppressedRoles: [...this.#suppressedRoles] });
+    super.subscribe({ principal: this.info.principal!, watchAgents: this.info.name === "services", suppressedRoles: [...this.#suppressedRoles] });
   }
 
   override hear(event: Event): void {

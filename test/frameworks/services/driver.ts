@@ -6,7 +6,7 @@ import { LOAD_ORDER } from "../../../src/frameworks/services/machine/load.ts";
 import { type Output, ServicesMachine } from "../../../src/frameworks/services/machine/machine.ts";
 import { defaultSettings, type Settings } from "../../../src/frameworks/services/machine/settings.ts";
 import type { State } from "../../../src/frameworks/services/machine/state.ts";
-import { parseStepTaskId } from "../../../src/frameworks/services/machine/task-ids.ts";
+import { parseOneOffTaskId, parseStepTaskId } from "../../../src/frameworks/services/machine/task-ids.ts";
 import type { ChangeResult, InstanceView, ServicesEvent, ServiceView } from "../../../src/frameworks/services/views.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import { TaskStatus_Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";
@@ -151,6 +151,8 @@ export class SimulatedCluster extends Harness<Uint8Array> {
   #accept(call: Call & { type: "accept" }): void {
     for (const { taskId } of call.operations.flatMap(({ launch }) => launch?.taskInfos ?? [])) {
       assert(!this.tasks.has(taskId!.value!), `${taskId!.value} is launched twice`);
+      // A one-off command is never stored.
+      if (parseOneOffTaskId(taskId!.value!) !== undefined) continue;
       const stepOf = parseStepTaskId(taskId!.value!)?.serviceId;
       const record = this.store.get(stepOf === undefined ? `instance/${taskId!.value}` : `service${stepOf}`);
       assert(new TextDecoder().decode(record).includes(taskId!.value!), `${taskId!.value} is launched before it is stored`);

@@ -12,6 +12,7 @@ import { groupRoutes } from "./groups.ts";
 import { jobAccess } from "./job-access.ts";
 import { healthRoutes } from "./health.ts";
 import { nativeRoutes } from "./native.ts";
+import { oneOffRoutes } from "./one-offs.ts";
 import { pageRoutes } from "./pages.ts";
 import { queueRoutes } from "./queue.ts";
 import { routingRoutes } from "./routing.ts";
@@ -33,6 +34,7 @@ const routes: Routes<ApiContext> = {
   ...queueRoutes,
   ...nativeRoutes,
   ...healthRoutes,
+  ...oneOffRoutes,
   ...pageRoutes,
   ...routingRoutes,
   [`POST ${SERVICE_ACCESS_PATH}`]: jobAccess,

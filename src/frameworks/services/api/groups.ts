@@ -151,7 +151,7 @@ async function scaled(context: ApiContext, { user }: ApiRequest, group: string, 
     user,
     services.map(({ id }) => id),
   );
-  const apps = services.map(({ app }): App => ({ ...app, instances: Math.ceil(app.instances * factor) }));
+  const apps = services.map(({ app }): App => ({ ...app, instances: Math.min(Math.ceil(app.instances * factor), app.everyHost ? 1 : Infinity) }));
   if (apps.some(({ instances }) => instances > limits.instances))
     throw new MesarchError("invalid", `a service may have ${limits.instances} instances`);
   return { apps, groups: [] };

@@ -8,6 +8,8 @@ export const limits = {
   appsPerDocument: 1_000,
   /** For one service. Whenever one instance changes, all instances of its service are compared with the definition. */
   instances: 2_000,
+  /** For one service with `everyHost`, whose comparison is cheaper. */
+  hosts: 5_000,
   /** Applies to each of `env`, `labels`, `args` and the Docker parameters. */
   entries: 512,
   ports: 128,

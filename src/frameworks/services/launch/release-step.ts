@@ -10,9 +10,12 @@ export function stepTimeoutMs({ releaseStep, progressDeadlineSeconds }: App): nu
   return Math.ceil((releaseStep?.timeoutSeconds ?? progressDeadlineSeconds ?? DEFAULT_TIMEOUT_SECONDS) * 1_000);
 }
 
-/** The step runs beside the old instances, so it gets neither their fixed ports nor their persistent volumes. */
 export function stepAppOf(app: App): App {
-  const { cmd, args } = isStep(app) ? app : app.releaseStep!;
+  return appWithCommand(app, isStep(app) ? app : app.releaseStep!);
+}
+
+/** The command runs beside the instances, so it gets neither their fixed ports nor their persistent volumes. */
+export function appWithCommand(app: App, { cmd, args }: Pick<App, "cmd" | "args">): App {
   const names = new Set(persistentVolumes(app).map(({ containerPath }) => containerPath));
   const isPersistent = (volume: Volume): boolean => "persistent" in volume || ("hostPath" in volume && names.has(volume.hostPath.split("/")[0]!));
   return {
@@ -22,6 +25,7 @@ export function stepAppOf(app: App): App {
     role: roleOf(app),
     container: app.container && { ...app.container, volumes: app.container.volumes.filter((volume) => !isPersistent(volume)) },
     ports: app.ports.map((port) => (port.hostPort === undefined ? port : { ...port, hostPort: 0 })),
+    everyHost: undefined,
     healthChecks: [],
     readinessChecks: [],
   };

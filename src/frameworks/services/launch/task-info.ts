@@ -1,5 +1,6 @@
 /** Builds the task of an instance from its service's definition. */
 import { INSTANCE_LABEL } from "../../../core/model/labels.ts";
+import { STOPS_LAST_LABEL } from "../../../core/model/machines.ts";
 import { instanceName } from "../../../core/model/task-name.ts";
 import { DiscoveryInfo_Visibility, type LaunchRequest, type TaskInfo } from "../../../sdk/index.ts";
 import { scalarsOf, urisOf } from "../../common/task-parts.ts";
@@ -28,7 +29,13 @@ export function taskInfoOf(launch: Launch, shownName: string = instanceName(laun
     container: containerOf(launch),
     ...checksOf(launch),
     killPolicy: grace === undefined ? undefined : { gracePeriod: { nanoseconds: BigInt(Math.round(grace * 1e3)) * 1_000_000n } },
-    labels: labelsOf({ [INSTANCE_LABEL]: shownName, ...app.labels, ...loopbackRequestOf(launch), ...diagnosisRequestOf(app) }),
+    labels: labelsOf({
+      [INSTANCE_LABEL]: shownName,
+      ...app.labels,
+      ...loopbackRequestOf(launch),
+      ...(app.everyHost && { [STOPS_LAST_LABEL]: "true" }),
+      ...diagnosisRequestOf(app),
+    }),
     discovery: discoveryOf(launch),
   };
   return withTemplates(task, launch);

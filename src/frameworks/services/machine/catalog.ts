@@ -46,7 +46,7 @@ export function deleteService(state: State, service: Service): void {
 /** Counts or uncounts the instances and service ports of the current version. */
 export function countCurrent(state: State, service: Service, sign: 1 | -1): void {
   const { app } = currentVersion(service);
-  state.usage.add(service.record.owner.principal, { instances: sign * app.instances });
+  state.usage.add(service.record.owner.principal, { instances: sign * app.instances, everyHost: app.everyHost ? sign : 0 });
   for (const { servicePort } of app.ports) state.servicePorts.add(servicePort, sign);
 }
 

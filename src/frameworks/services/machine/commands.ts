@@ -35,7 +35,8 @@ export function restart(state: State, id: string, options: ChangeOptions): Chang
 export function rollback(state: State, id: string, version: string | undefined, options: ChangeOptions): ChangeResult {
   const service = liveService(state, id);
   const { app, runVersion } = version === undefined ? lastWorking(service) : storedVersion(service, version);
-  const instances = version === undefined ? currentVersion(service).app.instances : app.instances;
+  const instances =
+    version === undefined && app.everyHost === currentVersion(service).app.everyHost ? currentVersion(service).app.instances : app.instances;
   return change(state, { edits: [{ id, app: { ...app, instances }, runVersion, isRollback: true }] }, options);
 }
 

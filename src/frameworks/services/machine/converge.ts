@@ -2,10 +2,13 @@
 import { isStateful } from "../definitions/app.ts";
 import { deleteService } from "./catalog.ts";
 import { awaitDependencies, leaveDeployment } from "./deployments.ts";
+import { convergeHosts } from "./every-host/converge.ts";
+import { reviewCoverage } from "./every-host/selection.ts";
 import { restartUnhealthy } from "./health-restarts.ts";
 import { recordEvent } from "./history.ts";
 import { publishListing, stopInstance } from "./instances.ts";
 import { launchInstance } from "./launches.ts";
+import { dropOneOffs } from "./one-offs.ts";
 import { replaceOrphans } from "./orphans.ts";
 import { unplacedPeers } from "./peers.ts";
 import { advanceStep, giveUpStep } from "./release-steps.ts";
@@ -16,7 +19,17 @@ import { followDependencies } from "./rollout-failures.ts";
 import { fallbackIndexesOf, isHalted } from "./rollout-rules.ts";
 import { isStopped, needsStep } from "./rollout-view.ts";
 import { type Member, type Plan, planRollout } from "./rollout.ts";
-import { backoffKey, currentVersion, type Instance, isDeploying, isRemoving, type Service, type State, updateService } from "./state.ts";
+import {
+  backoffKey,
+  currentVersion,
+  type Instance,
+  isDeploying,
+  isRemoving,
+  runsOnEveryHost,
+  type Service,
+  type State,
+  updateService,
+} from "./state.ts";
 import { resolveSurplus } from "./surplus.ts";
 
 type InstanceMember = Member & { readonly instance: Instance };
@@ -29,15 +42,26 @@ export function converge(state: State, service: Service): void {
   for (const instance of silent) publishListing(state, instance);
   queueReplacements(state, service, silent);
   replaceOrphans(state, service);
+  reviewCoverage(state, service);
   if (isRemoving(service)) return remove(state, service);
   // After a takeover, nothing is decided on partial knowledge. The master answers a reconciliation immediately.
   if (service.instances.values().some(({ phase }) => phase === "unconfirmed")) return;
   restartUnhealthy(state, service);
   advanceRollout(state, service);
   if (rollBackIfAsked(state, service)) return;
-  const { app, runVersion } = currentVersion(service);
   const isBlocked = service.record.deployment?.phase === "blocked";
   if (isStopped(service)) withdrawFailedVersion(state, service);
+  const isFinished = runsOnEveryHost(service) ? convergeHosts(state, service) : convergeIndexes(state, service, isBlocked);
+  if (isDeploying(service) && !isBlocked && isFinished) {
+    leaveDeployment(state, service, "succeeded");
+    updateService(state, service, {});
+    recordEvent(state, service, { kind: "rollout", message: "the rollout has finished" });
+  }
+}
+
+/** For a service with a fixed number of instances. Returns whether its deployment has nothing left to do. */
+function convergeIndexes(state: State, service: Service, isBlocked: boolean): boolean {
+  const { app, runVersion } = currentVersion(service);
   resolveSurplus(state, service, isBlocked || isHalted(service) || isStopped(service));
   const { stops, launches } = planOf(service, isBlocked);
   for (const [{ instance }, reason] of stops) stopInstance(state, instance, reason);
@@ -53,11 +77,7 @@ export function converge(state: State, service: Service): void {
     else launchInstance(state, service, launch.index, launch.runVersion, step === "reserve");
   }
   if (wakeAt !== Infinity) state.deadlines.setEarlier(`service:${app.id}`, wakeAt);
-  if (isDeploying(service) && !isBlocked && hasConverged(service)) {
-    leaveDeployment(state, service, "succeeded");
-    updateService(state, service, {});
-    recordEvent(state, service, { kind: "rollout", message: "the rollout has finished" });
-  }
+  return isDeploying(service) && hasConverged(service);
 }
 
 /** A rollout waits for its dependencies, then for its release step, and then replaces instances. The last two have a deadline. */
@@ -157,6 +177,7 @@ function hasConverged(service: Service): boolean {
 function remove(state: State, service: Service): void {
   for (const instance of service.instances.values()) stopInstance(state, instance, "removed");
   giveUpStep(state, service, "its service was removed");
+  dropOneOffs(state, service);
   transferVolumes(state, service);
   if (service.instances.size > 0) return;
   leaveDeployment(state, service, "succeeded");

@@ -38,7 +38,9 @@ export function* tryWaiting(state: State, trial: Trial, id: string, indexes: rea
   const instances = [...(service?.instances.values() ?? [])].filter(({ record }) => wanted.has(record.index));
   const waiting = instances.filter(({ phase }) => phase === "waiting");
   if (service === undefined || waiting.length === 0) return undefined;
-  const { app, record } = waiting[0]!;
+  const { app, record, pinnedTo } = waiting[0]!;
+  // The reason of a pinned instance already names its host.
+  if (pinnedTo !== undefined) return { outcome: "unknown", overlaps: false };
   const volume = service.volumes.get(record.index);
   const demand = demandOf(state, { app, principal: service.record.owner.principal, service, runVersion: record.runVersion }, volume);
   const overlaps = instances.some((each) => each.isReady && each.record.runVersion !== record.runVersion);
@@ -80,7 +82,7 @@ export function* tryChange(state: State, trial: Trial, change: ServiceChange, ca
 function mustOverlap(app: App, old: readonly Instance[]): boolean {
   const { minReady } = capacityOf(app.instances, app.upgradeStrategy, isStateful(app));
   const isAllServing = old.every(({ isReady }) => isReady);
-  return !isStateful(app) && old.length > 0 && old.length <= minReady && isAllServing;
+  return !isStateful(app) && app.everyHost !== true && old.length > 0 && old.length <= minReady && isAllServing;
 }
 
 function* release(trial: Trial, instances: readonly Instance[]): Steps<undefined> {

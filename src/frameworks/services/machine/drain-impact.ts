@@ -5,7 +5,7 @@ import type { DrainImpact } from "../drain-views.ts";
 import { countReady, DrainCapacity } from "./drain-capacity.ts";
 import { Counter } from "./indexes.ts";
 import { valueAt } from "./placement.ts";
-import { currentVersion, type Instance, isRemoving, type Service, type State } from "./state.ts";
+import { currentVersion, type Instance, isRemoving, runsOnEveryHost, type Service, type State } from "./state.ts";
 
 /** The requirements of a replacement. The framework knows no agent without an offer, so the client looks for room. */
 export interface Replacement {
@@ -34,7 +34,7 @@ export function servicesOn(state: State, agentId: string): string[] {
 /** Returns undefined if the service keeps its minimum capacity. Takes time in proportion to its instances. */
 export function drainImpact(state: State, id: string, agentIds: ReadonlySet<string>): DetailedImpact | undefined {
   const service = state.services.get(id);
-  if (service === undefined || isRemoving(service)) return undefined;
+  if (service === undefined || isRemoving(service) || runsOnEveryHost(service)) return undefined;
   const live = [...service.instances.values()].filter(({ record }) => record.launch !== undefined && record.stopReason === undefined);
   const affected = live.map(({ record }) => record.launch!).filter(({ agentId }) => agentIds.has(agentId));
   if (affected.length === 0) return undefined;

@@ -4,7 +4,7 @@ import { countReady, DrainCapacity } from "./drain-capacity.ts";
 import { stopInstance } from "./instances.ts";
 import type { Announcement, DrainMode } from "./inverse-offers.ts";
 import { millisecondsOf, uncountLocations } from "./placement.ts";
-import { type Instance, type Service, type State, updateInstance } from "./state.ts";
+import { type Instance, runsOnEveryHost, type Service, type State, updateInstance } from "./state.ts";
 
 /** The master repeats an inverse offer after a response or a failover. A drain counts as over if none has arrived after this long. */
 const RENEWAL_MS = 5_000;
@@ -50,6 +50,8 @@ export function reviewAgent(state: State, agentId: string): void {
 
 /** Marks the instances that the rollout should move. Call it before each `converge`: scaling or a failure can make one indispensable. */
 export function markDisplaced(state: State, service: Service): void {
+  // Such an instance does not move. It stops when its agent is otherwise empty.
+  if (runsOnEveryHost(service)) return;
   let capacity: DrainCapacity | undefined;
   const overdue: Instance[] = [];
   for (const instance of service.instances.values()) {
@@ -88,7 +90,7 @@ function canDoWithout(state: State, agentId: string): boolean {
   const remaining = state.instancesByAgent
     .get(agentId)
     .values()
-    .filter(({ record }) => record.stopReason === undefined);
+    .filter(({ service, record }) => record.stopReason === undefined && !runsOnEveryHost(service));
   if (state.vacatedAgents.has(agentId)) return remaining.next().done === true;
   const locations = new Map(remaining.map(({ service, record }) => [service, record.launch!]));
   return !locations.entries().some(([service, location]) => new DrainCapacity(service).isImmovable(location));

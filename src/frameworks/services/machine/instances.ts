@@ -11,10 +11,12 @@ import { type InstanceRecord, keys } from "./records.ts";
 import { availableAt } from "./rollout-rules.ts";
 import { backendsChanged } from "./routing/claims.ts";
 import { beginDrain, isDraining } from "./routing/ingresses.ts";
-import { currentVersion, type Instance, type Service, type State, updateInstance, updateService } from "./state.ts";
+import { currentVersion, type Instance, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "./state.ts";
 import { confirmVolume, retireVolume } from "./volumes.ts";
 
 const DRAIN_CHECK_MS = 250;
+/** With `everyHost`, an instance continues if its unreachable host returns within this time. */
+const HOST_RETURN_MS = 86_400_000;
 
 export function addInstance(state: State, service: Service, record: InstanceRecord): Instance {
   const instance: Instance = {
@@ -200,6 +202,9 @@ function secondaryCheckDeadline({ app, phase, record, isCheckPassed, checkFailin
 
 function unreachableDeadlines({ app, service, record, unreachableSince }: Instance): { lostAt?: number; expungeAt?: number } {
   if (unreachableSince === undefined) return {};
+  if (runsOnEveryHost(service) && record.stopReason !== "removed" && record.stopReason !== "requested") {
+    return { lostAt: unreachableSince, expungeAt: unreachableSince + HOST_RETURN_MS };
+  }
   // No other instance takes its place, or the user has asked for that.
   const isUnwanted = record.stopReason === "removed" || (!isStateful(app) && (record.stopReason === "scaled" || record.stopReason === "requested"));
   if (isUnwanted) return { expungeAt: unreachableSince };

@@ -17,6 +17,7 @@ import { reservingTaskOf, taskInfoOf } from "../launch/task-info.ts";
 import { searchDomainOf } from "../launch/tenant.ts";
 import { chooseDisks } from "./disks.ts";
 import { isNeededOn } from "./drain-capacity.ts";
+import { pinnedPlacementOf } from "./every-host/placement.ts";
 import { addInstance, emitInstance } from "./instances.ts";
 import { portKey, readPeer, withReservedPorts } from "./peers.ts";
 import { checkAvailability, countLocation, locationOf, placementOf } from "./placement.ts";
@@ -35,16 +36,25 @@ import { claimOf } from "./claims.ts";
 /** Estimated microseconds to render one character of a template. */
 const TEMPLATE_COST = 0.1;
 
-type Requirements = Pick<DesiredTask, "resources" | "ports" | "agentId" | "placement" | "spread" | "build">;
+type Requirements = Pick<DesiredTask, "resources" | "ports" | "agentId" | "placement" | "spread" | "claim" | "build">;
 
 /** With `reservesOnly`, the task creates the volumes of a new index, and exits without running the service. */
-export function launchInstance(state: State, service: Service, index: number, runVersion: string, reservesOnly: boolean): void {
+export function launchInstance(
+  state: State,
+  service: Service,
+  index: number,
+  runVersion: string,
+  reservesOnly: boolean,
+  pinnedTo?: string,
+): Instance {
   const { id: serviceId } = service.record;
   const current = currentVersion(service);
   const taskId = newTaskId(state, serviceId);
   const version = current.runVersion === runVersion ? current.version : runVersion;
   const instance = addInstance(state, service, { taskId, serviceId, index, version, runVersion });
+  instance.pinnedTo = pinnedTo;
   requestOffer(state, instance, reservesOnly);
+  return instance;
 }
 
 export function requestOffer(state: State, instance: Instance, reservesOnly: boolean): void {
@@ -78,8 +88,9 @@ function stateless(state: State, instance: Instance): Requirements {
   const { app, service, record } = instance;
   return {
     resources: scalarsOf(app).map((resource) => restricted(app, resource)),
-    placement: placementOf(state, service, record.runVersion),
-    spread: spreadOf(instance),
+    ...(instance.pinnedTo === undefined
+      ? { placement: placementOf(state, service, record.runVersion), spread: spreadOf(instance) }
+      : { placement: pinnedPlacementOf(state, instance), agentId: instance.pinnedTo, claim: () => claimOf(state, service, app) }),
     build: (context) => {
       const task = place(state, instance, context);
       countLocation(service, record.runVersion, instance.record.launch!);

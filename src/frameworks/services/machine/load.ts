@@ -4,6 +4,7 @@ import { earliestOrigin } from "../../common/tracking.ts";
 import type { Failure } from "../views.ts";
 import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./catalog.ts";
 import { awaitDependencies, joinDeployment } from "./deployments.ts";
+import { rememberSlot } from "./every-host/slots.ts";
 import { loadHistory } from "./history.ts";
 import { addInstance, reviewInstance } from "./instances.ts";
 import type {
@@ -12,6 +13,7 @@ import type {
   GrantRecord,
   GroupRecord,
   HistoryRecord,
+  HostRecord,
   InstanceRecord,
   RemovalRecord,
   ServiceRecord,
@@ -71,6 +73,12 @@ const loaders = {
   "history/": (state, value, key): Loaded => {
     const service = state.services.get(key.slice(key.indexOf("/")));
     return service !== undefined && loadHistory(service, parse<HistoryRecord>(value)) ? service.record.owner.principal : undefined;
+  },
+  "host/": (state, value): Loaded => {
+    const { serviceId, ...slot } = parse<HostRecord>(value);
+    const service = state.services.get(serviceId);
+    if (service !== undefined) rememberSlot(state, state.roster.coverageOf(service), slot);
+    return service?.record.owner.principal;
   },
   "silent/": (state, value): Loaded => {
     const record = parse<SilenceRecord>(value);

@@ -5,9 +5,12 @@ import { drainTracker } from "../../common/tracking.ts";
 import type { ServicesEvent } from "../views.ts";
 import { converge } from "./converge.ts";
 import { answerInverseOffers, awaitRenewals, forgetAgent, markDisplaced, receiveInverseOffer, rescindInverseOffer, reviewAgent } from "./draining.ts";
+import { fillOfferedHost } from "./every-host/launches.ts";
+import { receiveAgents, selectHosts } from "./every-host/selection.ts";
 import { reviewHealth, scheduleReview } from "./health-review.ts";
 import { reviewInstance } from "./instances.ts";
 import { finishLoading, loadEntry } from "./load.ts";
+import { expireOneOff } from "./one-offs.ts";
 import { killOrphans } from "./orphans.ts";
 import { Queries } from "./queries.ts";
 import { purgeRemoval } from "./removals.ts";
@@ -45,6 +48,8 @@ const deadlineHandlers: Readonly<Record<DeadlineKey extends `${infer Kind}:${str
   removal: (state, key) => purgeRemoval(state, state.removals.get(key)!),
   probe: probeWhileWaiting,
   replacements: replaceBatch,
+  selection: selectHosts,
+  oneOff: expireOneOff,
 };
 
 /** All times are milliseconds since 1970, from a clock that never goes back. */
@@ -91,6 +96,8 @@ export class ServicesMachine {
     if (event.type === "subscribed") state.subscribedAt = now;
     if (event.type === "disconnected") state.subscribedAt = undefined;
     if (event.type === "subscribed") awaitRenewals(state);
+    if (event.type === "offers") for (const offer of event.offers) fillOfferedHost(state, offer);
+    if (event.type === "agents") receiveAgents(state, event);
     if (event.type === "inverseOffers") for (const offer of event.offers) receiveInverseOffer(state, offer);
     else if (event.type === "inverseOfferRescinded") rescindInverseOffer(state, event.offerId);
     else if (event.type === "offers")

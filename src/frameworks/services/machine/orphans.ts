@@ -3,7 +3,7 @@
  * record when etcd was restored or lost. It may be serving users, so it runs until its service exists and has replaced it.
  */
 import { isStateful } from "../definitions/app.ts";
-import { currentVersion, type Service, type State } from "./state.ts";
+import { currentVersion, runsOnEveryHost, type Service, type State } from "./state.ts";
 import { parseTaskId, predatesRestore } from "./task-ids.ts";
 
 /** The replacements may need the orphans' ports or resources, so the wait for them is limited. */
@@ -24,12 +24,12 @@ export function forgetOrphan(state: State, taskId: string): void {
   state.orphans.delete(parseTaskId(taskId).serviceId, taskId);
 }
 
-/** Kills the service's orphans when each of its indexes is ready. Those of a stateful service hold its volumes, so they go first. */
+/** Kills the service's orphans when each of its indexes is ready. Those that hold its volumes or its place on a host go first. */
 export function replaceOrphans(state: State, service: Service): void {
   const { id, indexes } = service.record;
   if (state.orphans.get(id).size === 0) return;
   const ready = new Set(service.instances.values().flatMap(({ isReady, record }) => (isReady ? [record.index] : [])));
-  if (isStateful(currentVersion(service).app) || indexes.every((index) => ready.has(index))) killOrphans(state, id);
+  if (isStateful(currentVersion(service).app) || runsOnEveryHost(service) || indexes.every((index) => ready.has(index))) killOrphans(state, id);
   else state.deadlines.setEarlier(`orphans:${id}`, state.now + REPLACEMENT_MS);
 }
 

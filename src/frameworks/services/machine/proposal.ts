@@ -132,7 +132,8 @@ function effectOf(service: Service | undefined, edit: Edit, version: string): Pr
   const runVersion = edit.runVersion === "new" ? version : (edit.runVersion ?? reusableRunVersion(service, after) ?? version);
   const changed = differences(current.app, after);
   // The two stored numbers differ if a takeover interrupted a change that overwrote its version.
-  const isScaled = after.instances !== current.app.instances || after.instances !== service.record.indexes.length || isRemoving(service);
+  const isInterrupted = after.everyHost !== true && after.instances !== service.record.indexes.length;
+  const isScaled = after.instances !== current.app.instances || isInterrupted || isRemoving(service);
   const isUnfinished = isHalted(service) && service.instances.values().some(({ record }) => record.runVersion !== runVersion);
   // An autoscaler must not repeat a release step that has failed.
   const retries = isStopped(service) && !(isScaled && changed.length === 1);
@@ -190,6 +191,11 @@ function targetsOf({ changes, groups }: ChangeResult): string[] {
 }
 
 function checkRunnable(state: State, { id, action, before, after, edit }: Proposed, owner: Owner, options: ChangeOptions): void {
+  if (after?.everyHost === true && (after.instances > 1 || edit.dropped !== undefined)) {
+    throw new MesarchError("invalid", `${id} has everyHost, so its constraints decide the number of instances`, {
+      remedy: "Scale it to 0 to suspend it, or to 1 to resume it.",
+    });
+  }
   if (after !== undefined && isStep(after) && after.instances > 0)
     throw new MesarchError("invalid", `${id} is a release step, so it has no instances`, {
       remedy: `To run it again: mesarch service restart ${id}`,
@@ -222,9 +228,10 @@ function checkCapacity(state: State, changes: readonly Proposed[], groups: Overl
     const { action, owner, before, after } = change;
     if (after === undefined || action === "none") continue;
     const instances = after.instances - (before?.instances ?? 0);
+    const everyHost = Number(after.everyHost === true) - Number(before?.everyHost === true);
     // Scaling down must remain possible at the limit. It then overwrites the current version.
     const bytes = onlyScalesDown(change) ? 0 : storedBytes(after);
-    growth.add((owner ?? creator!).principal, { objects: before === undefined ? 1 : 0, instances, bytes });
+    growth.add((owner ?? creator!).principal, { objects: before === undefined ? 1 : 0, instances, bytes, everyHost });
   }
   for (const [id, group] of groups) {
     const old = state.groups.get(id);

@@ -23,6 +23,7 @@ import type {
 import { type Finding, tryChange, tryStep, tryWaiting } from "./demands.ts";
 import { blockerOf, dependenciesOf, deploymentView } from "./deployments.ts";
 import { type DetailedImpact, drainImpact, servicesOn } from "./drain-impact.ts";
+import { describeHostWait, hostNotices } from "./every-host/notices.ts";
 import { healthOf, instanceView } from "./instance-view.ts";
 import { jobAccess } from "./job-access.ts";
 import { appearsUnreachable, isListed } from "./listing.ts";
@@ -74,7 +75,7 @@ export class Queries {
       counts,
       waiting,
       lastFailure,
-      notices: [...silenceNotices(this.#state, service), ...noticesOf(service)],
+      notices: [...hostNotices(this.#state, service), ...silenceNotices(this.#state, service), ...noticesOf(service)],
       routes: routeViews(this.#state, id),
       rollout: rolloutView(service),
       releaseStep: stepView(this.#state, service),
@@ -244,7 +245,7 @@ function statusOf(service: Service, { ready }: InstanceCounts): ServiceView["sta
   const wanted = service.record.indexes.length;
   if (isRemoving(service)) return "removing";
   if (isDeploying(service)) return failureOf(service) === undefined ? "deploying" : "degraded";
-  return wanted === 0 ? "suspended" : ready < wanted ? "degraded" : "running";
+  return currentVersion(service).app.instances === 0 ? "suspended" : ready < wanted ? "degraded" : "running";
 }
 
 function countsOf(service: Service): InstanceCounts {
@@ -290,7 +291,8 @@ function waitingOf(state: State, service: Service): Waiting[] {
     if (reason === undefined) continue;
     const host = service.volumes.get(record.index)?.host;
     const hint = reason.code === "no_offers" ? "; is that agent drained or deactivated?" : "";
-    const message = host === undefined ? reason.message : `waiting for its volume on ${host}: ${reason.message}${hint}`;
+    const withoutVolume = instance.pinnedTo === undefined ? reason.message : describeHostWait(state, instance.pinnedTo, reason, byMessage.size);
+    const message = host === undefined ? withoutVolume : `waiting for its volume on ${host}: ${reason.message}${hint}`;
     const entry = byMessage.get(message) ?? { code: "offers", message, indexes: [], rejected: reason.rejected };
     entry.indexes.push(record.index);
     byMessage.set(message, entry);

@@ -9,6 +9,7 @@
  *     removed/<id>@<version>     RemovalRecord, encrypted; written before its volumes name it, and deleted when none does
  *     volume/<token>             VolumeRecord, written before the resources are reserved
  *     instance/<task id>         InstanceRecord, written before the task is launched
+ *     host/<id>@<agent id>       HostRecord, for a service with `everyHost`; release e87e5cc9 ignores it
  *     silent/<agent id>          SilenceRecord, while a host with instances is silent; release e87e5cc9 ignores it
  *     failure/<id>               Failure, encrypted because its message can quote the definition
  *     history/<id>               HistoryRecord, encrypted for the same reason; release e87e5cc9 ignores it
@@ -163,6 +164,14 @@ export interface HistoryRecord extends Pick<ServiceRecord, "createdAt"> {
   readonly health: HealthState;
 }
 
+/** Keeps a host's index and its turn in an update while it has no instance. */
+export interface HostRecord {
+  readonly serviceId: string;
+  readonly agentId: string;
+  readonly index: number;
+  readonly runVersion: string;
+}
+
 export interface SilenceRecord {
   readonly agentId: string;
   readonly state: Silence["state"];
@@ -235,6 +244,7 @@ export const keys = {
   removal: (id: string, version: string): string => `removed${id}@${version}`,
   volume: (token: string): string => `volume/${token}`,
   instance: (taskId: string): string => `instance/${taskId}`,
+  host: (id: string, agentId: string): string => `host${id}@${agentId}`,
   silence: (agentId: string): string => `silent/${agentId}`,
   failure: (id: string): string => `failure${id}`,
   history: (id: string): string => `history${id}`,

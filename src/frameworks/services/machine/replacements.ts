@@ -8,7 +8,7 @@ import { reviewInstance } from "./instances.ts";
 import { currentVersion, type Instance, type Service, type State, updateInstance } from "./state.ts";
 
 /** The part of a definition that forbids a second instance of an index while the first may be running. */
-export type Exclusivity = "volumes" | "disabled" | "delay" | "capacity";
+export type Exclusivity = "everyHost" | "volumes" | "disabled" | "delay" | "capacity";
 
 const BATCH_INTERVAL_MS = 1_000;
 /** In a large cluster a batch is this share of all instances, so that half of them are replaced within 100 s. */
@@ -18,6 +18,7 @@ export const MAX_REPLACED_PER_INDEX = 3;
 
 export function exclusivityOf(service: Service): Exclusivity | undefined {
   const { app } = currentVersion(service);
+  if (app.everyHost === true) return "everyHost";
   if (isStateful(app) || service.volumes.size > 0) return "volumes";
   if (app.unreachableStrategy === "disabled") return "disabled";
   if (app.unreachableStrategy.inactiveAfterSeconds > 0) return "delay";

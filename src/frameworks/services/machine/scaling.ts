@@ -7,6 +7,8 @@ import type { Instance, Service } from "./state.ts";
 
 /** New indexes are the lowest free ones, so a stateful service returns to its volumes. `dropped` are given up first. */
 export function indexesFor(service: Service | undefined, app: App, dropped: readonly number[] = []): number[] {
+  // These indexes follow the agents; see every-host/converge.ts.
+  if (app.everyHost === true) return app.instances === 0 ? [] : [...(service?.record.indexes ?? [])];
   const indexes = new Set(service?.record.indexes);
   for (const index of dropped) indexes.delete(index);
   for (let index = 0; indexes.size < app.instances; index++) indexes.add(index);

@@ -37,8 +37,8 @@ export interface Settings {
   readonly recordBytesPerOwner: number;
 }
 
-/** `objects` are services, groups and secrets. `bytes` counts their stored versions and values. */
-export type Capacity = Readonly<Record<"objects" | "instances" | "bytes", number>>;
+/** `objects` are services, groups and secrets. `bytes` counts their stored versions and values. `everyHost` counts the services with that field. */
+export type Capacity = Readonly<Record<"objects" | "instances" | "bytes" | "everyHost", number>>;
 
 const MIB = 1024 * 1024;
 
@@ -55,7 +55,7 @@ export const defaultSettings: Omit<Settings, "idPrefix" | "principal"> = {
   maintenanceLeadMs: 300_000,
   volumeRetentionMs: 86_400_000,
   keptVersions: 10,
-  capacity: { objects: 10_000, instances: 40_000, bytes: 48 * MIB },
-  capacityPerOwner: { objects: 5_000, instances: 20_000, bytes: 24 * MIB },
+  capacity: { objects: 10_000, instances: 40_000, bytes: 48 * MIB, everyHost: 200 },
+  capacityPerOwner: { objects: 5_000, instances: 20_000, bytes: 24 * MIB, everyHost: 50 },
   recordBytesPerOwner: 48 * MIB,
 };

@@ -5,6 +5,7 @@ import { beyondLimit, type Exclusivity, exclusivityOf, MAX_REPLACED_PER_INDEX, s
 import type { Instance, Service, State } from "./state.ts";
 
 const NOT_REPLACED: Readonly<Record<Exclusivity, string>> = {
+  everyHost: "no replacement starts, because each host has its own instance",
   volumes: "no replacement starts, because the persistent volumes are there",
   disabled: "no replacement starts, because unreachableStrategy is disabled. If the host is off for good, mark its agent as gone",
   delay: "no replacement starts until the agent has been unreachable for the inactiveAfterSeconds of unreachableStrategy",

@@ -6,7 +6,8 @@ import type { Call } from "../../common/machine-runner.ts";
 import { Roles } from "../../common/roles.ts";
 import type { App } from "../definitions/app.ts";
 import type { Diagnosis } from "../launch/diagnosis.ts";
-import type { Failure, HistoryEvent, InstanceView, ServicesEvent } from "../views.ts";
+import type { Failure, HistoryEvent, InstanceView, OneOffView, ServicesEvent } from "../views.ts";
+import { Roster } from "./every-host/roster.ts";
 import { Counter, IdTree, MultiMap } from "./indexes.ts";
 import { InverseOffers } from "./inverse-offers.ts";
 import {
@@ -129,6 +130,16 @@ export interface Instance {
   /** The revision of the routing table that no longer lists it, and until when its kill waits for the ingresses. */
   drain?: { readonly revision: number; readonly until: number };
   volumeWait?: VolumeWait;
+  /** With `everyHost`: the agent for which this term created it. */
+  pinnedTo?: string | undefined;
+}
+
+/** A command of `mesarch service run`. */
+export interface OneOff {
+  readonly service: Service;
+  /** Undefined if an earlier term launched it. */
+  readonly role?: string;
+  result?: OneOffView;
 }
 
 export interface Deployment {
@@ -163,7 +174,8 @@ export interface Release {
   absentSince: number | undefined;
 }
 
-export type DeadlineKey = `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphans" | "replacements"}:${string}`;
+export type DeadlineKey =
+  `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphans" | "replacements" | "selection" | "oneOff"}:${string}`;
 
 const utf8 = new TextEncoder();
 
@@ -225,6 +237,9 @@ export class State {
   /** The agents that have a `SilenceRecord`. */
   readonly storedHosts = new Set<string>();
   readonly replacements: ReplacementQueue = new ReplacementQueue();
+  readonly roster: Roster = new Roster();
+  /** By task id. */
+  readonly oneOffs = new Map<string, OneOff>();
   readonly roles: Roles = new Roles();
   readonly routing: RoutingState = new RoutingState();
   /** The services whose instances must be compared with their definitions. */
@@ -262,6 +277,10 @@ export class State {
 
 export function currentVersion({ record, versions }: Service): VersionRecord {
   return versions.get(record.version)!;
+}
+
+export function runsOnEveryHost(service: Service): boolean {
+  return currentVersion(service).app.everyHost === true;
 }
 
 export function isDeploying({ record }: Service): boolean {

@@ -11,13 +11,14 @@ import { checkResultsOf } from "./check-results.ts";
 import { recordFailedChecks, recordInstanceEvent, recordRestart } from "./history.ts";
 import { healthOf, stateName } from "./instance-view.ts";
 import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
+import { applyOneOffChange } from "./one-offs.ts";
 import { addOrphan, forgetOrphan } from "./orphans.ts";
 import { millisecondsOf } from "./placement.ts";
 import { keys } from "./records.ts";
 import { applyStepChange } from "./release-steps.ts";
 import { backendsChanged } from "./routing/claims.ts";
 import { countFailure } from "./stability.ts";
-import { backoffKey, currentVersion, type Instance, type State, updateInstance } from "./state.ts";
+import { backoffKey, currentVersion, type Instance, runsOnEveryHost, type State, updateInstance } from "./state.ts";
 import { confirmVolume } from "./volumes.ts";
 
 const MAX_MESSAGE_LENGTH = 1_000;
@@ -41,7 +42,7 @@ const EVICTIONS: ReadonlySet<TaskStatus_Reason | undefined> = new Set([
 ]);
 
 export function applyTaskChange(state: State, change: TaskChange): void {
-  if (applyStepChange(state, change)) return;
+  if (applyOneOffChange(state, change) || applyStepChange(state, change)) return;
   if (change.type === "orphan") return addOrphan(state, change.status.taskId?.value ?? "");
   if (change.type !== "updated" && change.type !== "ended") return;
   const instance = state.instances.get(change.task.key);
@@ -69,7 +70,8 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   if (status.state === TaskState.TASK_RUNNING && instance.record.startedAt === undefined)
     updateInstance(state, instance, { startedAt: state.now, origin: undefined });
   // A host that has rebooted reports its tasks as running just before it reports them as gone, so surplus.ts decides which instance stays.
-  if (instance.phase === "unreachable" && instance.isLost && !isUnreachable) updateInstance(state, instance, { isReplaced: true });
+  if (instance.phase === "unreachable" && instance.isLost && !isUnreachable && !runsOnEveryHost(instance.service))
+    updateInstance(state, instance, { isReplaced: true });
   instance.phase = isUnreachable ? "unreachable" : instance.record.startedAt === undefined ? "staging" : "running";
   instance.status = { state: status.state, message: status.message?.slice(0, MAX_MESSAGE_LENGTH) };
   instance.unreachableSince = isUnreachable

@@ -24,6 +24,17 @@ export function parseStepTaskId(taskId: string): ReturnType<typeof parseTaskId> 
   return taskId.includes(STEP_MARK) ? parseTaskId(taskId.replace(STEP_MARK, ".")) : undefined;
 }
 
+const ONE_OFF_MARK = "_.run-";
+
+export function newOneOffTaskId(state: State, serviceId: string): string {
+  return `${segmentsOf(serviceId).join("_")}${ONE_OFF_MARK}${state.newId()}`;
+}
+
+/** Returns the id of the service, or undefined for any other kind of task. */
+export function parseOneOffTaskId(taskId: string): string | undefined {
+  return taskId.includes(ONE_OFF_MARK) ? parseTaskId(taskId.replace(ONE_OFF_MARK, ".")).serviceId : undefined;
+}
+
 /** Whether the store may have lost writes since this id was created. */
 export function predatesRestore({ settings }: State, uuid: string): boolean {
   return !uuid.startsWith(settings.idPrefix.slice(0, LINEAGE_LENGTH));

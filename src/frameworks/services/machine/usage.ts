@@ -4,10 +4,11 @@ import { Accounts, recordBytes } from "../../common/accounts.ts";
 import { Counter } from "./indexes.ts";
 import type { Capacity, Settings } from "./settings.ts";
 
-const NOTHING: Capacity = { objects: 0, instances: 0, bytes: 0 };
+const NOTHING: Capacity = { objects: 0, instances: 0, bytes: 0, everyHost: 0 };
 const NAMES: Readonly<Record<keyof Capacity, string>> = {
   objects: "services, groups and secrets",
   instances: "instances",
+  everyHost: "services with everyHost",
   bytes: "bytes of definitions and secrets",
 };
 
@@ -72,6 +73,6 @@ export class Usage {
 }
 
 function exceededLimit(used: Capacity, growth: Capacity, limit: Capacity, holder: string): string | undefined {
-  const kind = (["objects", "instances", "bytes"] as const).find((each) => growth[each] > 0 && used[each] + growth[each] > limit[each]);
+  const kind = (["objects", "instances", "bytes", "everyHost"] as const).find((each) => growth[each] > 0 && used[each] + growth[each] > limit[each]);
   return kind && `${holder} may have at most ${limit[kind]} ${NAMES[kind]}`;
 }

@@ -62,12 +62,19 @@ export class TaskClaims {
     this.#renewAt = -Infinity;
   }
 
-  /** Handles an offer for a claim. `launch` returns false if the task rejects it. */
-  answer(id: string, launch: (demand: Demand) => boolean): void {
+  taskOf(id: string): Demand | undefined {
+    return this.#entries
+      .values()
+      .flatMap(({ tasks }) => tasks)
+      .find((demand) => claimIdOf(demand) === id);
+  }
+
+  /** Handles an offer for a claim. `launch` returns false if the task rejects it. If another task has taken the room, it may claim again. */
+  answer(id: string, launch: (demand: Demand) => boolean, wasOvertaken: boolean): void {
     for (const entry of this.#entries) {
       const demand = entry.tasks.find((each) => claimIdOf(each) === id);
       if (demand === undefined || !entry.queue.tasks.has(demand) || launch(demand)) continue;
-      this.#declined.set(entry.queue, entry.firstTerms);
+      if (!wasOvertaken) this.#declined.set(entry.queue, entry.firstTerms);
       this.#entries = this.#entries.filter((other) => other !== entry);
       this.#hasDeclined = true;
       // The master must see the withdrawal before a new claim with the same id.

@@ -1,0 +1,52 @@
+/** The endpoints of `mesarch service run`. The command can print the service's secrets, so the caller must be allowed to read them. */
+import { MesarchError, type User } from "../../../sdk/index.ts";
+import { Field, type Fields } from "../../common/documents/field.ts";
+import { parseDocumentInSteps } from "../../common/documents/parse.ts";
+import { json, type Routes } from "../../common/routes.ts";
+import { inTurns, takeTurn } from "../../common/turns.ts";
+import { limits } from "../definitions/limits.ts";
+import { oneOffAppOf, type OneOffCommand } from "../launch/one-off.ts";
+import { launchRequestOf } from "../launch/task-info.ts";
+import { parseOneOffTaskId } from "../machine/task-ids.ts";
+import { type ApiContext, notFound, requireOnServices, targetOf, visibleService } from "./access.ts";
+
+export const oneOffRoutes: Routes<ApiContext> = {
+  "POST /mesarch/v1/run/*": async (context, { user, body }, name) => {
+    if (body.length > limits.definitionBytes) throw new MesarchError("invalid", `the command is longer than ${limits.definitionBytes / 1024} KiB`);
+    const command = new Field(await inTurns(parseDocumentInSteps(body))).object(readCommand);
+    const { id } = await visibleService(context, user, name);
+    const definition = context.services.queries.definition(id);
+    if (definition === undefined) throw notFound(id);
+    await user.require("change", targetOf(definition));
+    await user.require("readSecrets", targetOf(definition));
+    const app = oneOffAppOf(definition.app, command);
+    await user.authorizeLaunch(launchRequestOf(app));
+    await takeTurn();
+    return json(await context.services.startOneOff({ app, version: definition.version, timeLimitSeconds: command.timeLimitSeconds }), 201);
+  },
+  "GET /mesarch/v1/runs/:task": async (context, { user }, taskId) => {
+    await requireOnTask(context, user, "change", taskId);
+    return json(context.services.renewOneOff(taskId));
+  },
+  "DELETE /mesarch/v1/runs/:task": async (context, { user }, taskId) => {
+    await requireOnTask(context, user, "stop", taskId);
+    await context.services.killOneOff(taskId);
+    return { status: 204 };
+  },
+};
+
+async function requireOnTask(context: ApiContext, user: User, action: "stop" | "change", taskId: string): Promise<void> {
+  const { id } = await visibleService(context, user, parseOneOffTaskId(taskId) ?? taskId);
+  await requireOnServices(context, user, action, [id]);
+}
+
+function readCommand(fields: Fields): OneOffCommand {
+  const [cmd, args] = [fields.nonEmpty("cmd"), fields.nonEmpty("args")];
+  if ((cmd === undefined) === (args === undefined)) fields.self.refuse("the request needs either cmd or args", "Send exactly one of them.");
+  return {
+    cmd: cmd?.string(limits.definitionBytes),
+    args: args?.list(limits.entries).map((argument) => argument.string(limits.definitionBytes)),
+    tty: fields.get("tty")?.boolean() ?? false,
+    timeLimitSeconds: fields.require("timeLimitSeconds").integer({ min: 1, max: limits.seconds }),
+  };
+}
