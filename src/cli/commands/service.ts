@@ -1,6 +1,6 @@
 /** `mesarch service`: runs the services framework, and manages services through it. */
 import { randomUUID } from "node:crypto";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
@@ -18,9 +18,11 @@ import { frameworkApi } from "../framework-api.ts";
 import { readInput } from "../input-file.ts";
 import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
+import type { PreparedFiles } from "../services/apply-files.ts";
 import { noteWaits, troubleOutput } from "../services/causes.ts";
 import { chooseInstance } from "../services/choose-instance.ts";
 import { defineEventsCommand } from "../services/events.ts";
+import { type FileFlags, withFileOptions } from "../services/file-options.ts";
 import { chosenStreams, printServiceLogs } from "../services/logs.ts";
 import { API, call, details, pathOf } from "../services/requests.ts";
 import { followRollout } from "../services/rollout.ts";
@@ -32,7 +34,6 @@ import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../
 import { parseTail, tailOption } from "../task/tail.ts";
 import { noteReasons } from "../workload-health.ts";
 
-const MAX_FILE_BYTES = 1024 * 1024;
 const MAX_SECRET_BYTES = 64 * 1024;
 const YES_HELP = "do not ask before removing a service that has volumes";
 const sources = { file: true };
@@ -45,25 +46,35 @@ const logOptions = {
 };
 
 /** A request that changes services. `source` names the file that its errors are about. */
-type ChangeCall = ApiCall & { readonly query?: Readonly<Record<string, string>>; readonly source?: string; readonly mayRemove?: boolean };
+type ChangeCall = ApiCall &
+  Partial<Omit<PreparedFiles, "body">> & {
+    readonly query?: Readonly<Record<string, string>>;
+    readonly source?: string;
+    readonly mayRemove?: boolean;
+  };
+type ChangeRequest = (args: string[], flags: Record<string, unknown>, client: Client) => ChangeCall | Promise<ChangeCall>;
+
+/** The other commands start without the parsers. */
+const loadFileReader = () => import("../services/apply-files.ts");
 
 export const define: Define = (command, io) => {
-  const change = (
-    usage: string,
-    description: string,
-    call: (args: string[], flags: Record<string, unknown>) => ChangeCall | Promise<ChangeCall>,
-  ): Command => defineChange(command.command(usage).description(description), io, call);
+  const change = (usage: string, description: string, call: ChangeRequest): Command =>
+    defineChange(command.command(usage).description(description), io, call);
 
-  change(
-    "apply <file>",
-    "create or update the services in a JSON or YAML file (- for standard input), and follow the rollout",
-    async ([file = ""], { prune }) => {
-      const body = await readInput(file, io, MAX_FILE_BYTES);
-      return { method: "PUT", path: `${API}/services`, query: { prune: String(prune === true) }, body, source: file, mayRemove: prune === true };
+  const apply = change(
+    "apply <file...>",
+    "create or update the services in Compose files or in a file of definitions (- for standard input), and follow the rollout",
+    async (paths, { prune, ...flags }, client) => {
+      const files = await (await loadFileReader()).prepareFiles(client, paths, flags);
+      const mayRemove = prune === true;
+      return { ...files, method: "PUT", path: `${API}/services`, query: { prune: String(mayRemove) }, source: paths[0]!, mayRemove };
     },
-  )
-    .option("--prune", "remove the services in the file's groups that the file does not list")
-    .option("-y, --yes", YES_HELP);
+  );
+  withFileOptions(apply).option("--prune", "remove the services in the file's groups that the file does not list").option("-y, --yes", YES_HELP);
+
+  withFileOptions(command.command("convert <file...>").description("print the definitions that apply would send for these files; needs no cluster"))
+    .addOption(new Option("-o, --output <format>", "format of the definitions").choices(["yaml", "json"]).default("yaml"))
+    .action(async (paths: string[], flags: FileFlags & { output: string }) => (await loadFileReader()).convertFiles(io, paths, flags));
 
   const list = command.command("list").alias("ls").description("list services");
   clientCommand(list).action(() =>
@@ -162,11 +173,7 @@ export const define: Define = (command, io) => {
 };
 
 /** A command always takes over from a rollout in progress, because that is how a failing one is corrected. */
-function defineChange(
-  command: Command,
-  io: Io,
-  request: (args: string[], flags: Record<string, unknown>) => ChangeCall | Promise<ChangeCall>,
-): Command {
+function defineChange(command: Command, io: Io, request: ChangeRequest): Command {
   return clientCommand(command, undefined, rolloutOptions)
     .option("--dry-run", "show what would change, and change nothing")
     .option("-d, --detach", "return when the change is stored, without waiting for the rollout")
@@ -176,27 +183,33 @@ function defineChange(
         io,
         async (client, { wait: waitMs }) => {
           const flags = command.opts<{ dryRun?: boolean; detach?: boolean; yes?: boolean }>();
-          const { path, query, source, mayRemove, ...rest } = await request(command.args, flags);
+          const { path, query, source, mayRemove, dryRunBody, storeSecrets, printedWarnings, httpPorts, ...rest } = await request(
+            command.args,
+            flags,
+            client,
+          );
           const api = frameworkApi(client, "services");
           const send = async (dryRun: boolean): Promise<ChangeReport> => {
             const parameters = new URLSearchParams({ ...query, force: "true", dryRun: String(dryRun), requestId: randomUUID() });
-            const reply = await api.call({ ...rest, path: `${path}?${parameters}` }).catch((error: unknown) => {
+            const body = dryRun ? (dryRunBody ?? rest.body) : rest.body;
+            const reply = await api.call({ ...rest, body, path: `${path}?${parameters}` }).catch((error: unknown) => {
               const isInFile = source !== undefined && error instanceof MesarchError && error.code === "invalid";
               throw isInFile ? new MesarchError("invalid", `${source}: ${error.message}`, { remedy: error.remedy }) : error;
             });
             return reply.body as ChangeReport;
           };
           if (mayRemove === true && flags.yes !== true && flags.dryRun !== true && isInteractive(io)) await confirmRemoval(io, await send(true));
+          if (storeSecrets !== undefined && flags.dryRun !== true) await send(true).then(storeSecrets);
           const report = await send(flags.dryRun === true);
           for (const line of removalNotes(report)) client.note(line);
-          for (const warning of report.warnings) client.note(`warning: ${warning}`);
+          for (const warning of report.warnings.slice(printedWarnings)) client.note(`warning: ${warning}`);
           if (isForPeople(client)) io.stdout.write(changesText(report));
           else await client.document({ kind: "ServiceChange", ...report });
           if (flags.dryRun !== true && flags.detach === true) await noteWaits(client, report);
-          if (flags.dryRun === true || flags.detach === true) return noteRoutes(client, report);
+          if (flags.dryRun === true || flags.detach === true) return noteRoutes(client, report, httpPorts);
           using stop = stopSignal(io);
           await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note, operator: client.operator });
-          await noteRoutes(client, report);
+          await noteRoutes(client, report, httpPorts);
         },
         rolloutOptions,
       ),

@@ -1,0 +1,95 @@
+/** A Compose project on a cluster that `mesarch setup` created. Its database image starts as the official ones do. */
+import test from "ava";
+import { AppCluster } from "../support/app-cluster/cluster.ts";
+import { fileLayer } from "../support/app-cluster/layers.ts";
+import { eventually } from "../support/eventually.ts";
+
+/** It drops its privileges before it reads its files, and relies on the owner that the volume has from the image. */
+const ENTRY_POINT = `#!/bin/sh -e
+[ "$(id -u)" != 0 ] || exec su -p nobody -c 'exec /entry-point'
+echo start >> /var/lib/db/log
+/docker-entrypoint-initdb.d/1.sh > /var/lib/db/initialized
+cat /run/secrets/password > /var/lib/db/password
+touch /dev/shm/segment
+trap 'echo clean stop >> /var/lib/db/log; exit' INT
+httpd -f -p 5432 -h /var/lib/db & wait`;
+const DATA_LAYER = `mkdir -p var/lib/db docker-entrypoint-initdb.d; touch docker-entrypoint-initdb.d/hidden
+  echo image > var/lib/db/log; chmod 750 var/lib/db; chown -R 65534:65534 var/lib/db`;
+
+const FILES = {
+  "compose.yaml": `
+services:
+  my_db:
+    image: db:\${TAG}
+    ports: ["127.0.0.1:5432:5432"]
+    volumes: [data:/var/lib/db, ./init:/docker-entrypoint-initdb.d:ro]
+    secrets: [password]
+    networks: { default: { aliases: [sql] } }
+    stop_grace_period: 2m
+    healthcheck: { test: [CMD, wget, -qO-, "http://my_db:5432/log"], interval: 1s, retries: 100 }
+  web:
+    image: plain:1
+    profiles: [web]
+    command: httpd -f -p 8000
+    user: "1000:1000"
+    working_dir: /www
+    cap_drop: [ALL]
+    ports: ["80:8000", "8080:8000"]
+    configs: [{ source: page, target: /www/index.html, uid: "7", gid: "1000", mode: 0440 }]
+    depends_on: { my_db: { condition: service_healthy } }
+volumes: { data: }
+secrets: { password: { environment: PASSWORD } }
+configs: { page: { content: "{{hello}}" } }`,
+  ".env": "TAG=1\nPASSWORD='pa$s'",
+  "init/1.sh": "#!/bin/sh\nls /docker-entrypoint-initdb.d",
+  "role.yaml": "x-mesarch: { role: ads }",
+};
+
+let cluster: AppCluster;
+const sh = (script: string) => cluster.hosts[0].sh(`export MESARCH_TIMEOUT=2m; ${script} 2>&1`);
+const inside = (id: string, script: string) => sh(`mesarch service exec ${id} -- sh -c '${script}'`);
+const step = (title: string, body: (t) => Promise<void>) => test.serial.skipIf(AppCluster.missing)(title, body);
+
+test.before(async () => {
+  if (AppCluster.missing) return;
+  cluster = await AppCluster.start({ without: ["cron"] });
+  const config = { Entrypoint: ["/entry-point"], StopSignal: "SIGINT", Volumes: { "/var/lib/db": {} } };
+  await cluster.pushImage("db:1", [fileLayer({ "/entry-point": ENTRY_POINT }), DATA_LAYER], config);
+  await cluster.pushImage("plain:1");
+  await sh("mkdir -p /root/shop/init");
+  for (const [path, text] of Object.entries(FILES)) cluster.hosts[0].write(`/root/shop/${path}`, text);
+  await sh("chmod 700 /root/shop/init/1.sh");
+});
+
+test.after.always(() => cluster?.[Symbol.asyncDispose]());
+
+step("a dry run of a Compose file stores no secret", async (t) => {
+  t.regex(await sh("mesarch service apply shop/compose.yaml --dry-run"), /\/shop\/my-db: create/);
+  t.notRegex(await sh("mesarch service secret list"), /password/);
+});
+
+step("a Compose project runs with its names, files and users, and answers at the printed URL", async (t) => {
+  const [address] = cluster.addresses;
+  const output = await sh("mesarch service apply shop/compose.yaml --publish --profile web");
+  t.regex(output, /my_db: private: port 5432/);
+  const urls = output.match(/http:\S+/g);
+  t.deepEqual(urls, [`http://${address}`, `http://${address}:18080`]);
+  for (const url of urls) t.is(await eventually("the ingress", () => sh(`curl -fsS ${url}`)), "{{hello}}");
+  const files = await inside("shop/web", "wget -qO- my_db:5432/log sql:5432/initialized my-db:5432/password");
+  t.is(files, "image\nstart\n1.sh\npa$s");
+  const process = await inside("shop/web", "echo $(id -u) $(stat -c %a:%u index.html) $(grep CapBnd /proc/1/status) $HOST $PORT");
+  t.is(process, "1000 440:7 CapBnd: 0000000000000000");
+});
+
+step("a restarted database gets its image's stop signal, and keeps its data and their owner", async (t) => {
+  await sh("mesarch service restart shop/my-db");
+  t.is(await inside("shop/my-db", "stat -c %a:%U /var/lib/db; cat /var/lib/db/log"), "750:nobody\nimage\nstart\nclean stop\nstart");
+});
+
+step("a tenant is told to name a role, and then owns the image's files in its volume", async (t) => {
+  await sh("mesarch token create framework ads | MESARCH_IDENTITY=/root/ads.pem mesarch login");
+  const apply = "MESARCH_IDENTITY=/root/ads.pem mesarch service apply -p ads shop/compose.yaml";
+  await t.throwsAsync(sh(apply), { message: /x-mesarch: \{ role: NAME \}/ });
+  await sh(`${apply} shop/role.yaml`);
+  t.is(await inside("ads/my-db", "stat -c %u /var/lib/db/log; cat /var/lib/db/log"), `${await sh("id -u mesarch-t-ads")}\nimage\nstart`);
+});
