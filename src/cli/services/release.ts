@@ -43,5 +43,6 @@ function remedyOf({ id, releaseStep, rollout, counts }: ServiceView, { code }: R
     return `Correct the cause, and apply the definition again, which runs the step again.${output}`;
   }
   const canRollBack = rollout?.state === "failed" && counts.ready > counts.updated;
-  return `Apply a correction${canRollBack ? `, or run mesarch service rollback ${id}` : ""}. If it only needs more time, raise progressDeadlineSeconds.`;
+  const correction = `Apply a correction${canRollBack ? `, or run mesarch service rollback ${id}` : ""}.`;
+  return code === "deadline" ? `${correction} If it only needs more time, raise progressDeadlineSeconds.` : correction;
 }
