@@ -81,7 +81,10 @@ async function dependencyNotices(context: ApiContext, user: User, { id }: Servic
   const ids = [...new Set(queries.dependencies(id))].slice(0, MAX_DEPENDENCIES);
   const visible = ids.length === 0 ? [] : await visibleServices(context, user, ids);
   return visible.flatMap((dependency): Notice[] => {
-    const state = queries.service(dependency.id)?.health.state;
+    const { health, rollout } = queries.service(dependency.id) ?? {};
+    const state = health?.state;
+    // In a chain of dependencies, it only waits for its turn.
+    if (state === "waiting" && rollout?.state === "blocked") return [];
     if (state === undefined || !(isUnhealthy(state) || state === "suspended")) return [];
     const message = `its dependency ${dependency.id} is ${state}. See mesarch service status ${dependency.id}`;
     return [{ code: "dependency_unhealthy", message, indexes: [] }];

@@ -168,6 +168,14 @@ test("a caller who may not see the role gets neither its name nor its figures", 
   t.notRegex(JSON.stringify(waiting), /shop|1\.25/);
 });
 
+test("a dependency that waits for its turn causes no warning", async (t) => {
+  const { deploy, view } = start();
+  deploy({ id: "migrate", releaseStep: true });
+  deploy({ id: "api", dependencies: ["/migrate"] });
+  deploy({ dependencies: ["/api"] });
+  t.deepEqual((await view()).notices, []);
+});
+
 test("a dependency in trouble is named to callers who may see it", async (t) => {
   const { deploy, view } = start();
   deploy({ id: "db", cmd: "crash" });
