@@ -222,3 +222,14 @@ test("until the step has succeeded, the records look to release e87e5cc9 like a 
   finish(deploy(cluster, web(2, "migrate")), steps(cluster)[1]);
   t.deepEqual(stored(), ["done", []]);
 });
+
+test("a service on every host runs its step once, and keeps its instances if that fails", (t) => {
+  const everywhere = { instances: undefined, everyHost: true };
+  const cluster = deploy(new SimulatedCluster(2), web(1, "exit 0", everywhere));
+  t.deepEqual([steps(cluster).length, versions(cluster)], [1, "11"]);
+  deploy(cluster, web(2, "crash", everywhere));
+  cluster.addAgent();
+  cluster.run(6_000);
+  t.is(steps(cluster).length, 2);
+  t.regex(versions(cluster), /^11+$/);
+});

@@ -118,3 +118,12 @@ test("the time without a leader does not count", (t) => {
   cluster.run(15_000);
   t.is(cluster.service().rollout.state, "rolled_back");
 });
+
+test("a stateful service rolls back on its volumes", (t) => {
+  const stateful = { container: { volumes: [{ containerPath: "data", persistent: { size: 8 } }] } };
+  const cluster = serving(stateful);
+  const volumes = cluster.machine.queries.volumes("/web");
+  deploy(cluster, web("sick", { ...stateful, ...ROLLBACK }));
+  t.deepEqual(commands(cluster), ["v1", "v1"]);
+  t.deepEqual(cluster.machine.queries.volumes("/web"), volumes);
+});
