@@ -29,7 +29,7 @@ async function update(fields) {
   return lines.join("\n");
 }
 
-test("apply shows both streams of a failed step, and says that the old version serves", async (t) => {
+test("apply shows both streams of a failed step, and reports that the old version serves", async (t) => {
   t.regex(await update({ releaseStep: "crash" }), /stdout of the step\n.*stderr of the step[^]*conflict: .*earlier version keeps serving.*status 1$/);
 });
 

@@ -6,6 +6,7 @@ import { fileLayer, programLayer } from "../support/app-cluster/layers.ts";
 import { missingPostgres, postgresPrograms, pushPostgres } from "../support/app-cluster/postgres-image.ts";
 import { eventually } from "../support/eventually.ts";
 
+const Shop = { missing: AppCluster.missing ?? missingPostgres };
 const EXAMPLE = "/run/tests/examples/shop";
 const BACKUPS = "http://outside.example:8000";
 /** Replaces all instances together, to save time. */
@@ -36,7 +37,7 @@ async function pushImages(cluster) {
   }
 }
 
-test.skipIf(AppCluster.missing ?? missingPostgres)("the shop is deployed, migrated through failovers, rolled back and restored", async (t) => {
+test.skipIf(Shop.missing)("the shop is deployed, migrated through failovers, rolled back and restored", async (t) => {
   t.timeout(900_000);
   await using cluster = await AppCluster.start();
   await pushImages(cluster);

@@ -5,11 +5,13 @@ import { createServer } from "node:http";
 const files = new Map<string, Buffer>();
 
 export async function start(address: string, port: number): Promise<void> {
-  const server = createServer(async (request, response) => {
+  const server = createServer((request, response) => {
     const path = request.url!;
     if (request.method !== "PUT") return void response.writeHead(files.has(path) ? 200 : 404).end(files.get(path));
-    files.set(path, Buffer.concat(await request.toArray()));
-    response.writeHead(201).end();
+    void request.toArray().then((chunks) => {
+      files.set(path, Buffer.concat(chunks));
+      response.writeHead(201).end();
+    });
   });
   await once(server.listen(port, address), "listening");
 }

@@ -1,4 +1,4 @@
-/** Reads the fields that say what precedes a rollout, and how it ends. */
+/** Reads the release step of a definition, and its fields for failed rollouts. */
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { type App, isStateful, isStep, type ReleaseStep } from "./app.ts";
 import { limits } from "./limits.ts";
