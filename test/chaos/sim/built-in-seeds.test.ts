@@ -24,7 +24,7 @@ test.serial("I58: release steps start once through takeovers and a restore", asy
 });
 
 test.serial("I59 to I61: services and cron converge on a cluster that is full of batch tasks", async (t) => {
-  const { flaws, tested } = await judge(planOfSeed(3, "priorities"));
+  const { flaws, tested } = await judge(planOfSeed(15, "priorities"));
   t.deepEqual(flaws, []);
   for (const invariant of ["I59", "I60", "I61"]) t.true(tested[invariant] > 0, invariant);
 });
