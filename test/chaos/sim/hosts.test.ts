@@ -6,8 +6,8 @@ import { judge } from "../../../chaos/sim/judge.ts";
 import { Network } from "../../../chaos/sim/network.ts";
 import { SimProcess, VirtualTime } from "../../../chaos/sim/virtual-time.ts";
 
-/** 3 cuts the leader off, and 9 loses a host together with the leader and the active frameworks. */
-const SEEDS = [3, 9];
+/** 3 cuts the leader off, 5 stops surplus instances, and 9 loses a host together with the leader and the active frameworks. */
+const SEEDS = [3, 5, 9];
 
 test.serial("services keep all invariants while hosts are lost, and each invariant about hosts is tested", async (t) => {
   const results = [];
