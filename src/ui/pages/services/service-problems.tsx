@@ -1,4 +1,4 @@
-/** What is wrong with a service: the failure of its rollout, step or instance, why it is waiting, and its notices. */
+/** Shows the problems of a service: the failure of its rollout, step or instance, why it is waiting, and its notices. */
 import type { JSX } from "preact";
 import { instanceName } from "../../../core/model/task-name.ts";
 import type { ServiceReport } from "../../../frameworks/services/api/pages.ts";

@@ -15,7 +15,7 @@ interface Style {
 const SEQUENCE = /\^\[\[([\d;:?]{0,64})([A-Za-z])/g;
 /** By their bits for red (1), green (2) and blue (4). White is the colour of plain text. */
 const COLOURS = ["grey", "red", "green", "yellow", "blue", "magenta", "cyan", undefined];
-/** The rest of a text with more styles is shown without them. */
+/** Output beyond this many spans is shown without colours. */
 export const MAX_SPANS = 1_000;
 
 export function spansOf(text: string): Span[] {
