@@ -71,7 +71,7 @@ test.serial("a version that keeps failing ends apply with exit code 1, and the o
   t.is(code, 1);
   t.regex(err, /keeps failing; the earlier version keeps serving[^]*mesarch service rollback \/shop\/web/);
   t.deepEqual(await texts("web.shop"), ["one"]);
-  t.regex((await service("status", "shop/web")).out, /deploying[^]*last failure: .*TASK_FAILED[^]* ready /);
+  t.regex((await service("status", "shop/web")).out, /web: failing[^]*last failure: .*TASK_FAILED[^]* ready /);
   await eventually("the log of an attempt", async () => /^0 \| broken$/m.test((await service("logs", "shop/web", "--stderr")).out));
   t.is((await service("rollback", "shop/web")).code, 0);
 });
