@@ -7,11 +7,11 @@ import { entriesOf, type Keys, type Report } from "./report.ts";
 export function readNetwork(draft: Draft): void {
   const { keys, project, fields } = draft;
   const mode = keys.read("network_mode", (field) => readNetworkMode(draft, field));
-  draft.usesHostNetwork = mode === "host";
-  draft.isExclusive ||= draft.usesHostNetwork;
-  if (draft.usesHostNetwork) {
+  draft.isExclusive ||= mode === "host";
+  if (mode === "host" || mode === "none") {
+    draft.network = mode;
     fields["portDefinitions"] = [];
-    if (draft.kind === "replicated") draft.constraints.push(["hostname", "UNIQUE"]);
+    if (mode === "host" && draft.kind === "replicated") draft.constraints.push(["hostname", "UNIQUE"]);
   } else fields["networks"] = [{ name: project.network }];
   project.report.attempt(() => addAlias(draft, keys.self, draft.name));
   for (const key of ["container_name", "hostname"]) keys.read(key, (field) => field.isEmpty || addAlias(draft, field));

@@ -23,10 +23,10 @@ export function readPorts(draft: Draft): Pick<Port, "containerPort">[] {
   const explicit = fieldAt(keys.self, "x-mesarch.routes");
   // Even an empty list keeps labels from publishing anything.
   draft.fields["routes"] = [];
-  if (draft.usesHostNetwork || draft.kind === "step") {
+  if (draft.network !== "project" || draft.kind === "step") {
     if (explicit?.isEmpty === false)
-      project.report.refuse(explicit, "a release step or a service on the host's network cannot have routes", "Remove them.");
-    if (draft.usesHostNetwork) draft.notes.push("public: every port that it opens, on its host's addresses (network_mode: host)");
+      project.report.refuse(explicit, "a release step or a service with the network_mode host or none cannot have routes", "Remove them.");
+    if (draft.network === "host") draft.notes.push("public: every port that it opens, on its host's addresses (network_mode: host)");
     return [];
   }
   const numbers = [...new Set([...ports, ...exposed].flatMap(({ target, protocol }) => (protocol === "tcp" ? [target] : [])))].slice(0, limits.ports);

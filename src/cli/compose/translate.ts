@@ -79,7 +79,7 @@ export function translateCompose(input: ComposeInput): Translation {
     group: { id: `/${name}`, apps },
     secrets: project.secrets,
     httpPorts: project.httpPorts,
-    needsClusterNetwork: settings?.network === undefined && active.some((draft) => !draft.usesHostNetwork),
+    needsClusterNetwork: settings?.network === undefined && active.some((draft) => draft.network === "project"),
     notes: notesOf(all),
     warnings: describeProblems(report.warnings),
   };

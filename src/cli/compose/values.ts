@@ -22,9 +22,11 @@ export function readCount(field: Field): number {
   return field.integer({ max: 1_000_000 });
 }
 
-/** The part of an id for a Compose name, which may have capitals, dots and underscores. */
+/** The part of an id for a Compose name, which may have capitals, accents, dots and underscores. */
 export function idPartOf(name: string): string {
   return name
+    .normalize("NFD")
+    .replaceAll(/\p{M}/gu, "")
     .toLowerCase()
     .replaceAll(/[^a-z0-9]+/g, "-")
     .replaceAll(/^-|-$/g, "");

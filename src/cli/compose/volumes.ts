@@ -1,7 +1,6 @@
 /** Reads the `volumes` of a service. */
 import { posix } from "node:path";
 import { COPY_IMAGE_ANNOTATION } from "../../core/model/docker-annotations.ts";
-import type { Field } from "../../frameworks/common/documents/field.ts";
 import type { Draft } from "./draft.ts";
 import { addLocalFiles } from "./files.ts";
 import { type Mount, readMount } from "./mount.ts";

@@ -14,7 +14,7 @@ for (const [title, { files, web: expected }] of Object.entries(SAMPLES)) {
 }
 
 test("a project becomes a group on the cluster network, and keeps its names as aliases", (t) => {
-  const { apps, warnings } = translate(`name: My_Shop
+  const { apps, warnings } = translate(`name: My_Shöp
 services:
   My_DB: { image: a, container_name: pg, networks: { back: { aliases: [sql] } } }
   migrate: { image: a, restart: "no", links: ["My_DB:store"] }
@@ -45,6 +45,13 @@ test("ports are public only on request, and never those on loopback", (t) => {
   t.deepEqual(notes.join().match(/(?<=private: port )\S+/g), ["1", "2", "3", "443", "53/udp"]);
   const routed = translate(project(`${ports}, x-mesarch: { routes: [{ host: a.example }] }`), { publishes: true });
   t.deepEqual(routed.apps.web.routes, [{ host: "a.example", port: 3000 }]);
+});
+
+test("the network modes host and none need no cluster network, and get no routes", (t) => {
+  for (const [mode, parameters] of Object.entries({ host: [], none: ["network=none"] })) {
+    const { apps, needsClusterNetwork } = translate(project(`network_mode: ${mode}, ports: [81]`), { publishes: true });
+    t.deepEqual([needsClusterNetwork, apps.web.routes, parametersOf(apps.web)], [false, [], parameters]);
+  }
 });
 
 test("resources that a file does not state get defaults, which are printed", (t) => {
