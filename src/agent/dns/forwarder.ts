@@ -34,6 +34,8 @@ export interface ForwarderOptions {
   readonly onProblem: (error: unknown) => void;
 }
 
+/** They take over 10 s in all, so that a busy framework is not mistaken for a firewall. */
+const FIRST_CONTACT_TRIES = 4;
 const CHECK_MS = 2_000;
 /** Steps that start programs or resolve host names are repeated after this time, or when their input changes. */
 const RECHECK_MS = 60_000;
@@ -141,7 +143,9 @@ export class Forwarder {
     const { mode, signal } = this.#options;
     const state = this.#state;
     if (mode !== "host" && state.hasReachedServer !== true) {
-      const outcomes = await Promise.all(state.servers.map(({ ip, port, domains }) => probeZone(hostPort(ip, port), domains[0]!, signal)));
+      const outcomes = await Promise.all(
+        state.servers.map(({ ip, port, domains }) => probeZone(hostPort(ip, port), domains[0]!, signal, FIRST_CONTACT_TRIES)),
+      );
       signal.throwIfAborted();
       if (!outcomes.some(isResponse)) {
         throw new MesarchError("unavailable", "no DNS server of the services framework has responded to this host yet", {

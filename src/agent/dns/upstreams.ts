@@ -18,7 +18,7 @@ export function hostServers(resolvConf: string): string[] {
   return servers.length > 0 ? servers.slice(0, MAX_NAME_SERVERS) : [DEFAULT_SERVER];
 }
 
-/** Returns all servers if none responds. One that rejects the probe may still know internal names, so it is used with the later ones. */
+/** Returns all servers if all time out. One that rejects the probe may still know internal names, so it is used with the later ones. */
 export async function chooseUpstreams(servers: readonly string[], probe: (server: string) => Promise<string>): Promise<readonly string[]> {
   for (const [index, server] of servers.entries()) {
     const outcome = await probe(server);
@@ -35,9 +35,9 @@ export function isResponse(outcome: string): boolean {
 }
 
 /** Queries the SOA record of a zone. Returns "ok" or an error code of `node:dns`. */
-export async function probeZone(server: string, zone: string, signal?: AbortSignal): Promise<string> {
+export async function probeZone(server: string, zone: string, signal?: AbortSignal, tries: number = 2): Promise<string> {
   signal?.throwIfAborted();
-  const resolver = new Resolver({ timeout: 1_000, tries: 2 });
+  const resolver = new Resolver({ timeout: 1_000, tries });
   const cancel = (): void => resolver.cancel();
   signal?.addEventListener("abort", cancel);
   try {
