@@ -50,6 +50,7 @@ import { stores } from "./stores.ts";
 import { table } from "./table.ts";
 import { telemetry } from "./telemetry.ts";
 import { ui } from "./ui.ts";
+import { priorities } from "./priorities.ts";
 
 interface Entry {
   readonly run: Benchmark;
@@ -89,6 +90,7 @@ const benchmarks: Readonly<Record<string, Entry>> = {
   starts: { run: starts, profile: "cpu" },
   kinds: { run: kinds, profile: "cpu" },
   images: { run: images, profile: "cpu" },
+  priorities: { run: priorities, profile: "cpu", optional: true },
   scale: { run: scale, profile: "cpu", optional: true },
   growth: { run: growth, profile: "cpu", optional: true },
   nomad: { run: nomad, profile: "cpu", optional: true },
