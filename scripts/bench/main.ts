@@ -3,7 +3,7 @@
  *
  *     npm run bench -- [--only crash,launches] [--rounds N] [--quick] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]
  *
- * `--agents` sets the cluster sizes of `growth` and `reregister`, and the size of `scale`.
+ * `--agents` sets the cluster sizes of `growth` and `reregister`, and the size of `scale` and `priorities`.
  * `--quick` shortens `host-loss` to one round, and half a minute with busy cores.
  * `--against` measures the masters and agents of another, built checkout in turn with these, and prints ratios.
  * `--etcd-defaults` starts etcd without `--max-txn-ops`. With `--against`, both sides get the same etcd flags.

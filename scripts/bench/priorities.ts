@@ -1,8 +1,16 @@
 /** A cluster that batch tasks keep full: how long other tasks wait for room, and what making room costs. */
 import { setTimeout as delay } from "node:timers/promises";
-import { commandTask, connectScheduler, type Priority, type TaskChange, TaskState, TaskTracker, TrackerDriver, wasPreempted } from "../../src/sdk/index.ts";
-import { batchLatency } from "./batch-latency.ts";
-import type { Benchmark, BenchmarkContext, Findings } from "./benchmark.ts";
+import {
+  commandTask,
+  connectScheduler,
+  type Priority,
+  type TaskChange,
+  TaskState,
+  TaskTracker,
+  TrackerDriver,
+  wasPreempted,
+} from "../../src/sdk/index.ts";
+import type { BenchmarkContext, Findings } from "./benchmark.ts";
 import { BenchCluster } from "./cluster.ts";
 import { round, spread, summarize } from "./samples.ts";
 import { Simulated } from "./simulated.ts";
@@ -34,7 +42,9 @@ class BatchLoad {
     const { min, max } = BATCH_SECONDS;
     // Multiples of the golden ratio spread the durations evenly, and are the same in every run.
     const seconds = min + (max - min) * ((++this.#serial * 0.618034) % 1);
-    this.tracker.add(commandTask({ id: `batch-${this.#serial}`, command: `sleep ${seconds.toFixed(2)}`, cpus: 1, mem: 1_024, priority: "batch" }), { revive: false });
+    this.tracker.add(commandTask({ id: `batch-${this.#serial}`, command: `sleep ${seconds.toFixed(2)}`, cpus: 1, mem: 1_024, priority: "batch" }), {
+      revive: false,
+    });
   }
 
   onChange(change: TaskChange): void {
@@ -80,7 +90,7 @@ async function drive(cluster: BenchCluster, role: string, tracker: TaskTracker, 
   return { [Symbol.asyncDispose]: () => session.close().then(() => running) };
 }
 
-async function fullCluster(context: BenchmarkContext): Promise<Findings> {
+export async function priorities(context: BenchmarkContext): Promise<Findings> {
   const { progress, agents: [size = AGENTS] = [] } = context;
   const rounds = Math.min(context.rounds ?? ROUNDS, Math.ceil(size / 5));
   await using cluster = await BenchCluster.start(context);
@@ -92,7 +102,11 @@ async function fullCluster(context: BenchmarkContext): Promise<Findings> {
   stack.use(await drive(cluster, "prod", claimant.tracker, () => {}));
   for (let i = 0; i < size * CPUS + BACKLOG; i++) batch.add();
   batch.tracker.revive();
-  await agents.until(({ launches }) => launches >= size * CPUS, progress, () => `${agents.counts.launches} batch tasks launched`);
+  await agents.until(
+    ({ launches }) => launches >= size * CPUS,
+    progress,
+    () => `${agents.counts.launches} batch tasks launched`,
+  );
   progress("waiting until batch tasks begin to end");
   await delay(BATCH_SECONDS.min * 1_000);
 
@@ -109,10 +123,22 @@ async function fullCluster(context: BenchmarkContext): Promise<Findings> {
   return {
     report: { priorities: { agents: size, instance, whole, waitSeconds, usedPercent, lostPercent, preempted: batch.preempted } },
     lines: [
-      { name: "priorities: an instance of 2 cpus runs after", value: spread(instance), samples: rounds, goal: `≤ ${GOALS.startMs} ms`, met: instance.max <= GOALS.startMs },
+      {
+        name: "priorities: an instance of 2 cpus runs after",
+        value: spread(instance),
+        samples: rounds,
+        goal: `≤ ${GOALS.startMs} ms`,
+        met: instance.max <= GOALS.startMs,
+      },
       { name: "  a task for a whole agent, with preemption", value: spread(whole) },
       { name: "  the same without preemption", value: `${waitSeconds} s` },
-      { name: "priorities: cpus in use", value: `${usedPercent} %`, samples: shares.length, goal: `≥ ${GOALS.usedPercent} %`, met: usedPercent >= GOALS.usedPercent },
+      {
+        name: "priorities: cpus in use",
+        value: `${usedPercent} %`,
+        samples: shares.length,
+        goal: `≥ ${GOALS.usedPercent} %`,
+        met: usedPercent >= GOALS.usedPercent,
+      },
       { name: "  batch work lost to preemption", value: `${lostPercent} %, in ${batch.preempted} tasks` },
     ],
     conditions: [
@@ -121,8 +147,3 @@ async function fullCluster(context: BenchmarkContext): Promise<Findings> {
     ],
   };
 }
-
-export const priorities: Benchmark = async (context) => {
-  const [full, latency] = [await fullCluster(context), await batchLatency(context)];
-  return { ...latency, report: { ...full.report, ...latency.report }, lines: [...full.lines, ...latency.lines], conditions: [...full.conditions, ...latency.conditions] };
-};

@@ -69,7 +69,8 @@ export function planOfSeed(seed: number, kind: PlanKind = "mixed", durationMs?: 
   const plan = drawPlan(seed, durationMs);
   if (kind === "tasksOnly") return tasksOnly(plan);
   const isMixed = kind === "mixed" && seed >= FIRST_MIXED_SEED;
-  if (kind === "priorities" || (isMixed && seed % 8 === 1)) return seed % 3 === 0 ? withBatchLoad(withBuiltIn(plan)) : withClaimants(plan);
+  if (isMixed && seed % 8 === 1) return withClaimants(plan);
+  if (kind === "priorities") return seed % 3 === 0 ? withBatchLoad(withBuiltIn(plan)) : withClaimants(plan);
   if (kind === "hosts" || (isMixed && seed % 8 === 5)) return withHostEpisodes(plan);
   if (kind === "releases" || (isMixed && seed % 16 === 11)) return withReleases(withBuiltIn(plan));
   if (kind === "builtIn" || (isMixed && seed % 4 === 3)) return withBuiltIn(plan);

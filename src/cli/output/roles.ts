@@ -44,8 +44,8 @@ export const roles: Kind<RoleView> = {
     amountsColumn("RESERVED", (row) => row.reserved),
     amountsColumn("GUARANTEE", (row) => row.guarantees),
     amountsColumn("LIMIT", (row) => row.limits),
-    { header: "PRIORITY", value: (row) => row.priority ?? "normal" },
     amountsColumn("CONSUMED", (row) => row.consumed, true),
     amountsColumn("OFFERED", (row) => row.offered, true),
+    { header: "PRIORITY", value: (row) => row.priority ?? "normal", wide: true },
   ],
 };

@@ -16,7 +16,19 @@ export interface PlacementRules {
   readonly instances?: number;
 }
 
-export function claimTerms({ principal, constraints, localRegion, networks, maintenanceLeadMs, spreads, instances = 0 }: PlacementRules): TaskClaim {
+/** Any four patterns are within the masters' limit for a claim. Measuring more would mean compiling them outside their owner's budget. */
+const MAX_PATTERNS = 4;
+
+export function claimTerms({
+  principal,
+  constraints,
+  localRegion,
+  networks,
+  maintenanceLeadMs,
+  spreads,
+  instances = 0,
+}: PlacementRules): TaskClaim | undefined {
+  if (constraints.filter(({ operator }) => operator.endsWith("LIKE")).length > MAX_PATTERNS) return undefined;
   const required = [
     ...constraints.flatMap((each) => conditionsOf(each, spreads?.get(each.field) ?? new Map(), instances)),
     ...networkConditions(networks),

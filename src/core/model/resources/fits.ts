@@ -92,7 +92,9 @@ export function intersection(available: Resources, wanted: Resources): Resources
   return Resources.of(
     wanted.entries.flatMap((entry) => {
       const source = sources.get(identityText(entry));
-      return source?.kind === entry.kind ? [commonPart(source, entry)] : [];
+      if (source?.kind !== entry.kind) return [];
+      // A volume may have been resized, and cannot be divided.
+      return entry.traits?.indivisible === true && source.value !== entry.value ? [] : [commonPart(source, entry)];
     }),
   );
 }

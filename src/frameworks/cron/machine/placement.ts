@@ -33,7 +33,7 @@ export function demandOf(state: State, spec: JobSpec, now: number): Demand {
 }
 
 /** The same rules as a claim. */
-export function claimOf({ localRegion }: State, spec: JobSpec, principal: string): TaskClaim {
+export function claimOf({ localRegion }: State, spec: JobSpec, principal: string): TaskClaim | undefined {
   return claimTerms({ principal, constraints: constraintsOf(spec), localRegion, networks: spec.container?.networkInfos, maintenanceLeadMs: 0 });
 }
 
