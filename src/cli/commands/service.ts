@@ -19,7 +19,7 @@ import { readInput } from "../input-file.ts";
 import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
 import type { PreparedFiles } from "../services/apply-files.ts";
-import { noteWaits, troubleOutput } from "../services/causes.ts";
+import { noteWaits, failureOutput } from "../services/causes.ts";
 import { chooseInstance } from "../services/choose-instance.ts";
 import { defineEventsCommand } from "../services/events.ts";
 import { type FileFlags, withFileOptions } from "../services/file-options.ts";
@@ -92,7 +92,7 @@ export const define: Define = (command, io) => {
   clientCommand(status).action((id: string) =>
     withClient(status, io, async (client) => {
       const found = await details(client, id);
-      if (isForPeople(client)) io.stdout.write(statusText(found, await troubleOutput(client, found)));
+      if (isForPeople(client)) io.stdout.write(statusText(found, await failureOutput(client, found)));
       else await client.document({ kind: "Service", ...found });
     }),
   );

@@ -11,7 +11,7 @@ import { waitLine } from "./views.ts";
 const MAX_NAMED = 20;
 
 /** The last output of an instance whose check fails, or else of the last failure. */
-export async function troubleOutput({ operator }: Client, { instances, lastFailure, health, runVersion }: ServiceDetails): Promise<string[]> {
+export async function failureOutput({ operator }: Client, { instances, lastFailure, health, runVersion }: ServiceDetails): Promise<string[]> {
   const unready = instances.find(({ checks = [], stopReason }) => stopReason === undefined && checks.some(({ isPassing }) => !isPassing));
   const isCurrent = lastFailure !== undefined && lastFailure.version >= runVersion;
   const task = unready ?? (isCurrent || health?.state === "failing" ? lastFailure : undefined);

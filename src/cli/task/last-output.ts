@@ -1,6 +1,7 @@
 /** Reads the end of a task's output from its agent, which decides whether the caller may read it. */
 import { excerptsOf, LAST_OUTPUT_BYTES, type OutputExcerpt, type OutputStream } from "../../core/model/last-output.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
+import { scaled } from "../../util/async/timeout.ts";
 
 type LogSource = Pick<OperatorClient, "logs">;
 
@@ -22,7 +23,7 @@ async function readEnd(operator: LogSource, taskId: string, stream: OutputStream
   const parts: Uint8Array[] = [];
   let bytes = 0;
   try {
-    for await (const { data } of operator.logs(taskId, { stream, offset: -LAST_OUTPUT_BYTES, timeoutMs: TIMEOUT_MS })) {
+    for await (const { data } of operator.logs(taskId, { stream, offset: -LAST_OUTPUT_BYTES, timeoutMs: scaled(TIMEOUT_MS) })) {
       parts.push(data);
       bytes += data.length;
       if (bytes >= LAST_OUTPUT_BYTES) break;

@@ -1,5 +1,5 @@
 /**
- * Says why a running task does not become healthy, from the first failure on (7.7). Mesos sends no update during the grace period, so
+ * Reports why a running task does not become healthy, from the first failure on (7.7). Mesos sends no update during the grace period, so
  * only tasks with `DIAGNOSE_LABEL` get these status labels.
  */
 import type { Label, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";

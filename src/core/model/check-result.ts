@@ -1,4 +1,4 @@
-/** Names a check with its result, such as `GET /health: 404`. `result` is a word, or the value of `HEALTH_FAILURE_LABEL`. */
+/** Names a check with its result, such as `GET /health: 404`. `result` is "passed", "failed", or the value of `HEALTH_FAILURE_LABEL`. */
 export function checkResultText({ path, command }: { readonly path?: string | undefined; readonly command?: unknown }, result: string): string {
   if (command !== undefined) return `command: ${Number.isInteger(Number(result)) ? "exit status " : ""}${result}`;
   return `${path === undefined ? "TCP" : `GET ${path}`}: ${result}`;

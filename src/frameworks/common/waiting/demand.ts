@@ -1,4 +1,4 @@
-/** What a task needs from an agent, and what keeps an agent from providing it. */
+/** Compares the needs of a task with the resources of one agent. */
 import { assign, generalPurpose } from "../../../core/model/resources/fits.ts";
 import { pairsOf } from "../../../core/model/resources/ranges.ts";
 import { isRevocable } from "../../../core/model/resources/resource-traits.ts";
@@ -34,7 +34,7 @@ export interface Obstacle {
   readonly subject?: string;
   readonly needed?: number;
   readonly available?: number;
-  /** What this agent has instead, such as its range of ports. */
+  /** This agent's own value, such as its range of ports. */
   readonly example?: string | undefined;
   /** For a constraint that depends on where the other instances run. */
   readonly isAboutSiblings?: boolean;

@@ -122,7 +122,7 @@ function causeOf(group: readonly Obstacle[], largest: string, showsAmounts: bool
   return { code, agents: group.length, message, remedy };
 }
 
-/** What is needed is rounded up and what is there is rounded down, so that the two never look equal. */
+/** Needed amounts are rounded up and available ones down, so that the two never look equal. */
 function amountText(name: string, thousandths: number, round: (value: number) => number = Math.floor): string {
   const amount = thousandths / THOUSANDTHS;
   if (name !== "mem" && name !== "disk") return String(amount);

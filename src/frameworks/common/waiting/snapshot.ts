@@ -2,6 +2,7 @@
 import { NO_NETWORK_ATTRIBUTE } from "../../../core/model/cluster-network.ts";
 import { Resources } from "../../../core/model/resources/resources.ts";
 import { type AgentView, type Clock, type Offer, type OperatorClient, type QuotaView, type Resource, Value_Type } from "../../../sdk/index.ts";
+import { scaled } from "../../../util/async/timeout.ts";
 
 export interface AgentSnapshot {
   readonly id: string;
@@ -31,7 +32,7 @@ const NO_NETWORK = { name: NO_NETWORK_ATTRIBUTE, type: Value_Type.TEXT, text: { 
 
 /** Quota and maintenance windows are left out if they cannot be read, for example because an ACL hides them. */
 export async function readSnapshot(source: Source, signal?: AbortSignal): Promise<ClusterSnapshot> {
-  const options = { signal, timeoutMs: TIMEOUT_MS };
+  const options = { signal, timeoutMs: scaled(TIMEOUT_MS) };
   const quotas = source.quotas(options).catch(() => []);
   const agents: AgentSnapshot[] = [];
   let windows: Map<string, Offer["unavailability"]> | undefined;

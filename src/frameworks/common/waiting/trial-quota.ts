@@ -14,7 +14,7 @@ const CLUSTER = "";
 export class TrialQuota {
   readonly #snapshot: ClusterSnapshot;
   readonly #byRole: ReadonlyMap<string, QuotaView>;
-  /** What the trial has placed, by role and resource name. */
+  /** The amounts that the trial has placed, by role and resource name. */
   readonly #added: Map<string, number> = new Map();
   /** By resource name: the free unreserved amount of the active agents, before the trial. */
   readonly #unused: Map<string, number> = new Map();

@@ -29,7 +29,7 @@ export async function explainJobs<View extends JobView>({ cron, cluster }: ApiCo
   return views.map((view) => explained.get(view) ?? view);
 }
 
-/** What other tasks use now is ignored, because they may have ended when the job is due. */
+/** Running tasks are ignored, because they may have ended when the job is due. */
 export async function placementWarnings({ cron, cluster }: ApiContext, user: User, name: string): Promise<string[]> {
   const spec = cron.view(name)?.spec;
   const snapshot = await cluster.read();

@@ -11,7 +11,7 @@ const BY_EXIT_STATUS: ReadonlyMap<number | undefined, string> = new Map([
   [127, "Correct the program's name, or install it on the host or in the image."],
 ]);
 
-/** `error` is set if the task could not be built. Returns undefined if only the program's output can tell. */
+/** `error` is set if the task could not be built. Returns undefined if only the program's output shows the cause. */
 export function failureRemedy(app: App, status: TaskStatus | undefined, error: unknown): string | undefined {
   if (status === undefined) return error instanceof MesarchError ? error.remedy : undefined;
   if (status.state === TaskState.TASK_FINISHED) {

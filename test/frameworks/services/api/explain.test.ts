@@ -176,7 +176,7 @@ test("a dependency that waits for its turn causes no warning", async (t) => {
   t.deepEqual((await view()).notices, []);
 });
 
-test("a dependency in trouble is named to callers who may see it", async (t) => {
+test("an unhealthy dependency is named to callers who may see it", async (t) => {
   const { deploy, view } = start();
   deploy({ id: "db", cmd: "crash" });
   deploy({ dependencies: ["/db"] }, { owner: { principal: "bob" } });
