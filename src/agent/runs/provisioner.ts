@@ -12,6 +12,8 @@ import { nameRequestOf, withNames } from "./container-names.ts";
 import type { Preparation } from "./preparation/pipeline.ts";
 import { asContainer, imageOf, imageVolumesOf, isContainer, type Isolation } from "./run-container.ts";
 
+const IMAGES = "container images, for which it must run as root on Linux, with runc and containerd";
+
 export interface ProvisionerOptions {
   /** If absent, tasks that need an image are rejected. */
   readonly images?: Images | undefined;
@@ -57,7 +59,7 @@ export class Provisioner {
     const image = containerRequest.container && imageOf(containerRequest.container);
     const volumes = containerRequest.container === undefined ? [] : imageVolumesOf(containerRequest.container);
     if (image === undefined && volumes.length === 0) return preparation;
-    if (images === undefined) throw unsupported("container images");
+    if (images === undefined) throw unsupported(IMAGES);
     const access = { ...(await this.#restriction(spec)), ...(containerRequest.command.uris.length > 0 && { sandbox: spec.sandbox }) };
     const root = image && (await images.rootFor(spec.runId, { ...image, ...access }, signal));
     const imageVolumes = [];
@@ -117,7 +119,7 @@ export class Provisioner {
   async #restriction({ grant, user = "" }: RunSpec): Promise<{ readonly user?: UserIds }> {
     const { findUser } = this.#options;
     if (grant === undefined) return {};
-    if (findUser === undefined) throw unsupported("container images");
+    if (findUser === undefined) throw unsupported(IMAGES);
     return { user: await findUser(splitUser(user).name) };
   }
 
