@@ -93,3 +93,8 @@ step("a tenant is told to name a role, and then owns the image's files in its vo
   await sh(`${apply} shop/role.yaml`);
   t.is(await inside("ads/my-db", "stat -c %u /var/lib/db/log; cat /var/lib/db/log"), `${await sh("id -u mesarch-t-ads")}\nimage\nstart`);
 });
+
+step("without the cluster network, a Compose file is refused with the command that enables it", async (t) => {
+  await sh("mesarch network disable --yes");
+  await t.throwsAsync(sh("mesarch service apply shop/compose.yaml"), { message: /needs the cluster network.*mesarch network enable/s });
+});

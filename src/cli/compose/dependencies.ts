@@ -7,7 +7,7 @@ import { entriesOf } from "./report.ts";
 import { idPartOf } from "./values.ts";
 
 type Drafts = ReadonlyMap<string, Draft>;
-/** The services that one service depends on, each with the place that says so. */
+/** The services that one service depends on, each with the field that declares it. */
 type Edges = Map<Draft, Field>;
 
 /** `drafts` has the services of the active profiles. Those whose completion is awaited become release steps. */

@@ -1,4 +1,4 @@
-/** What the readers of a project's services share, and the definition that they complete for each service. */
+/** The shared state of a translation, and the definition that its readers complete for each service. */
 import { parseDockerParameters } from "../../core/validation/docker/parameters.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import type { Image, MountedFile, Volume } from "../../frameworks/services/definitions/app.ts";

@@ -10,7 +10,7 @@ import type { Draft } from "./draft.ts";
 import { type ComposePort, readPort } from "./ports.ts";
 import { idPartOf } from "./values.ts";
 
-/** A Compose file does not say which ports speak HTTP. These get an http URL, and on a local cluster a name below `localhost`. */
+/** A Compose file does not state which ports carry HTTP. These get an http URL, and on a local cluster a name below `localhost`. */
 const USUAL_HTTP_PORTS: readonly number[] = [80, 3000, 4000, 5000, 8000, 8080];
 /** Many files publish 8080, but on the hosts of the ingress that port belongs to the services framework. */
 const API_PORT = { taken: 8080, replacement: 18_080 } as const;

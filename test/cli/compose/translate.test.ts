@@ -150,7 +150,7 @@ const REFUSALS = [
   ["init: true }\n  WEB: { image: a", /same id as web/],
 ];
 
-test("what cannot work is refused with its reason", (t) => {
+test("a key that cannot work is refused with its reason", (t) => {
   for (const [keys, message] of REFUSALS) {
     t.throws(() => translate({ "compose.yaml": project(keys, "volumes: { a: }"), big: "x".repeat(60_000) }), { code: "invalid", message }, keys);
   }
