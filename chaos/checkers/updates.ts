@@ -100,12 +100,12 @@ function repetitions(evidence: Evidence): Verdict {
       tally.violated(`update ${uuid} of ${task} was ${known.value.state} first, and ${state} when it was told again`, known, event);
     }
   }
-  for (const launch of evidence.registry.launches.values()) writtenOnce(tally, launch);
+  for (const launch of evidence.registry.launches.values()) writtenOnce(tally, evidence, launch);
   return tally.verdict();
 }
 
 /** One write for each update, and one end, of all that was not undone. */
-function writtenOnce(tally: Tally, { task, versions: all }: Launch): void {
+function writtenOnce(tally: Tally, evidence: Evidence, { task, versions: all }: Launch): void {
   const versions = lasting(all);
   const written = new Map<string, HistoryEvent>();
   for (const [index, { row, past, commit }] of versions.entries()) {
@@ -120,6 +120,9 @@ function writtenOnce(tally: Tally, { task, versions: all }: Launch): void {
       if (known !== undefined) tally.violated(`update ${row.uuid} of ${task} was written twice`, known, commit);
       written.set(row.uuid, commit);
     } else if (!row.settled && (row.seq !== before.row.seq || row.state !== before.row.state) && !isCaughtUp(all, versions[index]!)) {
+      // A row that the restore left as it was also takes over its agent's state (13.2).
+      const isAfterRestore = evidence.of("restored").some(({ seq }) => before.commit.seq < seq && seq < commit.seq);
+      if (isAfterRestore && row.seq === before.row.seq) continue;
       tally.violated(`the row of ${task} changed with an update it had already`, before.commit, commit);
     } else if (!row.killed && JSON.stringify(row) === JSON.stringify(before.row)) {
       tally.violated(`the row of ${task} was written again as it was`, before.commit, commit);

@@ -259,3 +259,11 @@ test("complaints: a wrong backup excuses only later errors about that backup", (
   rejected(t, logged(calm(), "etcd was set back").fault("mistakeBackup"), "complaints", /set back/);
   rejected(t, logged(calm().fault("mistakeBackup"), "assertion failed"), "complaints", /assertion failed/);
 });
+
+test("I18: a row changes its state without an update only once after a restore", (t) => {
+  const restore = (story: Story): Story => story.restored(story.revision);
+  const catchUp = (story: Story): Story => story.row("t1", { state: "TASK_KILLING" });
+  exempt(t, catchUp(restore(calm().running("t1"))), "I18");
+  rejected(t, catchUp(calm().running("t1")), "I18", /had already/);
+  rejected(t, catchUp(restore(calm().running("t1"))).row("t1", { state: "TASK_KILLED" }), "I18", /had already/);
+});
