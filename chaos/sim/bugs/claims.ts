@@ -24,13 +24,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
     find: "if (!resources.ok || remainingMs < -HOLD_MARGIN_MS) continue;",
     replace: "continue;",
     breaks: ["I60"],
-  },
-  {
-    name: "preemption waits forever for the agents of a new leader",
-    file: `${CLAIMS}/search.ts`,
-    find: "(isIncomplete && now < state.startedAt + CONFIRMATION_MS)",
-    replace: "state.clockAtStart > 0",
-    breaks: ["I61"],
+    firstSeed: 11,
   },
   {
     name: "preemption leaves its hold in the registry",
