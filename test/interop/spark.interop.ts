@@ -9,6 +9,7 @@ import { ownCluster } from "../e2e/own-cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { hasProgram } from "../support/host-programs.ts";
 import type { Member, ProcessCluster } from "../support/process-cluster.ts";
+import { startServices } from "../support/web-service.ts";
 import { ClientProgram } from "./client-program.ts";
 import { missingPrerequisites, Java } from "./host.ts";
 
@@ -104,15 +105,19 @@ interface Submission {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Submits the jobs, injects the fault that each is named after while its tasks run, and checks the results. */
-async function runJobs(t: ExecutionContext, site: Site, { master, jobs, settings, env }: Submission): Promise<ClientProgram> {
-  const directory = mkdtempSync(join(site.cluster.directory, "spark-"));
+function submit(t: ExecutionContext, directory: string, { master, jobs, settings, env }: Submission): ClientProgram {
   const all = { ...SETTINGS, "spark.local.dir": directory, ...settings };
   const flags = Object.entries(all).flatMap(([name, value]) => ["--conf", `${name}=${value}`]);
   const command = [join(SPARK_HOME, "bin/spark-submit"), "--master", master, ...flags, JOB, directory, TEXTS.join(","), ...jobs];
-  const program = new ClientProgram(t, command, { ...ENV, ...env });
+  return new ClientProgram(t, command, { ...ENV, ...env });
+}
+
+/** Submits the jobs, injects the fault that each is named after while its tasks run, and checks the results. */
+async function runJobs(t: ExecutionContext, site: Site, submission: Submission): Promise<ClientProgram> {
+  const directory = mkdtempSync(join(site.cluster.directory, "spark-"));
+  const program = submit(t, directory, submission);
   const sandboxes = new Set<string>();
-  for (const job of jobs) {
+  for (const job of submission.jobs) {
     const [kind, fault] = job.split("-") as [string, string];
     const read = (suffix: string): string => readFileSync(join(directory, `${job}.${suffix}`), "utf8");
     const starts = (): string[][] =>
@@ -191,6 +196,27 @@ test.serial.skipIf(Spark.missing)("Spark's dispatcher runs a job in cluster mode
   };
   t.is(await eventually("the job's driver ends", driverState, STEP_TIMEOUT_MS), TaskState.TASK_FINISHED);
   t.is((await frameworkStates(site)).length, 2, "the dispatcher and the job each kept one framework id");
+});
+
+test.serial.skipIf(Spark.missing)("Spark in a batch role makes room for a service, and its result stays exact", async (t) => {
+  const site = await plainCluster(t);
+  const { cluster } = site;
+  await startServices(cluster);
+  t.like(await cluster.command("role", "priority", "spark", "batch"), { code: 0 });
+  const directory = mkdtempSync(join(cluster.directory, "spark-"));
+  const file = (suffix) => join(directory, `sum-batch.${suffix}`);
+  const starts = () => readFileSync(file("starts"), "utf8").trim().split("\n").length;
+  // Two executors fill the agent.
+  const settings = { "spark.mesos.role": "spark", "spark.cores.max": 4, "spark.executor.cores": 2, "spark.task.maxFailures": 4 };
+  const program = submit(t, directory, { master: await leaderUrl(site), jobs: ["sum-batch"], settings });
+  await eventually("all partitions start", () => starts() === PARTITIONS.length, STEP_TIMEOUT_MS);
+
+  writeFileSync(join(directory, "web.json"), JSON.stringify({ id: "web", cpus: 1, cmd: "exec sleep 100000" }));
+  t.like(await cluster.command("service", "apply", join(directory, "web.json")), { code: 0 });
+  writeFileSync(file("go"), "");
+  t.like(await program.exited, { code: 0 });
+  t.is(JSON.parse(readFileSync(file("result"), "utf8")), SUM_OF_SQUARES);
+  t.true(starts() > PARTITIONS.length, "Spark repeated the work of the preempted executor");
 });
 
 test.serial.skipIf(Spark.missing)("the spark-submit command in docs/frameworks.md computes pi", async (t) => {
