@@ -28,7 +28,7 @@ const CLIENT = `(async () => {
 })()`;
 const NODE_TASK = ["--cpus=1", "--mem=256", "--", process.execPath, "-e"];
 
-export const batchLatency: Benchmark = async ({ rounds = ROUNDS, progress }) => {
+export const batchLatency: Benchmark = async ({ progress }) => {
   const [port] = await freePorts(1);
   const resources = `cpus:${BUSY_TASKS + 2};mem:${BUSY_TASKS * 32 + 512};ports:[${port}-${port}]`;
   await using cluster = await ProcessCluster.start({ masters: 1, agents: 1, etcd: { members: 1 }, resources });
@@ -36,9 +36,9 @@ export const batchLatency: Benchmark = async ({ rounds = ROUNDS, progress }) => 
   await mesarch(cluster, "run", "-d", "--port=auto", ...NODE_TASK, SERVER);
   await eventually("the server listens", async () => (await fetch(url)).ok);
   const samples: Record<"none" | "batch" | "normal", number[]> = { none: [], batch: [], normal: [] };
-  for (let round = 1; round <= rounds; round += 1) {
+  for (let round = 1; round <= ROUNDS; round += 1) {
     for (const [load, times] of Object.entries(samples)) {
-      progress(`round ${round} of ${rounds}, load: ${load}`);
+      progress(`round ${round} of ${ROUNDS}, load: ${load}`);
       const frameworkId = load === "none" ? undefined : await startLoad(cluster, load);
       times.push(...(JSON.parse(await mesarch(cluster, "run", ...NODE_TASK, CLIENT, url)) as number[]));
       if (frameworkId !== undefined) await mesarch(cluster, "framework", "teardown", frameworkId, "--yes");

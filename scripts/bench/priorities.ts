@@ -10,6 +10,7 @@ import {
   TrackerDriver,
   wasPreempted,
 } from "../../src/sdk/index.ts";
+import { batchLatency } from "./batch-latency.ts";
 import type { BenchmarkContext, Findings } from "./benchmark.ts";
 import { BenchCluster } from "./cluster.ts";
 import { round, spread, summarize } from "./samples.ts";
@@ -91,6 +92,15 @@ async function drive(cluster: BenchCluster, role: string, tracker: TaskTracker, 
 }
 
 export async function priorities(context: BenchmarkContext): Promise<Findings> {
+  const [full, latency] = [await fullCluster(context), await batchLatency(context)];
+  return {
+    report: { ...full.report, ...latency.report },
+    lines: [...full.lines, ...latency.lines],
+    conditions: [...full.conditions, ...latency.conditions],
+  };
+}
+
+async function fullCluster(context: BenchmarkContext): Promise<Findings> {
   const { progress, agents: [size = AGENTS] = [] } = context;
   const rounds = Math.min(context.rounds ?? ROUNDS, Math.ceil(size / 5));
   await using cluster = await BenchCluster.start(context);
