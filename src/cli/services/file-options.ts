@@ -1,4 +1,4 @@
-/** The options that say how `mesarch service apply` and `convert` read their files. */
+/** The options that determine how `mesarch service apply` and `convert` read their files. */
 import type { Command } from "commander";
 
 export interface FileFlags {

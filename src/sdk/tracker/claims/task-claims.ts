@@ -124,7 +124,8 @@ export class TaskClaims {
     const earlier = new Map(this.#entries.map((entry) => [entry.queue, entry]));
     const entries: Entry[] = [];
     let size = 0;
-    for (const queue of roundRobin(Array.from(this.#waiting.queuesByOwner(), byUrgency)).take(MAX_EXAMINED_QUEUES)) {
+    const byOwner: SimilarTasks[][] = Array.from(this.#waiting.queuesByOwner(), byUrgency);
+    for (const queue of roundRobin<SimilarTasks>(byOwner).take(MAX_EXAMINED_QUEUES)) {
       const isChoosing = !earlier.has(queue) && Math.abs(now - (queue.passedAt ?? -Infinity)) < CHOOSING_MS;
       if (isChoosing) this.invalidate();
       const entry = isChoosing ? undefined : this.#entryFor(queue, earlier.get(queue));
