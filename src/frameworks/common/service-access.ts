@@ -1,6 +1,8 @@
 /** The request with which cron gets a job's secrets and short names from the services framework. */
 
 export const SERVICE_ACCESS_PATH = "/mesarch/v1/job-access";
+/** The request must have this header. Browsers do not let a page set one that begins with `Sec-`. */
+export const CLIENT_HEADER = "sec-mesarch-client";
 export const MAX_JOB_SECRETS = 64;
 
 export interface AccessRequest {

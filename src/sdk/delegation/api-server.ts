@@ -74,7 +74,7 @@ const BODY_BYTES = 64 * 1024 * 1024;
 const RECHECK_MS = 2_000;
 /** A connection that sends nothing is closed after this long. */
 const HEADERS_MS = 10_000;
-const FORWARDED_REQUEST_HEADERS = ["accept", "content-type", "idempotency-key", "traceparent", "tracestate"];
+const FORWARDED_REQUEST_HEADERS = ["accept", "content-type", "idempotency-key", "sec-mesarch-client", "traceparent", "tracestate"];
 const SAFE_HEADERS = { "content-type": "application/json; charset=utf-8", "x-content-type-options": "nosniff", "cache-control": "no-store" };
 
 /** Browser credentials are not allowed, because a browser would send its user's certificate or password for any page of that origin. */

@@ -3,13 +3,13 @@ import { type ApiRequest, type ApiResponse, MesarchError, type User } from "../.
 import { Field, type Fields } from "../../common/documents/field.ts";
 import { parseDocumentInSteps } from "../../common/documents/parse.ts";
 import { json } from "../../common/routes.ts";
-import { type AccessRequest, MAX_JOB_SECRETS } from "../../common/service-access.ts";
+import { type AccessRequest, CLIENT_HEADER, MAX_JOB_SECRETS } from "../../common/service-access.ts";
 import { inTurns } from "../../common/turns.ts";
 import { readId, ROOT } from "../definitions/ids.ts";
 import { type ApiContext, isAdmin } from "./access.ts";
 
-export async function jobAccess(context: ApiContext, { user, body }: ApiRequest): Promise<ApiResponse> {
-  if (!(await isCron(context, user))) {
+export async function jobAccess(context: ApiContext, { user, headers, body }: ApiRequest): Promise<ApiResponse> {
+  if (headers[CLIENT_HEADER] === undefined || !(await isCron(context, user))) {
     throw new MesarchError("refused", "only the cron framework may read secrets for its jobs", {
       remedy: "Run cron as the principal that --trusted-frameworks binds to it.",
     });
