@@ -154,7 +154,7 @@ async function scaled(context: ApiContext, { user }: ApiRequest, group: string, 
   const apps = services.map(({ app }): App => ({ ...app, instances: Math.min(Math.ceil(app.instances * factor), app.everyHost ? 1 : Infinity) }));
   if (apps.some(({ instances }) => instances > limits.instances))
     throw new MesarchError("invalid", `a service may have ${limits.instances} instances`);
-  return { apps, groups: [] };
+  return { apps, groups: [], scalings: new Set(apps.map(({ id }) => id)) };
 }
 
 async function removeGroup(context: ApiContext, request: ApiRequest, name: string): Promise<ApiResponse> {

@@ -18,6 +18,8 @@ export interface Definitions {
   readonly groups: readonly GroupUpdate[];
   /** The ids of the apps that return to a stored version. */
   readonly rollbacks?: ReadonlySet<string>;
+  /** The ids of the apps for which the request gives only a number of instances. That resumes no rollout, even if the number is unchanged. */
+  readonly scalings?: ReadonlySet<string>;
 }
 
 const GROUP_LISTS = ["apps", "groups", "dependencies"] as const;
@@ -60,7 +62,7 @@ export function* readDefinitionsInSteps(
     if (kind === "group") yield* reader.group(named, options.base ?? ROOT);
     else yield* reader.app(named, options.base ?? ROOT);
   }
-  return { apps: reader.apps, groups: reader.groups, rollbacks: reader.rollbacks, warnings: root.warnings };
+  return { apps: reader.apps, groups: reader.groups, rollbacks: reader.rollbacks, scalings: reader.scalings, warnings: root.warnings };
 }
 
 /** Removes the wrapper of a saved response, `{"app": …}`. */
@@ -88,6 +90,10 @@ function requestedVersion(field: Field, { versions }: History): App | undefined 
   return found?.app ?? first[1].refuse("is not a stored version of the service", "Use one that GET /v2/apps/ID/versions lists.");
 }
 
+function hasOnlyInstances(field: Field): boolean {
+  return field.has("instances") && field.entries(limits.entries).every(([name]) => name === "id" || name === "instances");
+}
+
 /** In a partial update, a field on the left replaces the current value of those on the right, which are other forms of it. */
 const REPLACES: Readonly<Record<string, readonly string[]>> = {
   cmd: ["args"],
@@ -101,6 +107,7 @@ class DefinitionsReader {
   readonly apps: App[] = [];
   readonly groups: GroupUpdate[] = [];
   readonly rollbacks = new Set<string>();
+  readonly scalings = new Set<string>();
   readonly #ids = new Set<string>();
   readonly #options: ReadOptions;
 
@@ -116,6 +123,7 @@ class DefinitionsReader {
     const history = (id === undefined ? undefined : this.#options.history?.(id)) ?? NO_HISTORY;
     const earlier = current && requestedVersion(field, history);
     if (earlier !== undefined) this.rollbacks.add(earlier.id);
+    if (current !== undefined && hasOnlyInstances(field)) this.scalings.add(current.id);
     const app = earlier ?? readSavedApp(field, history, (each) => readApp(this.#overlay(each, current), base));
     this.#register(field, app.id, base);
     // A client that only edits a stored definition, such as an autoscaler, does not publish it by the labels that it already had.

@@ -20,14 +20,14 @@ export interface ApplyOptions extends ChangeOptions {
   readonly createOnly?: boolean | undefined;
 }
 
-export function apply(state: State, { apps, groups, rollbacks }: Definitions, options: ApplyOptions): ChangeResult {
+export function apply(state: State, { apps, groups, rollbacks, scalings }: Definitions, options: ApplyOptions): ChangeResult {
   const taken = options.createOnly === true ? [...apps, ...groups].find(({ id }) => id !== ROOT && state.tree.has(id)) : undefined;
   if (taken !== undefined) throw new MesarchError("conflict", `${taken.id} already exists`, { remedy: "Update it, or use another id." });
   const listed = new Set([...apps, ...groups].flatMap(({ id }) => [id, ...ancestorsOf(id)]));
   const below = groups.flatMap((group) => replacedChildren(state, group, listed, options)).flatMap((id) => [...state.tree.subtree(id)]);
   const removal = removalOf(state, new Set(below).difference(listed));
   const editOf = (app: App): Edit =>
-    repeatedEdit(state, app.id, options) ?? { id: app.id, app, resumes: true, isRollback: rollbacks?.has(app.id) === true };
+    repeatedEdit(state, app.id, options) ?? { id: app.id, app, resumes: scalings?.has(app.id) !== true, isRollback: rollbacks?.has(app.id) === true };
   const edits = [...apps.map(editOf), ...removal.edits];
   const defined = groups.map(({ id, dependencies, omitted = [] }): [string, Group | undefined] => {
     const kept = omitted.includes("dependencies") && options.prune !== true ? state.groups.get(id)?.dependencies : undefined;
