@@ -1,8 +1,9 @@
 import test from "ava";
+import { stepAppOf } from "../../../src/frameworks/services/launch/release-step.ts";
 import { endDeployment, remove, restart, rollback, scale } from "../../../src/frameworks/services/machine/commands.ts";
 import { putSecret, removeSecret } from "../../../src/frameworks/services/machine/secrets.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
-import { definitions } from "./definitions.ts";
+import { app, definitions } from "./definitions.ts";
 import { SimulatedCluster } from "./driver.ts";
 
 const FORCE = { force: true };
@@ -232,4 +233,24 @@ test("a service on every host runs its step once, and keeps its instances if tha
   cluster.run(6_000);
   t.is(steps(cluster).length, 2);
   t.regex(versions(cluster), /^11+$/);
+});
+
+test("a repeated request does not repeat a failed step, although the service was scaled in between", (t) => {
+  const cluster = deploy(serving(), web(2, "crash"), { requestId: "first" });
+  for (const count of [3, 2]) cluster.command((state) => scale(state, "/web", count, { requestId: `scale ${count}` }));
+  deploy(cluster, web(2, "crash"), { requestId: "first" });
+  t.is(steps(cluster).length, 1);
+});
+
+test("a rollback without a version never chooses one whose step has not succeeded", (t) => {
+  const cluster = deploy(serving(), web(2, "crash", { autoRollback: true }));
+  t.like(cluster.service().rollout, { state: "rolled_back" });
+  t.throws(() => cluster.command((state) => rollback(state, "/web", undefined, FORCE)), { message: /no earlier version/ });
+});
+
+test("a step's shell command is not passed to the service's entry point", (t) => {
+  const container = { type: "DOCKER", docker: { image: "shop", parameters: [{ key: "entrypoint", value: "gunicorn" }] } };
+  const parametersOf = (releaseStep) => stepAppOf(app({ container, releaseStep })).container.docker.parameters;
+  t.deepEqual(parametersOf("migrate"), []);
+  for (const releaseStep of [{ args: ["migrate"] }, true]) t.deepEqual(parametersOf(releaseStep), container.docker.parameters);
 });

@@ -11,12 +11,7 @@ export interface OneOffCommand extends Pick<App, "cmd" | "args" | "tty"> {
 }
 
 export function oneOffAppOf(service: App, command: OneOffCommand): App {
-  const app = { ...appWithCommand(service, command), tty: command.tty };
-  const { container } = app;
-  if (command.cmd === undefined || container?.docker === undefined) return app;
-  // This parameter would take the place of the shell.
-  const parameters = container.docker.parameters.filter(({ key }) => key !== "entrypoint");
-  return { ...app, container: { ...container, docker: { ...container.docker, parameters } } };
+  return { ...appWithCommand(service, command), tty: command.tty };
 }
 
 export function oneOffTaskOf(launch: Launch, timeLimitSeconds: number): TaskInfo {

@@ -11,17 +11,24 @@ export function stepTimeoutMs({ releaseStep, progressDeadlineSeconds }: App): nu
 }
 
 export function stepAppOf(app: App): App {
-  return appWithCommand(app, isStep(app) ? app : app.releaseStep!);
+  return isStep(app) ? besideInstances(app) : appWithCommand(app, app.releaseStep!);
+}
+
+export function appWithCommand(service: App, { cmd, args }: Pick<App, "cmd" | "args">): App {
+  const app = { ...besideInstances(service), cmd, args };
+  const { container } = app;
+  if (cmd === undefined || container?.docker === undefined) return app;
+  // This parameter would take the place of the shell.
+  const parameters = container.docker.parameters.filter(({ key }) => key !== "entrypoint");
+  return { ...app, container: { ...container, docker: { ...container.docker, parameters } } };
 }
 
 /** The command runs beside the instances, so it gets neither their fixed ports nor their persistent volumes. */
-export function appWithCommand(app: App, { cmd, args }: Pick<App, "cmd" | "args">): App {
+function besideInstances(app: App): App {
   const names = new Set(persistentVolumes(app).map(({ containerPath }) => containerPath));
   const isPersistent = (volume: Volume): boolean => "persistent" in volume || ("hostPath" in volume && names.has(volume.hostPath.split("/")[0]!));
   return {
     ...app,
-    cmd,
-    args,
     role: roleOf(app),
     container: app.container && { ...app.container, volumes: app.container.volumes.filter((volume) => !isPersistent(volume)) },
     ports: app.ports.map((port) => (port.hostPort === undefined ? port : { ...port, hostPort: 0 })),

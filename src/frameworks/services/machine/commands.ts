@@ -142,9 +142,9 @@ function servicesOf(state: State, deploymentId: string): Service[] {
 function lastWorking(service: Service): VersionRecord {
   const { runVersion } = currentVersion(service);
   const target = service.record.proven.find((each) => each !== runVersion);
-  const found = [...service.versions.values()].findLast((each) =>
-    target === undefined ? each.runVersion !== runVersion : each.runVersion === target,
-  );
+  // Returning to a version whose release step has failed would run that step again.
+  const candidates = [...service.versions.values()].filter((each) => service.record.pendingSteps?.includes(each.runVersion) !== true);
+  const found = candidates.findLast((each) => (target === undefined ? each.runVersion !== runVersion : each.runVersion === target));
   if (found !== undefined) return found;
   throw new MesarchError("conflict", `${service.record.id} has no earlier version that runs something else`, {
     remedy: "Apply a corrected definition.",

@@ -84,7 +84,8 @@ function commit(
   const deployment: DeploymentPart = {
     ...rules,
     ...attemptFor(state, service, proposed, isStepPending),
-    requestId,
+    // An autoscaler can act between an apply and its repetition, which must still be recognized.
+    requestId: action === "scale" && edit.resumes !== true ? service.record.deployment?.requestId : requestId,
     isHalted: action !== "restart" && isHalted(service),
     removedIndexes: after === undefined ? service.record.indexes : undefined,
     restores: edit.restores,
