@@ -17,14 +17,17 @@ export function failureRemedy(app: App, status: TaskStatus | undefined, error: u
   if (status.state === TaskState.TASK_FINISHED) {
     return "A service must keep running: start the program in the foreground. For a command that ends, use mesarch cron or mesarch run.";
   }
-  if (status.state === TaskState.TASK_FAILED && status.reason === Reason.REASON_CONTAINER_LAUNCH_FAILED) return launchRemedy(app);
+  if (status.state === TaskState.TASK_FAILED && status.reason === Reason.REASON_CONTAINER_LAUNCH_FAILED) return launchRemedy(app, status);
   if (status.state === TaskState.TASK_ERROR && status.reason !== Reason.REASON_TASK_UNAUTHORIZED)
     return "Correct the definition or the host, and apply it again.";
   return BY_REASON.get(status.reason) ?? BY_EXIT_STATUS.get(exitStatus(status));
 }
 
 /** Lists the parts of this definition that an agent needs before it can start the program. */
-function launchRemedy({ container, fetch, user }: App): string | undefined {
+function launchRemedy({ container, fetch, user }: App, { message = "" }: TaskStatus): string | undefined {
+  if (message.includes("this agent does not support container images")) {
+    return "Start the agent, or mesarch dev, as root on a host that can run containers, or choose other hosts with constraints.";
+  }
   const parts = [
     container?.docker !== undefined && "the image's name, tag and credentials",
     fetch.length > 0 && "the URIs in fetch",
