@@ -5,6 +5,7 @@ import type { App } from "../../frameworks/services/definitions/app.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import type { Client } from "../client.ts";
+import { withSecretsDigests } from "../compose/secrets-digest.ts";
 import type { Translation } from "../compose/translate.ts";
 import type { Io } from "../io.ts";
 import { type ComposeFiles, readDefinitionFiles } from "./definition-files.ts";
@@ -51,14 +52,15 @@ async function prepareCompose(client: Client, { translate }: ComposeFiles): Prom
     });
   }
   const translation = isLocal ? translate(true) : general;
-  const { group, secrets, httpPorts } = translation;
+  const { secrets, httpPorts } = translation;
+  const group = withSecretsDigests(translation);
   printNotes(client.io, translation);
   if (secrets.size === 0) return { body: encode(group), httpPorts };
   const stored = new Set((await call(client, { path: `${API}/secrets` })) as string[]);
   const storeSecrets = async (): Promise<void> => {
     for (const [name, body] of secrets) {
       await call(client, { method: "PUT", path: pathOf("secrets", name), body });
-      client.note(`secret ${name} is stored${stored.has(name) ? "; running instances get a changed value when they are restarted" : ""}`);
+      client.note(`secret ${name} is stored`);
     }
   };
   const missing = new Set(secrets.keys()).difference(stored);

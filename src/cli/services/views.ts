@@ -1,6 +1,7 @@
 /** How services, their instances and their changes are shown to people. */
 import { isUnhealthy } from "../../core/model/workload-health.ts";
 import { printable } from "../../util/base/printable.ts";
+import { SECRETS_DIGEST } from "../compose/secrets-digest.ts";
 import { withRemedy } from "../../frameworks/common/waiting/explanation.ts";
 import type { ChangeReport, ServiceDetails } from "../../frameworks/services/api/native.ts";
 import type { Failure, InstanceView, Notice, ServiceView, Waiting } from "../../frameworks/services/views.ts";
@@ -97,7 +98,9 @@ export function changesText({ changes, steps = [] }: ChangeReport): string {
   const show = (value: unknown): string => (value === undefined ? "(none)" : JSON.stringify(value));
   const lines = changes.flatMap(({ id, action, differences }) => [
     `${id}: ${steps.includes(id) ? `${action === "start" ? "create" : "new release"}, with a release step` : actions[action]}`,
-    ...differences.map(({ field, from, to }) => `  ${field}: ${show(from)} -> ${show(to)}`),
+    ...differences.map(({ field, from, to }) =>
+      field === `env.${SECRETS_DIGEST}` ? "  its secrets have changed" : `  ${field}: ${show(from)} -> ${show(to)}`,
+    ),
   ]);
   return lines.map((line) => `${printable(line)}\n`).join("");
 }
