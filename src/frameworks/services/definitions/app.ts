@@ -38,6 +38,8 @@ export interface App {
   readonly readinessChecks: readonly ReadinessCheck[];
   /** Absolute ids of services and groups. */
   readonly dependencies: readonly string[];
+  /** The services among `dependencies` that need only run, and not be ready. */
+  readonly awaitOnlyStartOf?: readonly string[] | undefined;
   readonly upgradeStrategy: { readonly minimumHealthCapacity: number; readonly maximumOverCapacity: number };
   readonly backoffSeconds: number;
   readonly backoffFactor: number;

@@ -38,6 +38,7 @@ function launchedPart(app: App): object {
   const {
     instances,
     dependencies,
+    awaitOnlyStartOf,
     upgradeStrategy,
     startOrder,
     minReadySeconds,

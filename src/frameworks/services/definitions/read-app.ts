@@ -67,7 +67,7 @@ function readFields(fields: Fields, base: string): App {
     networks,
     ports,
     ...readChecks(fields, ports),
-    dependencies: readDependencies(fields.get("dependencies"), parentOf(id)),
+    ...readOwnDependencies(fields, parentOf(id)),
     upgradeStrategy: everyHost
       ? readHostUpgradeStrategy(fields.get("upgradeStrategy"))
       : readUpgradeStrategy(fields.get("upgradeStrategy"), hasVolumes),
@@ -96,6 +96,15 @@ function readFields(fields: Fields, base: string): App {
     fields.require("killSelection").warn("has no effect: a service with persistent volumes gives up its highest indexes", "Remove it.");
   }
   return app;
+}
+
+function readOwnDependencies(fields: Fields, base: string): Pick<App, "dependencies" | "awaitOnlyStartOf"> {
+  const dependencies = readDependencies(fields.get("dependencies"), base);
+  const field = fields.nonEmpty("awaitOnlyStartOf");
+  const awaitOnlyStartOf = field && readDependencies(field, base);
+  const unlisted = awaitOnlyStartOf?.find((id) => !dependencies.includes(id));
+  if (unlisted !== undefined) field?.warn(`has no effect for ${unlisted}`, "List it in dependencies too.");
+  return { dependencies, awaitOnlyStartOf };
 }
 
 function refuseUnsupported(fields: Fields): void {

@@ -9,6 +9,7 @@ export const EXTENSION_FIELDS = [
   "files",
   "aliases",
   "marathonVariables",
+  "awaitOnlyStartOf",
   "startOrder",
   "minReadySeconds",
   "spread",

@@ -1,7 +1,7 @@
 /** Brings the instances of one service one step closer to its definition. */
 import { isStateful } from "../definitions/app.ts";
 import { deleteService } from "./catalog.ts";
-import { awaitDependencies, leaveDeployment } from "./deployments.ts";
+import { awaitDependencies, leaveDeployment, wakeDependentsAfterStart } from "./deployments.ts";
 import { convergeHosts } from "./every-host/converge.ts";
 import { reviewCoverage } from "./every-host/selection.ts";
 import { restartUnhealthy } from "./health-restarts.ts";
@@ -91,6 +91,7 @@ function advanceRollout(state: State, service: Service): void {
   if (needsStep(service)) advanceStep(state, service);
   else if (part.phase === "blocked") updateService(state, service, { deployment: { ...part, phase: "rolling" } });
   watchProgress(state, service);
+  wakeDependentsAfterStart(state, service);
 }
 
 /** Frees the indexes that the version which worked last may take again. */

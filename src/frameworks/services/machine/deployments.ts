@@ -48,16 +48,46 @@ export function dependenciesOf(state: State, service: Service): string[] {
 }
 
 export function blockerOf(state: State, service: Service): string | undefined {
-  return service.record.deployment?.phase === "blocked" ? dependenciesOf(state, service).find((id) => state.deploying.has(id)) : undefined;
+  return service.record.deployment?.phase === "blocked" ? dependenciesOf(state, service).find((id) => blocks(state, id, service)) : undefined;
 }
 
 /** Returns whether a dependency is being deployed. The service is converged again when that ends or fails. */
 export function awaitDependencies(state: State, service: Service): boolean {
   const { id, deployment } = service.record;
   if (deployment?.phase !== "blocked") return false;
-  const blockers = dependenciesOf(state, service).filter((each) => state.deploying.has(each));
+  const blockers = dependenciesOf(state, service).filter((each) => blocks(state, each, service));
   for (const blocker of blockers) state.dependents.set(blocker, (state.dependents.get(blocker) ?? new Set<string>()).add(id));
   return blockers.length > 0;
+}
+
+function blocks(state: State, id: string, dependent: Service): boolean {
+  if (!state.deploying.has(id)) return false;
+  const dependency = state.services.get(id);
+  return dependency === undefined || !awaitsOnlyStart(dependent, id) || !hasStarted(dependency);
+}
+
+function awaitsOnlyStart(dependent: Service, id: string): boolean {
+  return dependent.record.deployment?.phase === "blocked" && currentVersion(dependent).app.awaitOnlyStartOf?.includes(id) === true;
+}
+
+/** Whether the service's rollout has a running instance of the new version. */
+function hasStarted(service: Service): boolean {
+  if (service.record.deployment?.phase !== "rolling") return false;
+  const { runVersion } = currentVersion(service);
+  return service.instances
+    .values()
+    .some(({ phase, record }) => phase === "running" && record.runVersion === runVersion && record.stopReason === undefined);
+}
+
+/** The service may need these dependents in order to become ready, so they cannot wait for the end of its deployment. */
+export function wakeDependentsAfterStart(state: State, service: Service): void {
+  const { id } = service.record;
+  const waiting = state.dependents.get(id);
+  if (waiting === undefined || !hasStarted(service)) return;
+  for (const dependentId of waiting) {
+    const dependent = state.services.get(dependentId);
+    if (dependent !== undefined && awaitsOnlyStart(dependent, id) && dependenciesOf(state, dependent).includes(id)) state.dirty.add(dependent);
+  }
 }
 
 export function wakeDependents(state: State, id: string): void {
