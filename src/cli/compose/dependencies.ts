@@ -27,14 +27,36 @@ export function readDependencies(drafts: Drafts): void {
   for (const [draft, edges] of graph) {
     visit(draft, [draft]);
     draft.fields["dependencies"] = Array.from(edges.keys(), ({ name }) => idPartOf(name));
+    const started = edges.entries().filter(([other, field]) => awaitsOnlyStart(draft, other, field));
+    draft.fields["awaitOnlyStartOf"] = Array.from(started, ([{ name }]) => idPartOf(name));
+    for (const other of edges.keys()) other.hasDependents = true;
   }
+}
+
+/** Docker would repeat a step with a restart policy until `other` is ready. Here it runs once, so it waits for the health check. */
+function awaitsOnlyStart(draft: Draft, other: Draft, entry: Field): boolean {
+  const isRepeatedStep = isStep(draft) && (scalarAt(draft.keys.self, "restart") ?? "no") !== "no";
+  return !isStep(other) && hasCheck(other) && scalarAt(entry, "condition") !== "service_healthy" && !isRepeatedStep;
+}
+
+function isStep({ kind, keys }: Draft): boolean {
+  return kind === "step" || scalarAt(keys.self, "deploy.mode") === "replicated-job";
+}
+
+function scalarAt(field: Field, key: string): unknown {
+  const node = fieldAt(field, key)?.node;
+  return node?.kind === "scalar" ? node.value : undefined;
+}
+
+function hasCheck({ keys }: Draft): boolean {
+  return ["healthcheck.test", "x-mesarch.healthChecks"].some((path) => fieldAt(keys.self, path) !== undefined);
 }
 
 function edgesOf({ keys, project: { report } }: Draft, drafts: Drafts): Edges {
   const edges: Edges = new Map();
   const add = (name: string, field: Field): Draft => {
     const other = drafts.get(name) ?? field.refuse(`there is no active service ${name}`, "Correct the name, or enable its profile with --profile.");
-    edges.set(other, field);
+    if (!edges.has(other)) edges.set(other, field);
     return other;
   };
   const readEntry = (name: string, field: Field): void =>
@@ -44,8 +66,7 @@ function edgesOf({ keys, project: { report } }: Draft, drafts: Drafts): Edges {
       if (entry.flag("required") === false && !drafts.has(name)) return;
       const other = add(name, field);
       if (condition === "service_completed_successfully") other.kind = "step";
-      const hasCheck = ["healthcheck.test", "x-mesarch.healthChecks"].some((path) => fieldAt(other.keys.self, path) !== undefined);
-      if (condition === "service_healthy" && !hasCheck) {
+      if (condition === "service_healthy" && !hasCheck(other)) {
         report.warn(field, `waits only until ${name} runs, because the HEALTHCHECK of an image is not used`, `Give ${name} a healthcheck.`);
       }
     });

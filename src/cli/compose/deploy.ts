@@ -1,5 +1,6 @@
 /** Reads how many instances a service has, where they run, and how they are restarted and updated. */
 import type { Field } from "../../frameworks/common/documents/field.ts";
+import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { limits } from "../../frameworks/services/definitions/limits.ts";
 import type { Draft } from "./draft.ts";
 import type { Keys } from "./report.ts";
@@ -30,13 +31,19 @@ export function readMode(draft: Draft, deploy: Keys | undefined): void {
 /** The framework restarts every instance that ends. That suits a server whatever its policy, but must not repeat a one-off command. */
 export function readRestart(draft: Draft, deploy: Keys | undefined): void {
   const { keys, project } = draft;
-  const isServer = ["ports", "expose", "healthcheck"].some((key) => keys.get(key) !== undefined);
+  const hasAny = (...paths: string[]): boolean => paths.some((path) => fieldAt(keys.self, path)?.isEmpty === false);
+  const hasCommand = hasAny("command", "entrypoint");
+  const isServer = hasAny("ports", "expose", "healthcheck", "x-mesarch.routes", "x-mesarch.healthChecks") || (draft.hasDependents && !hasCommand);
+  // Docker's default is "no". A worker cannot be distinguished from a command that loads sample data.
+  if (draft.kind !== "step" && hasCommand && !isServer && !hasAny("restart", "deploy.restart_policy")) {
+    project.report.warn(keys.self, "its command is started again whenever it ends", `${RUN_ONCE} Otherwise set restart to always.`);
+  }
   const check = (field: Field, choices: readonly string[]): void => {
     const policy = /^on-failure:\d+$/.test(field.string()) ? "on-failure" : field.oneOf(choices);
     const isNever = policy === "no" || policy === "none";
     if (draft.kind === "step") {
       if (!isNever) project.report.warn(field, "a release step that fails is not repeated", "Let it wait for its dependencies with service_healthy.");
-    } else if (isNever && !isServer) field.refuse("the service would be started again whenever it ends", `${RUN_ONCE} Otherwise remove this key.`);
+    } else if (isNever && !isServer) field.refuse("the service would be started again whenever it ends", `${RUN_ONCE} Otherwise set it to always.`);
     else if (isNever || policy === "on-failure") project.report.warn(field, "the service is restarted after any exit, without a limit", RUN_ONCE);
   };
   keys.read("restart", (field) => field.isEmpty || check(field, ["no", "always", "on-failure", "unless-stopped"]));

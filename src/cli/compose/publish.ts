@@ -12,8 +12,9 @@ import { idPartOf } from "./values.ts";
 
 /** A Compose file does not state which ports carry HTTP. These get an http URL, and on a local cluster a name below `localhost`. */
 const USUAL_HTTP_PORTS: readonly number[] = [80, 3000, 4000, 5000, 8000, 8080];
-/** Many files publish 8080, but on the hosts of the ingress that port belongs to the services framework. */
-const API_PORT = { taken: 8080, replacement: 18_080 } as const;
+/** The hosts of the ingress use these ports themselves. Many files publish 8080, and 5050 for pgAdmin. */
+const TAKEN_PORTS: Readonly<Record<number, string>> = { 22: "SSH", 5050: "the masters", 5051: "the agents", 8080: "the cluster's API" };
+const TAKEN_PORT_OFFSET = 10_000;
 
 /** Sets the routes, and returns the ports to declare. */
 export function readPorts(draft: Draft): Pick<Port, "containerPort">[] {
@@ -57,8 +58,8 @@ function publishedRoutes({ name, project, notes }: Draft, ports: readonly Compos
   const routes = eligible.flatMap(({ field, target, count, published = target }) =>
     Array.from({ length: count }, (_, offset): Route => {
       const [port, wanted] = [target + offset, published + offset];
-      const publicPort = wanted === API_PORT.taken ? API_PORT.replacement : wanted;
-      if (publicPort !== wanted) notes.push(`port ${wanted} of the hosts belongs to the cluster's API, so the ingress uses ${publicPort}`);
+      const publicPort = wanted in TAKEN_PORTS ? wanted + TAKEN_PORT_OFFSET : wanted;
+      if (publicPort !== wanted) notes.push(`port ${wanted} of the hosts belongs to ${TAKEN_PORTS[wanted]}, so the ingress uses ${publicPort}`);
       const user = `port ${port} of ${name}`;
       const first = project.portUsers.get(publicPort) ?? user;
       project.portUsers.set(publicPort, first);

@@ -155,3 +155,26 @@ test("a key that cannot work is refused with its reason", (t) => {
     t.throws(() => translate({ "compose.yaml": project(keys, "volumes: { a: }"), big: "x".repeat(60_000) }), { code: "invalid", message }, keys);
   }
 });
+
+test("service_started does not wait for the health check", (t) => {
+  const started = (keys: string) => web(keys, "  db: { image: a, healthcheck: { test: ok } }").awaitOnlyStartOf;
+  const step = "depends_on: [db], deploy: { mode: replicated-job }";
+  for (const keys of ["depends_on: [db]", "links: [db]", "depends_on: { db: { condition: service_started } }", step])
+    t.deepEqual(started(keys), ["/shop/db"], keys);
+  t.is(started("depends_on: { db: { condition: service_healthy } }, links: [db]"), undefined);
+  t.is(started(`${step}, restart: on-failure`), undefined);
+});
+
+test("a command that Docker would run once is not repeated without a warning", (t) => {
+  const warnings = (keys: string, rest = "") => translate(project(keys, rest)).warnings.join();
+  t.regex(warnings("command: seed"), /services.web: its command is started again.*replicated-job/);
+  for (const keys of ["restart: always", "expose: [80]", "deploy: { mode: replicated-job }"]) t.is(warnings(`command: run, ${keys}`), "");
+  t.regex(warnings("depends_on: [db]", '  db: { image: redis, restart: "no" }'), /restarted after any exit/);
+  t.throws(() => warnings("depends_on: [db]", '  db: { image: a, command: seed, restart: "no" }'), { message: /started again/ });
+});
+
+test("a port that the ingress reserves is published on another one", (t) => {
+  const { apps, notes } = translate(project('ports: ["5050:80", "22:22"]'), { publishes: true });
+  t.like(apps.web.routes, [{ publicPort: 15_050 }, { publicPort: 10_022 }]);
+  t.regex(notes.join(), /port 5050 of the hosts belongs to the masters/);
+});
