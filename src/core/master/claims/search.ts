@@ -40,11 +40,17 @@ export function searchDue(state: MasterState, tx: Tx): void {
     return;
   }
   state.deadlines.set("preempt", now + (claim.hasFailed === true ? PAUSE_MS.repeated : PAUSE_MS.first));
-  const search = (claim.search ??= { after: state.claims.cursor, agentsLeft: state.tables.agents.size, candidates: [] });
+  const search = (claim.search ??= beginSearch(state, claim));
   if (!advance(state, now, forecast, claim, search)) return;
   claim.search = undefined;
   state.claims.cursor = search.after;
   if (!yieldsToBetterClaim(waiting, claim, search, now)) conclude(state, tx, claim, search.candidates);
+}
+
+/** A search that is to confirm unused resources must examine the same part of a large cluster as the one that found them. */
+function beginSearch({ claims, tables }: MasterState, claim: Claim): Search {
+  if (claim.roomOn === undefined) claim.searchedAfter = claims.cursor;
+  return { after: claim.searchedAfter!, agentsLeft: tables.agents.size, candidates: [] };
 }
 
 /** Searches are repeated at different times, so a claim may find victims that a better one has not seen yet. That one searches first. */
@@ -147,8 +153,30 @@ function conclude(state: MasterState, tx: Tx, claim: Claim, found: readonly Cand
   claim.searchAt = tx.now + retryMs;
   if (claim.roomOn !== undefined) return;
   const candidates = found.filter(({ hasRoom, agentId }) => !hasRoom || roomOn!.has(agentId));
-  candidates.sort((a, b) => a.victims - b.victims || Number(a.isAvoided) - Number(b.isAvoided) || a.age - b.age);
-  serve(state, tx, claim, candidates);
+  candidates.sort(compareCandidates);
+  serve(state, tx, claim, refreshBest(state, tx.now, claim, candidates).sort(compareCandidates));
+}
+
+function compareCandidates(a: Candidate, b: Candidate): number {
+  return a.victims - b.victims || Number(a.isAvoided) - Number(b.isAvoided) || a.age - b.age;
+}
+
+/**
+ * In a busy cluster, the best agents were between two batch tasks when they were examined, and may be full again by the end of the search.
+ * So they are examined again, until one is still as good. If the budget ends before that, the rest is left out.
+ */
+function refreshBest(state: MasterState, now: number, claim: Claim, sorted: readonly Candidate[]): Candidate[] {
+  const forecast = forecastOf(state);
+  const refreshed: Candidate[] = [];
+  let spent = 0;
+  for (const [index, { agentId, victims }] of sorted.entries()) {
+    const current = examine(state, now, forecast, claim, agentId);
+    if (current !== undefined && current.victims <= victims) return [...refreshed, ...sorted.slice(index)];
+    if (current !== undefined) refreshed.push(current);
+    spent += costOf(state, claim, agentId);
+    if (spent >= STEP_BUDGET / 2) break;
+  }
+  return refreshed;
 }
 
 /** Gives each of the best agents an equal part of the tasks, which also spreads them. Agents with more victims wait for the next search. */

@@ -22,6 +22,8 @@ export interface Claim {
   servedAt: number;
   searchAt: number;
   search?: Search | undefined;
+  /** The latest search began behind this agent id. */
+  searchedAfter?: string;
   /** The previous search found nothing, so the next one yields to other claims. */
   hasFailed?: boolean;
   /** The agents that had enough unused resources in the previous search. */
