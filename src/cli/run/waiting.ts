@@ -10,6 +10,7 @@ import { delay } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { formatDuration } from "../../util/base/units.ts";
 import type { Offer, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import { claimOf } from "./claim.ts";
 import { type Constraint, satisfies } from "./constraints.ts";
 
 export interface RunRequest extends Pick<Demand, "role" | "ports"> {
@@ -62,9 +63,9 @@ export async function watchPlaces(options: Waiting): Promise<never> {
 /** The masters have left out of the snapshot what the user may not see. */
 export function whyWaiting(task: TaskInfo, { role, ports, constraints }: RunRequest, snapshot: ClusterSnapshot): Reason {
   const scalars = task.resources.filter(({ scalar }) => scalar !== undefined);
-  const outcome = runToEnd(
-    new Trial(snapshot).place({ role, ports, scalars, rules: (offer) => unmetConstraint(offer, constraints) ?? missingNetwork(offer, task) }, 0),
-  );
+  const rules: Demand["rules"] = (offer) => unmetConstraint(offer, constraints) ?? missingNetwork(offer, task);
+  const makesClaim = claimOf(constraints) !== undefined;
+  const outcome = runToEnd(new Trial(snapshot).place({ role, priority: task.priority, makesClaim, ports, scalars, rules }, 0));
   return typeof outcome === "string" ? { message: HAS_ROOM } : describe(outcome);
 }
 

@@ -19,6 +19,10 @@ export interface PlacementRules {
 /** Any four patterns are within the masters' limit for a claim. Measuring more would mean compiling them outside their owner's budget. */
 const MAX_PATTERNS = 4;
 
+export function fitsInClaim(constraints: readonly Constraint[]): boolean {
+  return constraints.filter(({ operator }) => operator.endsWith("LIKE")).length <= MAX_PATTERNS;
+}
+
 export function claimTerms({
   principal,
   constraints,
@@ -28,7 +32,7 @@ export function claimTerms({
   spreads,
   instances = 0,
 }: PlacementRules): TaskClaim | undefined {
-  if (constraints.filter(({ operator }) => operator.endsWith("LIKE")).length > MAX_PATTERNS) return undefined;
+  if (!fitsInClaim(constraints)) return undefined;
   const required = [
     ...constraints.flatMap((each) => conditionsOf(each, spreads?.get(each.field) ?? new Map(), instances)),
     ...networkConditions(networks),

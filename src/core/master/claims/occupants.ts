@@ -1,10 +1,9 @@
 /** What runs on an agent, in the units in which it can be preempted (20.4). */
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { claimLimits } from "../../model/claims.ts";
-import { priorityOfTask } from "../../model/priority.ts";
 import { Resources } from "../../model/resources/resources.ts";
 import { isExecutor } from "../../registry/tables.ts";
-import { resourcesOf } from "../../registry/tables/tasks.ts";
+import { isPreemptible, resourcesOf } from "../../registry/tables/tasks.ts";
 import { mayRun } from "../../registry/task-view.ts";
 import { clusterClock, type MasterState } from "../state/state.ts";
 import { graceOf } from "../tasks/delivery.ts";
@@ -58,10 +57,6 @@ function kindOf(state: MasterState, clock: number, records: readonly TaskRecord[
 function removalTimeOf({ tables }: MasterState, { frameworkId }: TaskRecord): number | undefined {
   const standing = tables.frameworks.get(frameworkId)?.standing;
   return standing?.$case === "removedAt" ? standing.value : undefined;
-}
-
-function isPreemptible(record: TaskRecord): boolean {
-  return priorityOfTask(record) === "batch" && resourcesOf(record).volumes().length === 0;
 }
 
 export function launchIdsOf(occupants: readonly Occupant[]): Set<string> {

@@ -37,6 +37,10 @@ function isBatch(record: TaskRecord | undefined): boolean {
   return record !== undefined && priorityOfTask(record) === "batch";
 }
 
+export function isPreemptible(record: TaskRecord): boolean {
+  return priorityOfTask(record) === "batch" && resourcesOf(record).volumes().length === 0;
+}
+
 /** Nobody lists executors among tasks. */
 function asTask(record: TaskRecord | undefined): TaskRecord | undefined {
   return record === undefined || isExecutor(record) ? undefined : record;

@@ -7,6 +7,7 @@ import type { Asker, OperatorAnswer, OperatorCall, Refusal } from "../queries.ts
 import { agentView, frameworkView, taskView } from "../records.ts";
 import { viewFilterFor } from "../view-filter.ts";
 import { withVisibleResources } from "../visible-resources.ts";
+import { withPreemptible } from "./preemptible.ts";
 import { scanList } from "./scan.ts";
 import { agentSource, frameworkSource, taskSource } from "./sources.ts";
 
@@ -36,7 +37,8 @@ export function* search(tables: Tables, call: ListCall, { policy, caller }: Aske
       const page = yield* scanList(agentSource(tables, filter, live), query);
       if (!page.ok) return { refused: "invalid", message: page.error };
       const { rows, next, scan } = page.value;
-      const agents = rows.map(({ id, row, cursor }) => ({ ...withVisibleResources(agentView(tables, id, row, live), filter), cursor }));
+      const views = rows.map(({ id, row, cursor }) => ({ ...withVisibleResources(agentView(tables, id, row, live), filter), cursor }));
+      const agents = call.value.withPreemptible === true ? yield* withPreemptible(tables, views, filter) : views;
       return { $case: "agents", value: { agents, next, scan } };
     }
     case "listFrameworks": {

@@ -11,6 +11,10 @@ import { resourcesOf } from "./snapshot.ts";
 
 export interface Demand {
   readonly role: string;
+  /** Default: the priority of the role. */
+  readonly priority?: string | undefined;
+  /** Nothing is preempted for a task without a claim. */
+  readonly makesClaim?: boolean;
   /** Without reservations. */
   readonly scalars: readonly Resource[];
   /** Host ports; 0 is any. */

@@ -10,6 +10,8 @@ export interface AgentSnapshot {
   readonly outage: "maintenance" | "deactivated" | "disconnected" | undefined;
   readonly total: Resources;
   readonly used: Resources;
+  /** By role: the part of `used` that preemption could free. */
+  readonly preemptible: ReadonlyMap<string, Resources>;
   /** The agent as placement rules see it. It has no resources. */
   readonly offer: Offer;
 }
@@ -19,9 +21,11 @@ export interface ClusterSnapshot {
   /** The cluster has more agents than these. */
   readonly isPartial: boolean;
   readonly quotas: readonly QuotaView[];
+  /** The priorities that operators have set, by role. Undefined if nothing can be preempted, or if they cannot be read. */
+  readonly priorities?: ReadonlyMap<string, string | undefined> | undefined;
 }
 
-type Source = Pick<OperatorClient, "searchAgents" | "quotas" | "maintenance">;
+type Source = Pick<OperatorClient, "searchAgents" | "quotas" | "roles" | "maintenance">;
 
 const MAX_AGENTS = 2_000;
 const PAGE_SIZE = 100;
@@ -37,7 +41,7 @@ export async function readSnapshot(source: Source, signal?: AbortSignal): Promis
   const agents: AgentSnapshot[] = [];
   let windows: Map<string, Offer["unavailability"]> | undefined;
   let examined = 0;
-  for await (const page of source.searchAgents({ limit: PAGE_SIZE }, options)) {
+  for await (const page of source.searchAgents({ limit: PAGE_SIZE }, options, { withPreemptible: true })) {
     examined += page.length;
     if (examined > MAX_AGENTS) break;
     if (windows === undefined && page.some(({ machineState }) => machineState === "scheduled")) {
@@ -46,7 +50,9 @@ export async function readSnapshot(source: Source, signal?: AbortSignal): Promis
     }
     for (const view of page) if (view.record?.standing?.$case !== "goneAt") agents.push(agentSnapshot(view, windows?.get(view.id)));
   }
-  return { agents, isPartial: examined > MAX_AGENTS, quotas: await quotas };
+  const roles = agents.some(({ preemptible }) => preemptible.size > 0) ? await source.roles(options).catch(() => undefined) : undefined;
+  const priorities = roles && new Map(roles.map(({ role, priority }) => [role, priority]));
+  return { agents, isPartial: examined > MAX_AGENTS, quotas: await quotas, priorities };
 }
 
 export function agentSnapshot(view: AgentView, unavailability?: Offer["unavailability"]): AgentSnapshot {
@@ -62,7 +68,8 @@ export function agentSnapshot(view: AgentView, unavailability?: Offer["unavailab
     executorIds: [],
     resources: [],
   };
-  return { id: view.id, outage: outageOf(view), total: resourcesOf(view.total), used: resourcesOf(view.used), offer };
+  const preemptible = new Map(view.preemptible?.shares.map(({ role, resources }) => [role, resourcesOf(resources)]));
+  return { id: view.id, outage: outageOf(view), total: resourcesOf(view.total), used: resourcesOf(view.used), preemptible, offer };
 }
 
 export function resourcesOf(resources: readonly Resource[]): Resources {

@@ -7,7 +7,7 @@ import { constraintObstacle, type Demand } from "../../common/waiting/demand.ts"
 import { type JobSpec, roleOf } from "../jobs/job.ts";
 import { hostPortsOf, resourcesOf } from "../jobs/task-info.ts";
 import type { State } from "./state.ts";
-import { claimTerms } from "../../common/claim-terms.ts";
+import { claimTerms, fitsInClaim } from "../../common/claim-terms.ts";
 
 export function placementOf(state: State, spec: JobSpec): Placement {
   const constraints = constraintsOf(spec);
@@ -29,7 +29,7 @@ export function demandOf(state: State, spec: JobSpec, now: number): Demand {
     const refusal = locationRefusal(state, spec, constraints, offer);
     return refusal === undefined ? undefined : { code: "placement", subject: refusal };
   };
-  return { role: roleOf(spec), scalars: resourcesOf(spec), ports: hostPortsOf(spec), rules };
+  return { role: roleOf(spec), priority: spec.priority, makesClaim: fitsInClaim(constraints), scalars: resourcesOf(spec), ports: hostPortsOf(spec), rules };
 }
 
 /** The same rules as a claim. */

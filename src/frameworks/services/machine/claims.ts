@@ -1,5 +1,5 @@
 import type { TaskClaim } from "../../../sdk/index.ts";
-import { claimTerms } from "../../common/claim-terms.ts";
+import { claimTerms, fitsInClaim } from "../../common/claim-terms.ts";
 import { type App, persistentVolumes } from "../definitions/app.ts";
 import { spreadsOf } from "./placement.ts";
 import type { Service, State } from "./state.ts";
@@ -11,7 +11,7 @@ import type { Service, State } from "./state.ts";
 export function claimOf(state: State, service: Service, app: App, runVersion?: string): TaskClaim | undefined {
   const { owner, indexes } = service.record;
   if (state.isStoreFull || state.usage.launchRefusal(owner.principal, state.settings) !== undefined) return undefined;
-  if (persistentVolumes(app).some(({ persistent }) => persistent.type !== "root")) return undefined;
+  if (!canClaim(app)) return undefined;
   return claimTerms({
     principal: owner.principal,
     constraints: app.constraints,
@@ -21,4 +21,8 @@ export function claimOf(state: State, service: Service, app: App, runVersion?: s
     spreads: runVersion === undefined ? undefined : spreadsOf(service, runVersion, app),
     instances: indexes.length,
   });
+}
+
+export function canClaim(app: App): boolean {
+  return fitsInClaim(app.constraints) && persistentVolumes(app).every(({ persistent }) => persistent.type === "root");
 }

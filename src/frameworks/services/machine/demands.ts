@@ -3,11 +3,12 @@ import { type Offer, scalarResource } from "../../../sdk/index.ts";
 import type { Steps } from "../../common/steps.ts";
 import { scalarsOf } from "../../common/task-parts.ts";
 import { constraintObstacle, type Demand, type Obstacle } from "../../common/waiting/demand.ts";
-import type { Outcome, Shortfall, Trial } from "../../common/waiting/trial.ts";
+import type { Needs, Outcome, Shortfall, Trial } from "../../common/waiting/trial.ts";
 import { type App, isStateful, persistentVolumes, roleOf } from "../definitions/app.ts";
 import { wantedHostPorts } from "../launch/launch.ts";
 import { stepAppOf } from "../launch/release-step.ts";
 import type { ServiceChange } from "../views.ts";
+import { canClaim } from "./claims.ts";
 import { isNeededOn } from "./drain-capacity.ts";
 import { addLocation, checkAvailability, countSpreads, locationOf, otherRefusal } from "./placement.ts";
 import type { VolumeRecord } from "./records.ts";
@@ -94,11 +95,11 @@ function* release(trial: Trial, instances: readonly Instance[]): Steps<undefined
 }
 
 /** An instance with a volume needs only what exceeds its reservation. */
-function needsOf(app: App, volume: VolumeRecord | undefined): Pick<Demand, "role" | "scalars" | "ports"> {
+function needsOf(app: App, volume: VolumeRecord | undefined): Needs {
   const role = roleOf(app);
   if (volume === undefined) {
     const disks = persistentVolumes(app).flatMap(({ persistent: { type, size } }) => (type === "root" ? [scalarResource("disk", size)] : []));
-    return { role, scalars: [...scalarsOf(app), ...disks], ports: wantedHostPorts(app) };
+    return { role, priority: app.priority, scalars: [...scalarsOf(app), ...disks], ports: wantedHostPorts(app) };
   }
   const excess = scalarsOf(app).map(({ name = "", scalar }) => [name, scalar!.value! - (volume.amounts[name] ?? 0)]);
   const reserved = new Set([0, ...Object.values(volume.ports ?? {})]);
@@ -116,6 +117,7 @@ function demandOf(state: State, subject: Subject, volume?: VolumeRecord): Demand
   const chosen = new Set<string | undefined>();
   return {
     ...needsOf(app, undefined),
+    makesClaim: canClaim(app),
     onlyFrom: onlyRoleOf(app),
     rules: (offer) => {
       const violated = state.constraints.violated(app.constraints, offer, () => {}, spreads, app.instances);

@@ -3,6 +3,7 @@ import test from "ava";
 import { readSnapshot } from "../../../../src/frameworks/common/waiting/snapshot.ts";
 import { apply } from "../../../../src/frameworks/services/machine/apply.ts";
 import { TaskState, TaskStatus_Reason } from "../../../../src/sdk/index.ts";
+import { ListQuery } from "../../../../src/wire/gen/mesarch/v1/lists.ts";
 import { updateQuotaRequest } from "../../../../src/sdk/operator/quota.ts";
 import { SimulatedCluster } from "../driver.ts";
 import { clientOf } from "./in-process.ts";
@@ -15,7 +16,8 @@ function start(agents: readonly object[] = [SMALL]) {
   const cluster = new SimulatedCluster(agents);
   const query = ($case, value = {}) => cluster.scenario.operator({ $case, value }, { principal: "" }).response.answer.value;
   const source = {
-    searchAgents: () => [query("listAgents").agents],
+    searchAgents: (given, _, extras) => [query("listAgents", { query: ListQuery.fromPartial(given), ...extras }).agents],
+    roles: async () => query("listRoles").roles,
     quotas: async () => query("listQuotas").quotas,
     maintenance: { agents: async () => query("listAgentMaintenance", { agentId: "" }).agents },
   };
@@ -137,6 +139,44 @@ test("a dry run does not warn of updates that fit once old instances have stoppe
     t.is(cluster.service().status, "running");
   }
 });
+
+const BATCH = { id: "filler", role: "low", priority: "batch", cpus: 0.5, instances: 4 };
+const NO_CPUS = "not enough free CPUs: needs 1, with at most 0 free";
+
+test("a dry run does not warn if batch tasks would give way", async (t) => {
+  const { cluster, deploy, dryRun } = start();
+  deploy(BATCH);
+  t.deepEqual(await dryRun({ cpus: 1, instances: 2 }), []);
+  t.regex((await dryRun({ cpus: 1, instances: 3 })).join(), /has room for 2 of 3 instances/);
+  deploy({ cpus: 1, instances: 2 });
+  t.is(cluster.service().counts.ready, 2);
+});
+
+test("a batch task preempts nothing", waits, { before: ({ deploy }) => deploy(BATCH), fields: { cpus: 1, priority: "batch" } }, NO_CPUS);
+test(
+  "a task below a batch role preempts nothing",
+  waits,
+  {
+    before: ({ cluster, deploy }) => {
+      cluster.operator("setRolePriority", { role: "spark", priority: "batch" });
+      deploy(BATCH);
+    },
+    fields: { cpus: 1, role: "spark/etl" },
+  },
+  NO_CPUS,
+);
+test(
+  "a guarantee protects batch tasks",
+  waits,
+  {
+    before: ({ setQuota, deploy }) => {
+      setQuota("low", { guarantees: { cpus: 1.5 } });
+      deploy(BATCH);
+    },
+    fields: { cpus: 1 },
+  },
+  "the quota guarantees of other roles hold back the free CPUs",
+);
 
 test("a dry run adds up the services of a file", async (t) => {
   const apps = ["a", "b"].map((id) => ({ id, cmd: "serve", cpus: 0.1, mem: 300, instances: 2 }));

@@ -195,7 +195,11 @@ export interface ListAgents {
     | string
     | undefined;
   /** If set, `after` is ignored. */
-  query?: ListQuery | undefined;
+  query?:
+    | ListQuery
+    | undefined;
+  /** With `query`: fill in `AgentView.preemptible`. */
+  withPreemptible?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -694,8 +698,24 @@ export interface AgentView {
   network?:
     | AgentNetwork
     | undefined;
+  /** Only on request. Absent: nothing, or an older master. */
+  preemptible?:
+    | PreemptibleUse
+    | undefined;
   /** In the answer to a ListQuery: the `after` that continues behind this row. */
   cursor?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The part of an agent's used resources that preemption could free (20.4), for the roles that the caller may see. */
+export interface PreemptibleUse {
+  shares: PreemptibleUse_Share[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface PreemptibleUse_Share {
+  role: string;
+  resources: Resource[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2114,7 +2134,7 @@ export const ListMasters: MessageFns<ListMasters> = {
 };
 
 function createBaseListAgents(): ListAgents {
-  return { after: undefined, query: undefined };
+  return { after: undefined, query: undefined, withPreemptible: undefined };
 }
 
 export const ListAgents: MessageFns<ListAgents> = {
@@ -2124,6 +2144,9 @@ export const ListAgents: MessageFns<ListAgents> = {
     }
     if (message.query !== undefined) {
       ListQuery.encode(message.query, writer.uint32(882).fork()).join();
+    }
+    if (message.withPreemptible !== undefined) {
+      writer.uint32(1128).bool(message.withPreemptible);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2147,6 +2170,11 @@ export const ListAgents: MessageFns<ListAgents> = {
             message.query = ListQuery.decode(reader, reader.uint32());
             continue;
           }
+          case 141: {
+            if (tag !== 1128) break;
+            message.withPreemptible = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2166,6 +2194,7 @@ export const ListAgents: MessageFns<ListAgents> = {
     message.query = (object.query !== undefined && object.query !== null)
       ? ListQuery.fromPartial(object.query)
       : undefined;
+    message.withPreemptible = object.withPreemptible ?? undefined;
     return message;
   },
 };
@@ -5462,6 +5491,7 @@ function createBaseAgentView(): AgentView {
     machineState: undefined,
     silence: undefined,
     network: undefined,
+    preemptible: undefined,
     cursor: undefined,
   };
 }
@@ -5506,6 +5536,9 @@ export const AgentView: MessageFns<AgentView> = {
     }
     if (message.network !== undefined) {
       AgentNetwork.encode(message.network, writer.uint32(1122).fork()).join();
+    }
+    if (message.preemptible !== undefined) {
+      PreemptibleUse.encode(message.preemptible, writer.uint32(1130).fork()).join();
     }
     if (message.cursor !== undefined) {
       writer.uint32(882).string(message.cursor);
@@ -5587,6 +5620,11 @@ export const AgentView: MessageFns<AgentView> = {
             message.network = AgentNetwork.decode(reader, reader.uint32());
             continue;
           }
+          case 141: {
+            if (tag !== 1130) break;
+            message.preemptible = PreemptibleUse.decode(reader, reader.uint32());
+            continue;
+          }
           case 110: {
             if (tag !== 882) break;
             message.cursor = reader.string();
@@ -5624,7 +5662,111 @@ export const AgentView: MessageFns<AgentView> = {
     message.network = (object.network !== undefined && object.network !== null)
       ? AgentNetwork.fromPartial(object.network)
       : undefined;
+    message.preemptible = (object.preemptible !== undefined && object.preemptible !== null)
+      ? PreemptibleUse.fromPartial(object.preemptible)
+      : undefined;
     message.cursor = object.cursor ?? undefined;
+    return message;
+  },
+};
+
+function createBasePreemptibleUse(): PreemptibleUse {
+  return { shares: [] };
+}
+
+export const PreemptibleUse: MessageFns<PreemptibleUse> = {
+  encode(message: PreemptibleUse, writer: Writer = new Writer()): Writer {
+    for (const v of message.shares) {
+      PreemptibleUse_Share.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): PreemptibleUse {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBasePreemptibleUse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.shares = appended(message.shares, PreemptibleUse_Share.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<PreemptibleUse>): PreemptibleUse {
+    return PreemptibleUse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PreemptibleUse>): PreemptibleUse {
+    const message = createBasePreemptibleUse();
+    message.shares = object.shares?.map((e) => PreemptibleUse_Share.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBasePreemptibleUse_Share(): PreemptibleUse_Share {
+  return { role: "", resources: [] };
+}
+
+export const PreemptibleUse_Share: MessageFns<PreemptibleUse_Share> = {
+  encode(message: PreemptibleUse_Share, writer: Writer = new Writer()): Writer {
+    if (message.role !== "") {
+      writer.uint32(10).string(message.role);
+    }
+    for (const v of message.resources) {
+      Resource.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): PreemptibleUse_Share {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBasePreemptibleUse_Share();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.role = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.resources = appended(message.resources, Resource.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<PreemptibleUse_Share>): PreemptibleUse_Share {
+    return PreemptibleUse_Share.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PreemptibleUse_Share>): PreemptibleUse_Share {
+    const message = createBasePreemptibleUse_Share();
+    message.role = object.role ?? "";
+    message.resources = object.resources?.map((e) => Resource.fromPartial(e)) || [];
     return message;
   },
 };

@@ -471,7 +471,7 @@ export interface TaskRecord {
   group?:
     | TaskGroup
     | undefined;
-  /** Wall clock, seconds since 1970: when it was running first. Kept where its call is, to be told with its end. */
+  /** Wall clock, seconds since 1970: when it first ran. Set for traced tasks, and once a later TASK_RUNNING replaces the first. */
   runningSince?:
     | number
     | undefined;
