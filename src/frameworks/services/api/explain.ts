@@ -78,7 +78,7 @@ function needsAgent({ waiting, releaseStep }: ServiceView): boolean {
 /** A dependency that does not work is the likely cause, both when a rollout waits for it and when instances fail. */
 async function dependencyNotices(context: ApiContext, user: User, { id }: ServiceView): Promise<Notice[]> {
   const { queries } = context.services;
-  const ids = [...new Set(queries.dependencies(id))].slice(0, MAX_DEPENDENCIES);
+  const ids = queries.dependencies(id).slice(0, MAX_DEPENDENCIES);
   const visible = ids.length === 0 ? [] : await visibleServices(context, user, ids);
   return visible.flatMap((dependency): Notice[] => {
     const { health, rollout } = queries.service(dependency.id) ?? {};

@@ -1,4 +1,5 @@
 /** Read-only views of the state. Ids must be absolute; see `resolveId`. The caller filters the results by its user's permissions. */
+import { isUnhealthy } from "../../../core/model/workload-health.ts";
 import type { Owner, RejectedOffer } from "../../../sdk/index.ts";
 import type { AccessRequest, ServiceAccess } from "../../common/service-access.ts";
 import type { Steps } from "../../common/steps.ts";
@@ -39,6 +40,9 @@ import { unstableIndexes } from "./stability.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State } from "./state.ts";
 import { volumesOf } from "./storage-changes.ts";
 import { volumeProblem } from "./volume-waits.ts";
+
+/** Bounds the search for unhealthy dependencies. */
+const MAX_GROUP_MEMBERS = 500;
 
 export class Queries {
   readonly #state: State;
@@ -200,10 +204,14 @@ export class Queries {
     return tryChange(this.#state, trial, change, caller);
   }
 
-  /** The ids that it or its groups depend on. They may name groups, or nothing. */
+  /** The services that it or its groups depend on. A group stands for those of its services that were unhealthy at their last review. */
   dependencies(id: string): string[] {
-    const service = this.#state.services.get(id);
-    return service === undefined ? [] : dependenciesOf(this.#state, service);
+    const { services, tree } = this.#state;
+    const service = services.get(id);
+    const ids = service === undefined ? [] : dependenciesOf(this.#state, service);
+    const members = ids.values().flatMap((each) => tree.subtree(each));
+    const unhealthy = members.take(MAX_GROUP_MEMBERS).filter((each) => isUnhealthy(services.get(each)?.history.health ?? "healthy"));
+    return [...new Set([...unhealthy, ...ids.filter((each) => services.has(each))])];
   }
 
   routes(id: string): RouteView[] {

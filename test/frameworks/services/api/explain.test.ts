@@ -224,6 +224,16 @@ test("an unhealthy dependency is named to callers who may see it", async (t) => 
   t.deepEqual((await view("bob")).notices, []);
 });
 
+test("an unhealthy service in a group that it depends on is named", async (t) => {
+  const { deploy, view } = start();
+  deploy({ id: "data/cache" });
+  deploy({ id: "data/sql/db", cmd: "crash" });
+  deploy({ dependencies: ["/data"] }, { owner: { principal: "bob" } });
+  const messages = (await view()).notices.map(({ message }) => message);
+  t.deepEqual(messages, ["its dependency /data/sql/db is failing. See mesarch service status /data/sql/db"]);
+  t.deepEqual((await view("bob")).notices, []);
+});
+
 test("a failure has a remedy if its status shows one", (t) => {
   const { cluster, deploy } = start();
   deploy({ id: "done", cmd: "exit 0" });
