@@ -62,7 +62,7 @@ test("a run that ended during an outage does not make the next one count as an o
 test("a run that gets no offer within epsilon is missed, with the reason", (t) => {
   const cluster = withLongRuns({ epsilon: "PT30S", cpus: 5_000 });
   cluster.pass(1.9 * MINUTE);
-  t.regex(cluster.history("a")[0]!.message!, /epsilon: not enough cpus/);
+  t.regex(cluster.history("a")[0]!.message!, /epsilon: not enough cpus available to it$/);
 });
 
 test("a launch that was stored but never sent starts after the takeover, and one that was lost does not", (t) => {

@@ -75,7 +75,7 @@ test("the first restart is immediate, and later ones back off up to the limit", 
 });
 
 test("the status reports why instances are waiting or failing", (t) => {
-  t.like(running({ cpus: 100 }).service().waiting, [{ code: "offers", message: "not enough cpus in the offer of agent2", indexes: [0] }]);
+  t.like(running({ cpus: 100 }).service().waiting, [{ code: "offers", message: "not enough cpus available to it", indexes: [0] }]);
   t.regex(running({ constraints: [["rack", "IS", "r9"]] }).service().waiting[0]!.message, /does not meet the constraint rack:IS:r9/);
   const failing = running({ cmd: "crash", backoffSeconds: 100 });
   t.like(failing.service(), { status: "deploying", waiting: [{ code: "backoff" }] });

@@ -1,6 +1,7 @@
 /** Hands queued runs to the task tracker. */
 import { forOwner, MesarchError } from "../../../sdk/index.ts";
 import type { ServiceAccess } from "../../common/service-access.ts";
+import { briefReason } from "../../common/waiting/brief-reason.ts";
 import { accessRequestOf, roleOf } from "../jobs/job.ts";
 import { hostPortsOf, resourcesOf, taskInfoOf } from "../jobs/task-info.ts";
 import { claimOf, placementOf } from "./placement.ts";
@@ -29,7 +30,7 @@ export function advanceQueue(state: State): boolean {
   const active = state.runs.get(key)!;
   if (next !== undefined) offer(state, active);
   else {
-    active.lastWaitReason = state.tracker.whyWaiting(key)?.message ?? active.lastWaitReason;
+    active.lastWaitReason = briefReason(state.tracker, key)?.message ?? active.lastWaitReason;
     withdraw(state, active);
     queue.add(key, principalOf(active.job), "stalled");
   }

@@ -1,5 +1,6 @@
 /** The life of a run, from its trigger to its last attempt. */
 import { backoffMs } from "../../../util/base/backoff.ts";
+import { briefReason } from "../../common/waiting/brief-reason.ts";
 import { epsilonMsOf } from "../jobs/job.ts";
 import { record, recordWithoutRun } from "./history.ts";
 import { busyParentOf, childrenOf, hasStartingChild, isYielding, wakeChildren } from "./parents.ts";
@@ -66,7 +67,7 @@ export function reviewRun(state: State, active: ActiveRun): void {
   const hasDeadline = run.attempt === 1 && run.trigger !== "manual";
   const remainingMs = hasDeadline ? run.dueAt + epsilonMsOf(job.definition.spec) - wall : Infinity;
   if (remainingMs < 0) {
-    const reason = holdReason(state, active) ?? active.lookupProblem ?? state.tracker.whyWaiting(key)?.message ?? active.lastWaitReason;
+    const reason = holdReason(state, active) ?? active.lookupProblem ?? briefReason(state.tracker, key)?.message ?? active.lastWaitReason;
     return endAttempt(state, active, {
       outcome: "missed",
       message: `it was not launched within epsilon${reason === undefined ? "" : `: ${reason}`}`,

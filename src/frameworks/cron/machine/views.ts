@@ -1,6 +1,7 @@
 /** Jobs and runs as the APIs show them. */
 import type { Health } from "../../../core/model/workload-health.ts";
 import type { Owner } from "../../../sdk/index.ts";
+import { briefReason } from "../../common/waiting/brief-reason.ts";
 import type { Cause } from "../../common/waiting/explanation.ts";
 import { withHealth } from "../health.ts";
 import type { JobSpec } from "../jobs/job.ts";
@@ -110,7 +111,7 @@ function isLate(state: State, active: ActiveRun, wall: number): boolean {
 
 function whyWaiting(state: State, active: ActiveRun): Pick<RunView, "message" | "needsAgent"> {
   const delay = delayOf(state, active);
-  const lack = delay === undefined ? (state.tracker.whyWaiting(active.key)?.message ?? active.lastWaitReason) : undefined;
+  const lack = delay === undefined ? (briefReason(state.tracker, active.key)?.message ?? active.lastWaitReason) : undefined;
   return lack === undefined ? { message: delay ?? "other runs are being launched first" } : { message: lack, needsAgent: true };
 }
 

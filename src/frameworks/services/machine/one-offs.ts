@@ -4,6 +4,7 @@
  */
 import { exitStatus, forOwner, MesarchError, type TaskChange, taskStateName } from "../../../sdk/index.ts";
 import { scalarsOf } from "../../common/task-parts.ts";
+import { briefReason } from "../../common/waiting/brief-reason.ts";
 import { type App, roleOf } from "../definitions/app.ts";
 import { assignHostPorts, wantedHostPorts } from "../launch/launch.ts";
 import { oneOffTaskOf } from "../launch/one-off.ts";
@@ -72,7 +73,7 @@ export function renewOneOff(state: State, taskId: string): OneOffView {
   state.deadlines.set(`oneOff:${taskId}`, state.now + LEASE_MS);
   if (oneOff.result !== undefined) return oneOff.result;
   const task = state.tracker.get(taskId);
-  if (task?.phase === "waiting") return { taskId, state: "waiting", message: state.tracker.whyWaiting(taskId)?.message };
+  if (task?.phase === "waiting") return { taskId, state: "waiting", message: briefReason(state.tracker, taskId)?.message };
   return { taskId, state: task?.hasStarted === true ? "running" : "starting", host: task?.hostname };
 }
 

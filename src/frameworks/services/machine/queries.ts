@@ -3,6 +3,7 @@ import { isUnhealthy } from "../../../core/model/workload-health.ts";
 import type { Owner, RejectedOffer } from "../../../sdk/index.ts";
 import type { AccessRequest, ServiceAccess } from "../../common/service-access.ts";
 import type { Steps } from "../../common/steps.ts";
+import { briefReason } from "../../common/waiting/brief-reason.ts";
 import type { Outcome, Shortfall, Trial } from "../../common/waiting/trial.ts";
 import type { App } from "../definitions/app.ts";
 import { withHealth } from "../health.ts";
@@ -295,7 +296,7 @@ function waitingOf(state: State, service: Service): Waiting[] {
     const { phase, record } = instance;
     const problem = volumeProblem(state, instance);
     if (problem !== undefined) waiting.push({ code: "volume", message: problem, indexes: [record.index] });
-    const reason = phase === "waiting" && problem === undefined ? state.tracker.whyWaiting(record.taskId) : undefined;
+    const reason = phase === "waiting" && problem === undefined ? briefReason(state.tracker, record.taskId) : undefined;
     if (reason === undefined) continue;
     const host = service.volumes.get(record.index)?.host;
     const hint = reason.code === "no_offers" ? "; is that agent drained or deactivated?" : "";

@@ -1,5 +1,6 @@
 /** Fails a rollout that makes no progress, and rolls it back if its definition asks for that. */
 import { MesarchError } from "../../../sdk/index.ts";
+import { briefReason } from "../../common/waiting/brief-reason.ts";
 import { change } from "./commit.ts";
 import { noticesOf } from "./notices.ts";
 import { giveUpStep } from "./release-steps.ts";
@@ -93,7 +94,7 @@ function causeOf(state: State, service: Service): string {
   if (late === undefined) return "an old instance has not stopped";
   const { index, taskId } = late.record;
   const notice = noticesOf(service).find(({ indexes }) => indexes.includes(index));
-  const cause = state.tracker.whyWaiting(taskId)?.message ?? notice?.message ?? late.healthMessage;
+  const cause = briefReason(state.tracker, taskId)?.message ?? notice?.message ?? late.healthMessage;
   return cause ?? `instance ${index} ${late.phase === "running" ? "does not pass its checks" : `is ${late.phase}`}`;
 }
 

@@ -1,4 +1,5 @@
 /** Reads how far a rollout and its release step have come. Each function takes constant time. */
+import { briefReason } from "../../common/waiting/brief-reason.ts";
 import type { RolloutFailure, RolloutView, StepView } from "../views.ts";
 import type { StepRecord } from "./records.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "./state.ts";
@@ -44,7 +45,7 @@ export function rolloutView(service: Service): RolloutView | undefined {
 export function stepView(state: State, service: Service): StepView | undefined {
   const { waitingStep, record } = service;
   if (waitingStep !== undefined) {
-    const message = state.tracker.whyWaiting(waitingStep)?.message ?? "";
+    const message = briefReason(state.tracker, waitingStep)?.message ?? "";
     return { state: "waiting", taskId: waitingStep, host: "", runVersion: currentVersion(service).runVersion, message };
   }
   const { step } = record;

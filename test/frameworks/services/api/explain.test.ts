@@ -199,6 +199,17 @@ test("a release step that fits nowhere is explained", async (t) => {
   t.regex((await view()).releaseStep.message, /needs 2 GiB; the largest agent has 1 GiB/);
 });
 
+test("the health and the events of a rollout that never found room quote no offer", async (t) => {
+  for (const fields of [{ mem: 2048 }, { mem: 2048, releaseStep: { cmd: "migrate" } }, { role: "shop" }]) {
+    const { call, deploy, view, setQuota } = start();
+    setQuota("shop", { limits: { cpus: 0, mem: 0 } });
+    deploy({ ...fields, progressDeadlineSeconds: 10 });
+    const { health } = await view();
+    t.regex(health.reason, /^no progress for 10 s: .*available to it/);
+    t.notRegex(JSON.stringify([health, await call("GET /mesarch/v1/events/web")]), /offer/);
+  }
+});
+
 test("a caller who may not see the role gets neither its name nor its figures", async (t) => {
   const { deploy, view, setQuota } = start();
   setQuota("shop", { limits: { cpus: 1.25 } });

@@ -22,9 +22,9 @@ export function hostNotices({ roster }: State, service: Service): Notice[] {
   return notices;
 }
 
-/** An agent that is completely full sends no offer. `named` is the number of different reasons so far. */
+/** `named` is the number of different reasons so far. */
 export function describeHostWait({ roster }: State, agentId: string, { code, message }: WaitReason, named: number): string {
-  if (named >= MAX_NAMED_HOSTS) return "further hosts have no room for it, or have sent no offer";
-  if (code !== "no_offers") return message;
-  return `${roster.get(agentId)?.hostname ?? agentId} has sent no offer. If the host is full, stop or move other tasks`;
+  if (named >= MAX_NAMED_HOSTS) return "further hosts have no room for it";
+  if (code !== "no_offers" && code !== "role" && code !== "resources") return message;
+  return `${roster.get(agentId)?.hostname ?? agentId}: ${message}. If the host is full, stop or move other tasks`;
 }
