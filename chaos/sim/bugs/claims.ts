@@ -6,9 +6,9 @@ const CLAIMS = "src/core/master/claims";
 const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   {
     name: "preemption also ends normal tasks",
-    file: `${CLAIMS}/occupants.ts`,
-    find: 'priorityOfTask(record) === "batch"',
-    replace: 'priorityOfTask(record) !== "critical"',
+    file: "src/core/registry/tables/tasks.ts",
+    find: 'return priorityOfTask(record) === "batch"',
+    replace: 'return priorityOfTask(record) !== "critical"',
     breaks: ["I59"],
   },
   {
