@@ -1,7 +1,8 @@
 /** `mesarch service events`: the history of a service. */
 import type { Command } from "commander";
 import type { HistoryEvent } from "../../frameworks/services/views.ts";
-import { clientCommand, withClient } from "../client.ts";
+import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
+import { type Client, clientCommand, withClient } from "../client.ts";
 import { timeText } from "../cron/views.ts";
 import type { Io } from "../io.ts";
 import { age, type Kind } from "../output/render.ts";
@@ -21,7 +22,16 @@ const events: Kind<HistoryEvent> = {
 
 export function defineEventsCommand(parent: Command, io: Io): void {
   const command = parent.command("events <id>").description("list a service's rollouts, restarts, failed checks, moves and changes of health");
-  clientCommand(command).action((id: string) =>
-    withClient(command, io, async (client) => client.list(events, (await call(client, { path: pathOf("events", id) })) as HistoryEvent[])),
-  );
+  clientCommand(command).action((id: string) => withClient(command, io, async (client) => client.list(events, await readEvents(client, id))));
+}
+
+export async function readEvents(client: Client, id: string): Promise<HistoryEvent[]> {
+  try {
+    return (await call(client, { path: pathOf("events", id) })) as HistoryEvent[];
+  } catch (error) {
+    if (!toMesarchError(error).message.startsWith("there is no endpoint")) throw error;
+    throw new MesarchError("not_found", "the framework services is of an earlier release, which keeps no events", {
+      remedy: "Upgrade it, or see mesarch service status.",
+    });
+  }
 }

@@ -55,9 +55,17 @@ export abstract class OperatorQueries {
   }
 
   /** @internal Yields the agents that match, page by page. */
-  searchAgents(given: Partial<ListQuery>, options: ReadOptions = {}, extras: { readonly withPreemptible?: boolean } = {}): AsyncGenerator<AgentView[], undefined> {
+  searchAgents(
+    given: Partial<ListQuery>,
+    options: ReadOptions = {},
+    extras: { readonly withPreemptible?: boolean } = {},
+  ): AsyncGenerator<AgentView[], undefined> {
     return searchPages(given, async (query) => {
-      const { agents, next } = await this.connection.query({ $case: "listAgents", value: { query, after: query.after, ...extras } }, "agents", options);
+      const { agents, next } = await this.connection.query(
+        { $case: "listAgents", value: { query, after: query.after, ...extras } },
+        "agents",
+        options,
+      );
       return { rows: agents, next };
     });
   }

@@ -1,7 +1,7 @@
 /** The bounds on explaining a wait. The causes themselves are tested against a master in services/api/explain.test.ts. */
 import test from "ava";
 import { runToEnd } from "../../../src/frameworks/common/steps.ts";
-import { describe } from "../../../src/frameworks/common/waiting/describe.ts";
+import { describe, describeFor } from "../../../src/frameworks/common/waiting/describe.ts";
 import { agentSnapshot, readSnapshot, SnapshotCache } from "../../../src/frameworks/common/waiting/snapshot.ts";
 import { Trial } from "../../../src/frameworks/common/waiting/trial.ts";
 import { scalarResource } from "../../../src/sdk/index.ts";
@@ -54,4 +54,12 @@ test("revocable resources are counted apart from ordinary ones and from quota", 
   t.regex(describe(place([cpus(8)], 1)).remedy, /--revocable-resources/);
   t.is(place([cpus(8), revocable], 1), "fits");
   t.is(describe(place([cpus(8), revocable], 2)).message, "not enough revocable CPUs: needs 2, with at most 0 free");
+});
+
+test("a wait is explained although the masters report no batch tasks and know no check for roles, as in release e87e5cc9", async (t) => {
+  const trial = new Trial(await readSnapshot(sourceOf(1)));
+  const shortfall = runToEnd(trial.place({ ...demandOf(cpus(2)), role: "shop", makesClaim: true }, 1));
+  for (const mayViewRoles of [async () => [false], () => Promise.reject(new Error("unknown action"))]) {
+    t.is((await describeFor({ mayViewRoles }, shortfall)).message, "not enough CPUs: needs 2 (100 of 100 agents)");
+  }
 });

@@ -29,7 +29,14 @@ export function demandOf(state: State, spec: JobSpec, now: number): Demand {
     const refusal = locationRefusal(state, spec, constraints, offer);
     return refusal === undefined ? undefined : { code: "placement", subject: refusal };
   };
-  return { role: roleOf(spec), priority: spec.priority, makesClaim: fitsInClaim(constraints), scalars: resourcesOf(spec), ports: hostPortsOf(spec), rules };
+  return {
+    role: roleOf(spec),
+    priority: spec.priority,
+    makesClaim: fitsInClaim(constraints),
+    scalars: resourcesOf(spec),
+    ports: hostPortsOf(spec),
+    rules,
+  };
 }
 
 /** The same rules as a claim. */
