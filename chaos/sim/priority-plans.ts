@@ -28,7 +28,7 @@ export function withBatchLoad(plan: Plan): Plan {
 
 /** No agent is drained or stays broken, so every claim above `batch` can be met. Extra failovers strike between preemptions and launches. */
 export function withClaimants({ broken: _broken, ...drawn }: Plan): Plan {
-  const claimant = { ...COMMON, services: 2, jobs: 25 };
+  const claimant = { ...COMMON, services: 2, lateServices: 1, jobs: 25 };
   const frameworks: FrameworkPlan[] = [
     batchFramework(drawn),
     { ...claimant, name: "f2", priority: "normal" },
@@ -38,5 +38,7 @@ export function withClaimants({ broken: _broken, ...drawn }: Plan): Plan {
   const failovers = Array.from({ length: 12 }, (): Fault => {
     return { at: chance.integer(QUIET_MS, healAt(drawn) - 1), name: chance.pick(["stepDown", "killAtCommit"] as const), target: LEADER, forMs: 300 };
   });
-  return { ...drawn, agents: 3, frameworks, orders: [], faults: [...drawn.faults, ...failovers].sort((a, b) => a.at - b.at) };
+  // Later kills would make room for the late services, and hide a master that no longer preempts.
+  const actions = drawn.actions.filter(({ at }) => at < healAt(drawn));
+  return { ...drawn, agents: 3, frameworks, actions, orders: [], faults: [...drawn.faults, ...failovers].sort((a, b) => a.at - b.at) };
 }

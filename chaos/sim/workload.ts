@@ -20,6 +20,8 @@ export interface WorkloadPlan {
   readonly name: string;
   /** Tasks that are to run all the time. */
   readonly services: number;
+  /** Further services, which are wanted only after the faults. By then no task ends by itself and makes room for them. */
+  readonly lateServices?: number;
   /** Tasks to be done, a few at a time. */
   readonly jobs: number;
   readonly jobMs: number;
@@ -58,6 +60,8 @@ const EXECUTORS = 2;
 const COMPANION_MS = 20_000;
 const ON_VOLUME_MS = [500, 4_000, 20_000] as const;
 const FALLS_ILL_MS = 30_000;
+/** When the late services are wanted, as a multiple of the time of faults. */
+const LATE = 1.2;
 
 /** Commands are `run <ms>`, which ends by itself, and `serve`, which does not. */
 export function lengthOf(command: string): number | undefined {
@@ -119,7 +123,7 @@ export class Workload {
   /** A service that was replaced and came back, so that there is one too many. */
   get surplus(): KnownTask | undefined {
     const services = this.running.filter(({ service }) => service);
-    return services.length > this.#plan.services ? services.at(-1) : undefined;
+    return services.length > this.#wantedServices ? services.at(-1) : undefined;
   }
 
   /** What is wanted and not there, in words; empty when all is. On agents that are `lost` nothing can be done. */
@@ -127,6 +131,7 @@ export class Workload {
     const open = this.open.filter(({ service, state, agent }) => !(service && state === TaskState.TASK_RUNNING) && !isLost(state) && !lost.has(agent));
     const wishes = [...this.#missing()].filter(([, count]) => count > 0 && this.#plan.priority !== "batch").map(([kind, count]) => `${count} ${kind} missing`);
     if (open.length > 0) wishes.push(`open: ${open.map(({ id, state }) => `${id} ${stateName(state)}`).join(", ")}`);
+    if (this.#plan.lateServices !== undefined && this.#elapsed() < LATE) wishes.push("late services are still to come");
     return wishes;
   }
 
@@ -181,9 +186,14 @@ export class Workload {
     if (isTerminal(task.state) && !wasOver && !task.service && !hasVolume(task) && task.state !== TaskState.TASK_FINISHED && !task.killing) this.#jobsStarted -= 1;
   }
 
+  get #wantedServices(): number {
+    const { services, lateServices = 0 } = this.#plan;
+    return services + (this.#elapsed() >= LATE ? lateServices : 0);
+  }
+
   #missing(): Map<"services" | "jobs", number> {
     const open = this.open.filter(({ state }) => !isLost(state));
-    const services = this.#plan.services - open.filter(({ service }) => service).length;
+    const services = this.#wantedServices - open.filter(({ service }) => service).length;
     const atATime = JOBS_AT_A_TIME - open.filter(({ service }) => !service).length;
     const come = Math.min(this.#plan.jobs, FIRST_JOBS + Math.floor(this.#plan.jobs * this.#elapsed()));
     const jobs = Math.max(0, Math.min(come - this.#jobsStarted, atATime));

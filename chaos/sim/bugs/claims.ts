@@ -27,6 +27,13 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
     firstSeed: 11,
   },
   {
+    name: "preemption waits forever for the agents of a new leader",
+    file: `${CLAIMS}/search.ts`,
+    find: "(isIncomplete && now < state.startedAt + CONFIRMATION_MS)",
+    replace: "state.clockAtStart > 0",
+    breaks: ["I61"],
+  },
+  {
     name: "preemption leaves its hold in the registry",
     file: `${CLAIMS}/upkeep.ts`,
     find: 'if (!state.stalled && state.readOnly === "") deleteEndedHolds(state, tx);',
