@@ -142,6 +142,18 @@ test("I52: discovery must drop a silent instance, restore it, and keep the last 
   rejects(new Hosts().lists("b").after(4_000).killed("web.a"), /web.a is not listed/);
 });
 
+test("I52: the wait before a kill starts again with a new term of the framework", (t) => {
+  const { accepts, rejects } = assertions(t, "I52");
+  const takenOver = (unlistedMs, framework = "services") => {
+    const history = new Hosts().lists("b").after(unlistedMs).fault("loseInstanceHost", "framework/services");
+    return history.after(7_100).record("frameworkTerm", { framework, term: 2 });
+  };
+  accepts(takenOver(300).after(2_510).killed("web.a"));
+  rejects(takenOver(300).after(3_000).killed("web.a"), /web.a is not listed/);
+  rejects(takenOver(4_000).after(2_510).killed("web.a"), /web.a is not listed/);
+  rejects(takenOver(300, "cron").after(2_510).killed("web.a"), /web.a is not listed/);
+});
+
 test("I53: a replacement must run within 20 s", (t) => {
   const { accepts, rejects } = assertions(t, "I53");
   accepts(new Hosts().loses("s1").after(17_000).instance("c", "s3"));
