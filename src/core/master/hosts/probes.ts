@@ -78,7 +78,7 @@ function concludeProbe(state: MasterState, tx: Tx, agentId: string, outcome: Pro
   else state.hosts.longCutOff.delete(agentId);
   // A refusal ends no silence: the host may have restarted and lost its tasks.
   if (outcome === "accepted" || outcome === "standby") return endSilence(state, tx, agentId, "its port accepts connections again");
-  const isLeaderInTrouble = state.stalled || state.listening.wokeLately(tx.now);
+  const isLeaderInTrouble = state.stalled || !state.listening.hasListenedFor(probeTimeoutMs(state.settings), tx.now);
   if (outcome !== "unanswered" || isLeaderInTrouble) return;
   const reason = `the agent does not respond, and no master could connect to ${addressOf(state, agentId)} within ${probeTimeoutMs(state.settings)} ms`;
   beginSilence(state, tx, agentId, "silent", reason);

@@ -11,6 +11,8 @@ export class ListeningTime {
   #seenAt = 0;
   /** When this process last went on after it had stood still. */
   #wokeAt = -Infinity;
+  /** The end of the first pause in the latest series. In a series, each pause ends within `CATCH_UP_MS` of the previous one. */
+  #firstWokeAt: number = -Infinity;
 
   /** All times are monotonic milliseconds. */
   constructor(startedAt: number) {
@@ -36,6 +38,7 @@ export class ListeningTime {
     const late = now - Math.max(due ?? now, this.#seenAt);
     this.#seenAt = now;
     if (late <= STALL_MS) return;
+    if (!this.wokeLately(now)) this.#firstWokeAt = now;
     this.#wokeAt = now;
     if (this.#muteSince === undefined) this.#deafMs += late;
   }
@@ -43,6 +46,11 @@ export class ListeningTime {
   /** Whether this process stood still until lately: what others did meanwhile may still wait to be heard. */
   wokeLately(now: number): boolean {
     return now - this.#wokeAt < CATCH_UP_MS;
+  }
+
+  /** Whether the last `ms` were free of pauses. A series of pauses gets the time to catch up only once, because it may never end. */
+  hasListenedFor(ms: number, now: number): boolean {
+    return now - this.#wokeAt >= ms && now - this.#firstWokeAt >= CATCH_UP_MS;
   }
 }
 

@@ -224,3 +224,19 @@ test("5.8 a probe from an earlier outage does not delay the next one", (t) => {
   world.run(2_900);
   t.deepEqual(world.verdicts, ["h0 silent"]);
 });
+
+for (const [runningMs, verdicts] of [
+  [3_000, ["h0 silent"]],
+  [1_000, []],
+] as const) {
+  test(`5.8 a leader that is paused every ${runningMs} ms trusts only a probe between two pauses`, (t) => {
+    const { world, s, agent } = settled();
+    world.set(agent, "unanswered");
+    for (let pause = 0; pause < 6; pause += 1) {
+      s.now += 1_500;
+      world.run(runningMs);
+      if (pause === 0) t.deepEqual(world.verdicts, []);
+    }
+    t.deepEqual(world.verdicts, [...verdicts]);
+  });
+}
