@@ -4,7 +4,7 @@ import type { MasterConfig } from "../config/master-options.ts";
 import { withInstanceMetadata } from "../cloud/cloud.ts";
 import { mesosFlags } from "../config/mesos-flags.ts";
 import { defaultSuspicionSettings } from "../../core/election/suspicion.ts";
-import { defaultMasterSettings } from "../../core/master/step/settings.ts";
+import { checkIntervalFor, defaultMasterSettings } from "../../core/master/step/settings.ts";
 import { expiryWarnings, validities } from "../../master/etcd/expiry.ts";
 import type { EtcdTls } from "../../master/etcd/options.ts";
 import { AttachedFiles } from "../../api/host/attached-files.ts";
@@ -131,7 +131,7 @@ async function processOptions(config: MasterConfig, reloadContext: ReloadContext
       rateLimits: config.rateLimits === undefined ? undefined : await rateLimitsOf(config.rateLimits),
       machine: {
         ...defaultMasterSettings,
-        hostCheckIntervalMs: config.hostCheckInterval,
+        hostCheckIntervalMs: checkIntervalFor(config.hostCheckInterval, config.peerHeartbeat),
         agentPingIntervalMs: config.agentPingInterval,
         agentPingTimeoutMs: config.agentPingTimeout,
         schedulerHeartbeatMs: config.schedulerHeartbeat,

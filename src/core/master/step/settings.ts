@@ -84,3 +84,9 @@ export interface Leadership {
   /** Wall clock at promotion, milliseconds since 1970. Only shown, never decided upon (11.2). */
   readonly electedAtMs: number;
 }
+
+/** Lengthens the configured interval if a probe would end before a standby's opinion arrives, which takes up to two heartbeats. */
+export function checkIntervalFor(configuredMs: number, peerHeartbeatMs: number): number {
+  const roundTripMs = 2 * peerHeartbeatMs;
+  return configuredMs > 0 && roundTripMs > Math.max(1_000, configuredMs) ? roundTripMs : configuredMs;
+}

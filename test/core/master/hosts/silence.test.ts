@@ -1,6 +1,6 @@
 import test from "ava";
-import { pingIntervalMs } from "../../../../src/core/master/hosts/timing.ts";
-import { defaultMasterSettings } from "../../../../src/core/master/step/settings.ts";
+import { pingIntervalMs, probeTimeoutMs } from "../../../../src/core/master/hosts/timing.ts";
+import { checkIntervalFor, defaultMasterSettings } from "../../../../src/core/master/step/settings.ts";
 import { limits } from "../../../../src/core/model/limits.ts";
 import { agentView, statusView } from "../../../../src/core/views/records.ts";
 import { AWARE } from "../kit/scenes.ts";
@@ -240,3 +240,10 @@ for (const [runningMs, verdicts] of [
     t.deepEqual(world.verdicts, [...verdicts]);
   });
 }
+
+test("5.8 a probe outlasts the two heartbeats that carry a standby's opinion", (t) => {
+  for (const heartbeatMs of [100, 500, 501, 1_000, 5_000]) {
+    t.true(probeTimeoutMs({ hostCheckIntervalMs: checkIntervalFor(1_000, heartbeatMs) }) >= 2 * heartbeatMs + 250);
+  }
+  t.deepEqual([checkIntervalFor(0, 5_000), checkIntervalFor(100, 100), checkIntervalFor(9_000, 1_000)], [0, 100, 9_000]);
+});
