@@ -39,7 +39,7 @@ function start(agents: readonly object[] = [SMALL]) {
 }
 
 /** The dry run must give the answer that the service has after the real allocator has had its chance. */
-const waits = test.macro(async (t, { agents, before, fields }, message: string) => {
+async function waits(t, { agents, before, fields }, message: string) {
   const world = start(agents);
   before?.(world);
   const warnings = await world.dryRun(fields);
@@ -48,7 +48,7 @@ const waits = test.macro(async (t, { agents, before, fields }, message: string) 
   t.like(waiting, [{ code: "offers", message }]);
   t.is(health.reason, message);
   t.true(warnings.at(-1)?.endsWith(`: ${message}. ${waiting[0].remedy}`), warnings.join());
-});
+}
 
 test("no agents", waits, { agents: [], fields: {} }, "the cluster has no agents");
 test("no GPUs", waits, { fields: { gpus: 1 } }, "not enough GPUs: needs 1; the largest agent has 0");
