@@ -180,9 +180,11 @@ test("when the host with an instance and all leaders loses power, only earlier r
   };
   // A load balancer or a floating address moves the clients of the host's own ingress; see ingress-hosts.test.ts.
   const lost = failed(await during(t, cutPower, survivors));
-  // The ingress responds with 502 or 504 only if an instance has accepted the request's connection.
+  // The ingress responds with 502 or 504 only if an instance has accepted the request's connection. If the client's
+  // connection was reused, HAProxy closes it instead.
+  const wasAccepted = ({ status, body }: Exchange) => [502, 504].includes(status) || body === "Error: socket hang up";
   t.deepEqual(
-    lost.filter(({ sentAt, status }) => sentAt > cutAt || ![502, 504].includes(status)),
+    lost.filter((exchange) => exchange.sentAt > cutAt || !wasAccepted(exchange)),
     [],
   );
 
