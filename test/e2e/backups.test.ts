@@ -69,6 +69,9 @@ step("one command turns backups on for a master of an earlier release, and the s
 step("after the loss of etcd on all hosts, an automatic backup restores the cluster, and its task keeps running (13.2, I9)", async (t) => {
   const before = await eventually("the task", taskProcesses);
   await Promise.all([h1, h2].map((host) => host.sh("mesarch host stop etcd master; rm -r /var/lib/mesarch/etcd/member")));
+  t.regex((await h2.run("mesarch snapshot schedule --backup-keep 30")).err, /master is stopped/);
+  t.regex((await h2.run("mesarch host status")).out, /^master +stopped/m);
+  t.regex((await h1.run("mesarch host start etcd")).err, /lost the data of its etcd member[^]*mesarch snapshot restore FILE --new-etcd/);
   h1.write("/root/backup.db", readFileSync(join(h2.disk, await h2.sh(`ls ${BACKUPS}/auto.* | tail -n 1`))));
   await h1.sh("mesarch snapshot restore backup.db --new-etcd --yes");
   await joinSecond();

@@ -80,6 +80,7 @@ step("after the only master's address has changed, a backup works, and nothing i
   await eventually("a snapshot", () => h1.sh("mesarch snapshot save backup.db"));
   for (const command of ["setup", `setup --address ${at(111)}`, "snapshot restore backup.db --new-etcd --yes"])
     t.regex((await h1.run(`mesarch ${command}`)).err, new RegExp(`error: .*\n.*--address ${at(101)}`));
+  t.regex((await h1.run("mesarch host status")).err, /no longer has its address .* run mesarch setup --address auto/);
   t.is(await h1.sh("find /etc/mesarch /var/lib/mesarch -name '*.before-*'"), "");
 });
 
@@ -92,8 +93,7 @@ step("setup moves the master with its data, also if etcd.yaml was removed", asyn
   t.is(await taskProcess(), before);
 });
 
-step("a master's host whose certificates expired while it was off replaces them when it starts", async (t) => {
-  await h1.powerOff();
+async function expireCertificates(): Promise<void> {
   const { meta } = await readSnapshot(join(h1.disk, "root/backup.db"), DEFAULT_PREFIX, () => {});
   const authority = await Authority.open(meta.authorities!, read(h1, "etc/mesarch/authority.key"));
   for (const path of [AGENT_IDENTITY, "var/lib/mesarch/services/identity.pem", "root/.config/mesarch/identity.pem"]) {
@@ -101,6 +101,19 @@ step("a master's host whose certificates expired while it was off replaces them 
     const { request } = await makeRequest(identity.key);
     h1.write(path, identityText({ ...identity, chain: await authority.issue(request, identity.grant!, [], Date.now() - 40 * 86_400_000) }));
   }
+}
+
+step("a certificate that cannot be written does not prevent the renewal of the others", async (t) => {
+  await h1.sh("mesarch host stop agent services");
+  await expireCertificates();
+  const { code } = await h1.run(`unshare --mount sh -c 'mount --bind -o ro /${AGENT_IDENTITY} /${AGENT_IDENTITY} && mesarch host renew'`);
+  t.not(code, 0);
+  t.true(loadIdentity(join(h1.disk, "var/lib/mesarch/services/identity.pem"))!.until > Date.now());
+});
+
+step("a master's host whose certificates expired while it was off replaces them when it starts", async (t) => {
+  await h1.powerOff();
+  await expireCertificates();
   await h1.boot();
   await h1.sh("mesarch host start");
   await untilResolved(at(101), at(102));
@@ -116,4 +129,11 @@ step("without a quorum, setup refuses to move a master, and a restore into a new
   t.regex((await h1.run(`mesarch setup --address ${at(121)}`)).err, /would have no quorum/);
   await h1.sh(`mesarch snapshot restore backup.db --new-etcd --address ${at(121)} --yes`);
   t.regex(await eventually("the services", () => h1.sh("mesarch service list")), /web/);
+});
+
+step("a restore with --address auto takes the address from the configured cloud", async (t) => {
+  const url = await h1.load(import.meta.resolve("../support/cloud-metadata.ts")).serveMetadata("aws", { "local-ipv4": at(131) });
+  h1.write("/etc/mesarch/master.yaml", `${read(h1, "etc/mesarch/master.yaml")}cloud: aws\ncloud-metadata-url: ${url}\n`);
+  const { err } = await h1.run("mesarch snapshot restore backup.db --new-etcd --address auto --yes");
+  t.true(err.includes(`${at(131)} is not an address of this host`), err);
 });

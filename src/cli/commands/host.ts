@@ -139,7 +139,10 @@ function defineStatus(command: Command, io: Io): void {
     };
     const rows = await Promise.all(host.record.daemons.map(rowOf));
     io.stdout.write(await renderList(daemonRows, rows, values.output));
-    if (rows.some(({ state }) => state !== "running")) throw new Exit(1);
+    if (rows.every(({ state }) => state === "running")) return;
+    const note = (await import("../host/address.ts")).outdatedAddressNote(host.record);
+    if (note !== undefined) host.note(note);
+    throw new Exit(1);
   });
 }
 

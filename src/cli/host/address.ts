@@ -30,6 +30,13 @@ export async function withCurrentAddress(host: Host): Promise<Host> {
   return host.withRecord({ address: (await currentAddress(address, masters)) ?? address });
 }
 
+/** Explains why the daemons cannot be reached, if the host has lost its recorded address. */
+export function outdatedAddressNote(record: HostRecord): string | undefined {
+  if (addressState(record) !== "outdated") return undefined;
+  const command = record.role === "agent" ? "repeat mesarch join with" : "run mesarch setup";
+  return `This host no longer has its address ${record.address}. To use its new one, ${command} --address auto.`;
+}
+
 /** Returns what the operator should know about the chosen address, if anything. */
 export function addressNote({ address, isAddressGiven }: HostRecord, before: HostRecord | undefined): string | undefined {
   if (isLoopback(address)) return `warning: other hosts cannot reach ${address}; set --address if they are to`;

@@ -10,7 +10,7 @@ import { runHostCommand } from "./programs.ts";
 /** The master's unit makes these directories read-only, inaccessible or temporary. */
 const SANDBOXED = /^\/(?:boot|dev|efi|etc|home|root|run(?!\/media\/)|tmp|usr|var\/tmp)(?:\/|$)/;
 
-/** Options that are not given keep their values. The master restarts only if one has changed. */
+/** Options that are not given keep their values. The master restarts only if one has changed, and a stopped one stays stopped. */
 export async function scheduleBackups(host: Host, given: Partial<BackupConfig>): Promise<void> {
   const { record, paths } = host;
   if (!record.daemons.includes("master")) {
@@ -33,7 +33,9 @@ export async function scheduleBackups(host: Host, given: Partial<BackupConfig>):
   };
   const managed = Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined));
   const defaults = chosen === undefined ? { "backup-dir": paths.backups } : {};
+  const isStarted = await host.supervisor.isStarted("master");
   await host.configure("master", { managed, defaults });
+  if (!isStarted) return host.note("The options are saved, but this host's master is stopped. They apply after mesarch host start master.");
   await host.supervisor.start("master");
   await host.untilListening("master");
   host.note(await summary(host));

@@ -14,7 +14,7 @@ const CLOUD_DAEMONS = ["master", "agent"] as const;
 const METADATA_TIMEOUT_MS = 120_000;
 
 /** Returns undefined, without a request, unless the command or a daemon's configuration names a cloud. */
-export async function cloudAddress(config: SetupConfig, paths: HostPaths): Promise<string | undefined> {
+export async function cloudAddress(config: Partial<CloudConfig>, paths: HostPaths): Promise<string | undefined> {
   const provider = providerOf(await cloudOf(config, paths));
   return provider && (await readInstance(provider, { signal: timeoutSignal(METADATA_TIMEOUT_MS) })).address;
 }
@@ -31,7 +31,7 @@ export function cloudSteps(host: Host, config: SetupConfig): Step[] {
 }
 
 /** The command's options take precedence over those in the files. */
-async function cloudOf(given: CloudConfig, paths: HostPaths): Promise<CloudConfig> {
+async function cloudOf(given: Partial<CloudConfig>, paths: HostPaths): Promise<CloudConfig> {
   let { cloud, cloudMetadataUrl } = given;
   for (const path of CLOUD_DAEMONS.map((daemon) => paths.config(daemon)).filter((each) => existsSync(each))) {
     const settings = [...settingsOf(await readConfigFile(path))].filter(([key]) => key === "cloud" || key === "cloud-metadata-url");

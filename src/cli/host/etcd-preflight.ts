@@ -24,14 +24,19 @@ const LISTEN_OPTIONS = [
 /** A new member allocates a log file of this size before it starts. */
 const ETCD_LOG_BYTES = 64_000_000;
 
-/** Rejects only if a new etcd certainly cannot hold the snapshot. The previous data stays on the disk. */
-export async function requireSpaceFor({ paths }: Host, { rows }: Snapshot): Promise<void> {
+export async function requireSpaceFor(host: Host, { rows }: Snapshot): Promise<void> {
+  const dataBytes = rows.values().reduce((sum, row) => sum + row.length, 0);
+  await requireSpace(host, dataBytes);
+}
+
+/** Rejects only if a new member certainly cannot hold the data. The previous data stays on the disk. */
+async function requireSpace({ paths }: Host, dataBytes: number): Promise<void> {
   const directory = paths.state("etcd");
   const disk = await statfs(directory).catch(() => statfs(dirname(directory)).catch(() => undefined));
   // Some network file systems report no size.
   if (disk === undefined || disk.blocks === 0) return;
   const free = disk.bavail * disk.bsize;
-  const needed = [...rows.values()].reduce((sum, row) => sum + row.length, ETCD_LOG_BYTES);
+  const needed = dataBytes + ETCD_LOG_BYTES;
   if (free >= needed) return;
   const message = `the disk of ${directory} has ${measuredSize(free)} free, and a new etcd needs at least ${measuredSize(needed)}`;
   throw new MesarchError("exhausted", message, { remedy: "Nothing was changed. Free up space there, and run the command again." });
@@ -75,7 +80,7 @@ export async function requireMovable(host: Host, previous: string): Promise<void
   });
 }
 
-/** Rejects unless the cluster's etcd answers this host and has no other member of its name. The certificate for this is not stored. */
+/** Rejects unless the cluster's etcd answers this host, fits on its disk, and has no other member of its name. The certificate is not stored. */
 export async function requireJoinable(host: Host, authority: EtcdAuthority, endpoints: readonly string[]): Promise<void> {
   const { name, address } = host.record;
   await requireUsableAddress(host);
@@ -85,6 +90,7 @@ export async function requireJoinable(host: Host, authority: EtcdAuthority, endp
   using admin = await EtcdAdmin.connect({ endpoints, tls });
   const action = joinAction(await admin.members(), { name, peerUrl: peerUrl(address), hasData: true });
   if (action.kind === "nameInUse") throw nameInUseError(action.member);
+  await requireSpace(host, (await admin.status()).inUseBytes);
 }
 
 function hasEtcd(host: string): Promise<boolean> {

@@ -53,8 +53,9 @@ export async function prepareNewEtcd(found: Host, given: string | undefined, io:
   await etcdProgram(found.record.etcd, io);
   await requireFreePorts(found.withRecord({ daemons: ["etcd", "master"] }));
   if (given === undefined) return found;
-  const isAddressGiven = given !== AUTO_ADDRESS;
-  return found.withRecord({ address: isAddressGiven ? hostOf(given) : await detectAddress([], found), isAddressGiven });
+  if (given !== AUTO_ADDRESS) return found.withRecord({ address: hostOf(given), isAddressGiven: true });
+  const address = (await cloudAddress({}, found.paths)) ?? (await detectAddress([], found));
+  return found.withRecord({ address, isAddressGiven: false });
 }
 
 /** Opens a host that has been set up. */

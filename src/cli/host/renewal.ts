@@ -34,11 +34,11 @@ export async function replaceExpired(host: Host): Promise<void> {
   }
   for (let lastMessage = ""; ; await delay(RETRY_MS)) {
     try {
-      for (const holder of await dueHolders(host)) await replaceIfExpired(host, holder);
+      await replaceEach(host);
       return host.note("no daemon of this host has an expired certificate");
     } catch (error) {
-      const { code, message } = toMesarchError(error);
-      if (code !== "unavailable" && code !== "timed_out") throw error;
+      if (!isOutage(error)) throw error;
+      const { message } = toMesarchError(error);
       if (!(await host.supervisor.isStarted("master")))
         throw new MesarchError("unavailable", "this host's master is stopped", { remedy: "Run mesarch host start." });
       if (message !== lastMessage) host.note(`waiting for the master to issue certificates: ${message}`);
@@ -50,6 +50,23 @@ export async function replaceExpired(host: Host): Promise<void> {
 /** For hosts without systemd. With it, the master's unit runs the command. */
 export async function replaceExpiredInBackground(host: Host): Promise<void> {
   if ((await dueHolders(host)).length > 0) await runDetached(["host", "renew", "--root", host.paths.root], host.paths.log("master"));
+}
+
+/** A file that cannot be written must not keep the other certificates from being replaced. */
+async function replaceEach(host: Host): Promise<void> {
+  const errors: unknown[] = [];
+  for (const holder of await dueHolders(host)) {
+    await replaceIfExpired(host, holder).catch((error: unknown) => {
+      if (isOutage(error)) throw error;
+      errors.push(error);
+    });
+  }
+  if (errors.length > 0) throw errors[0];
+}
+
+function isOutage(error: unknown): boolean {
+  const { code } = toMesarchError(error);
+  return code === "unavailable" || code === "timed_out";
 }
 
 /** Certificates that are merely due are included, because they may expire during the wait for a quorum. */
