@@ -13,7 +13,7 @@ import { checkEveryHost, readHostUpgradeStrategy } from "./read-every-host.ts";
 import { readFiles } from "./read-files.ts";
 import { readNetworking } from "./read-networking.ts";
 import { checkStep, readRelease } from "./read-release.ts";
-import { readRoutes, readRoutesOrWarn } from "./read-routes.ts";
+import { readRoutes, type RoutesReader } from "./read-routes.ts";
 import { readLabels, readSecretName, SECONDS } from "./read-values.ts";
 import { readTemplates } from "./templates.ts";
 
@@ -26,16 +26,16 @@ const AMOUNT = { max: 1e12 } as const;
 const FRACTION = { max: 1 } as const;
 
 /** @param base the group that a relative id is resolved against. */
-export function readApp(field: Field, base: string, onInvalidRoutes: "refuse" | "warn" = "refuse"): App {
+export function readApp(field: Field, base: string, routesIn: RoutesReader = readRoutes): App {
   if (field.has("containers")) field.refuse("pods are not supported", "Define each container as a service of its own.");
-  const app = field.object((fields) => readFields(fields, base, onInvalidRoutes === "warn" ? readRoutesOrWarn : readRoutes));
+  const app = field.object((fields) => readFields(fields, base, routesIn));
   if (JSON.stringify(app).length > limits.definitionBytes) {
     field.refuse(`the definition is larger than ${limits.definitionBytes / 1024} KiB`, "Move large values into files, and list them in fetch.");
   }
   return { ...app, labelRoutes: labelRoutesOf(app, field) };
 }
 
-function readFields(fields: Fields, base: string, routesIn: typeof readRoutes): App {
+function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
   if (fields.get("id") === undefined) fields.nonEmpty("name")?.refuse("is unknown, and id is missing", "Did you mean id?");
   const id = readId(fields.require("id"), base);
   if (id === ROOT) fields.require("id").refuse("names no service", "Use an id such as /web.");

@@ -8,6 +8,7 @@ import { fieldAt } from "./field-paths.ts";
 import { isWithin, readDependencies, readId, resolveId, ROOT } from "./ids.ts";
 import { limits } from "./limits.ts";
 import { readApp } from "./read-app.ts";
+import { routesReaderFor } from "./read-routes.ts";
 import { type History, NO_HISTORY, readSavedApp, versionTime } from "./saved-app.ts";
 import { writeApp } from "./write-app.ts";
 
@@ -125,9 +126,7 @@ class DefinitionsReader {
     if (earlier !== undefined) this.rollbacks.add(earlier.id);
     if (current !== undefined && hasOnlyInstances(field)) this.scalings.add(current.id);
     const stored = history.versions[0]?.app;
-    // A typo must not take a published service offline. No earlier release has stored routes.
-    const onInvalidRoutes = stored?.routes?.length ? "refuse" : "warn";
-    const app = earlier ?? readSavedApp(field, history, (each) => readApp(this.#overlay(each, current), base, onInvalidRoutes));
+    const app = earlier ?? readSavedApp(field, history, (each) => readApp(this.#overlay(each, current), base, routesReaderFor(stored)));
     this.#register(field, app.id, base);
     // A client that only edits a stored definition, such as an autoscaler, does not publish it by the labels that it already had.
     const isEdit =

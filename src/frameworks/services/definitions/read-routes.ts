@@ -8,28 +8,37 @@ import { refuseDuplicates } from "./read-values.ts";
 import { hasOwnAddress, HTTP_PORTS, normalizeHost, normalizePath, portIndexOf, type Route, routeKey } from "./routes.ts";
 
 type Networking = Pick<App, "networks" | "ports">;
+export type RoutesReader = (field: Field | undefined, networking: Networking) => Route[] | undefined;
 
 const PORT = { min: 1, max: 65_535 } as const;
 const SOURCES = ["host", "publicPort"];
 const FIELDS = ["host", "path", "tls", "publicPort", "port", "portIndex"];
 
-/** Earlier releases accepted any value. One mistake disables all routes, because the others could then receive its requests. */
-export function readRoutesOrWarn(field: Field | undefined, networking: Networking): Route[] | undefined {
+/** Earlier releases accepted any value, and published nothing. So a mistake is refused only if it would take the service offline. */
+export function routesReaderFor(stored: App | undefined): RoutesReader {
+  if (stored?.routes?.length) return readRoutes;
+  return stored?.labelRoutes === undefined ? readRoutesOrWarn : readUnlessUnrelated;
+}
+
+/** One mistake disables all routes, including those of labels, because the others could then receive its requests. */
+function readRoutesOrWarn(field: Field | undefined, networking: Networking): Route[] | undefined {
   try {
-    return readRoutes(field, networking);
+    return readUnlessUnrelated(field, networking);
   } catch (error) {
     if (!(error instanceof DocumentError)) throw error;
     field!.addWarning({ ...error.problem, message: `${error.problem.message}, so none of this service's routes is published` });
-    return undefined;
+    return [];
   }
+}
+
+function readUnlessUnrelated(field: Field | undefined, networking: Networking): Route[] | undefined {
+  if (field === undefined || !isUnrelated(field)) return readRoutes(field, networking);
+  field.warn("has no route with a host or a publicPort, and has no effect", "To publish the service, write routes: [{ host: shop.example }].");
+  return undefined;
 }
 
 export function readRoutes(field: Field | undefined, networking: Networking): Route[] | undefined {
   if (field === undefined) return undefined;
-  if (isUnrelated(field)) {
-    field.warn("has no route with a host or a publicPort, and has no effect", "To publish the service, write routes: [{ host: shop.example }].");
-    return undefined;
-  }
   const entries = field.list(limits.routes);
   const routes = entries.map((entry) => entry.object((fields) => readRoute(fields, networking)));
   refuseDuplicates(entries, routes.map(routeKey), "route");

@@ -47,6 +47,24 @@ for (const routes of ["/api", ["/api"], { "/api": "backend" }, [{ route: "shop.e
   });
 }
 
+test("an invalid route neither publishes a service by its labels, nor ends that", async (t) => {
+  const { call, succeed, queries } = await startApi(t);
+  const mistaken = idle("web", { labels, routes: [{ host: "shop.example", tls: true }] });
+  await succeed(APPLY, mistaken);
+  t.deepEqual(queries.routes("/web"), []);
+  await succeed(APPLY, idle("web", { labels }));
+  t.like(await call(APPLY, mistaken), { code: "invalid" });
+  await succeed(APPLY, idle("web", { labels, routes: ["/api"] }));
+  t.is(queries.routes("/web").length, 3);
+});
+
+test("a list of bare host names does not remove the routes of a service", async (t) => {
+  const { call, succeed, queries } = await startApi(t);
+  await succeed(APPLY, routed("web", { host: "shop.example" }));
+  t.like(await call(APPLY, idle("web", { routes: ["shop.example"] })), { code: "invalid" });
+  t.is(queries.routes("/web").length, 1);
+});
+
 test("a tenant claims only what is granted to it, and may keep its routes when the grant is removed", async (t) => {
   const { call, succeed } = await startApi(t);
   await succeed("PUT /mesarch/v1/grants/shop.example", { principal: "ann" });
