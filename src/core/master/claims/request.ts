@@ -35,7 +35,7 @@ export function replaceClaims(state: MasterState, tx: Tx, subscription: Subscrip
   const { principal } = tables.frameworks.get(frameworkId)!;
   const before = claims.byFramework.get(frameworkId);
   const { byId, rejection } = readClaims(state, now, subscription, message.claims);
-  const spent = new Set([...(before?.spent ?? []), ...declinedClaims.idsOf(state, frameworkId)].filter((id) => byId.has(id)));
+  const spent = new Set([...(before?.spent ?? declinedClaims.inherited(state, now, frameworkId))].filter((id) => byId.has(id)));
   const expiresAt = now + claimLimits.lifetimeMs;
   if (byId.size === 0) claims.byFramework.delete(frameworkId);
   else claims.byFramework.set(frameworkId, { subscription: subscription.id, principal, expiresAt, byId, spent });

@@ -28,6 +28,7 @@ const EXTENSION_MS = 5_000;
 /** At promotion. A stored hold keeps its resources from other frameworks, and is paused until its claim is repeated. */
 export function begin(state: MasterState, now: number): void {
   const { agents } = state.tables;
+  state.claims.inheritedUntil = now + claimLimits.lifetimeMs;
   for (const agentId of agents.held) {
     state.deadlines.setEarlier("claims", now + INTERVAL_MS);
     const { frameworkId, claimIds: ids, role, priority, resources: stored, until } = agents.get(agentId)!.hold!;
@@ -65,9 +66,10 @@ function expire(state: MasterState, tx: Tx, hold: Hold): void {
   const { agentId, offerId, isFirm } = hold;
   const claim = state.claims.claimOf(hold);
   // A claimant that was cut off before it could answer has not declined.
-  if (hold.wasOffered === true && claim !== undefined && isCurrent(state, claim) && state.agents.confirmed.has(agentId))
+  if (hold.wasOffered === true && claim !== undefined && isCurrent(state, claim) && state.agents.confirmed.has(agentId)) {
+    declinedClaims.addHold(state, tx, hold);
     holds.spend(state, hold, tx.now);
-  else holds.release(state, hold, tx.now);
+  } else holds.release(state, hold, tx.now);
   if (isFirm === true && offerId !== undefined) offers.due(state, tx, offerId);
   if (isFirm === true || hold.wasOffered === true || hold.awaited.size === 0) return;
   const { stalls } = state.claims;

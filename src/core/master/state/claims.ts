@@ -86,6 +86,8 @@ export class Claims {
   readonly freed: Map<string, TaskRecord> = new Map();
   /** The active claims, best first. Undefined if they must be sorted again. */
   ranking: readonly Claim[] | undefined;
+  /** By this time, the claims made to earlier leaders have expired. */
+  inheritedUntil: number = 0;
   /** Searches continue behind this agent id, so that preemptions spread over a large cluster. */
   cursor: string = "";
   /** Rotates through the claims that are too far back in the ranking to be examined each time. */

@@ -146,6 +146,7 @@ for (const answer of ["declined", "ignored"]) {
 const declines = {
   DECLINE: (framework) => framework.decline(3_600),
   "an empty ACCEPT": (framework) => framework.accept([], [...framework.offers.keys()], 3_600),
+  "an ignored offer": (_framework, rig) => rig.wait(25, needs(1)),
 };
 for (const [call, decline] of Object.entries(declines)) {
   test(`20.2: after ${call} and a failover, a claim kills nothing more until it is withdrawn`, (t) => {
@@ -153,7 +154,7 @@ for (const [call, decline] of Object.entries(declines)) {
     const agent = rig.agent(FULL);
     rig.wait(1, needs(1));
     rig.end("d");
-    decline(rig.prod);
+    decline(rig.prod, rig);
     rig.wait(2, needs(1));
     rig.launch(agent, "e", 1);
     rig.s.failover();
@@ -177,6 +178,22 @@ test("20.2: a declined claim is stored only until it expires", (t) => {
   t.deepEqual(stored(), ["web"]);
   rig.s.advance(31_000);
   t.is(stored(), undefined);
+});
+
+test("20.2: a declined claim also expires under a leader to which it is not repeated", (t) => {
+  const rig = new Rig();
+  const agent = rig.agent(FULL);
+  rig.wait(1, needs(1));
+  rig.end("d");
+  rig.prod.decline(3_600);
+  rig.wait(2, needs(1));
+  rig.launch(agent, "e", 1);
+  rig.s.failover();
+  agent.connect();
+  rig.prod.resubscribe();
+  rig.s.advance(31_000);
+  rig.wait(2, needs(1));
+  t.deepEqual(rig.victims, ["d", "e"]);
 });
 
 test("20.2: an id that was withdrawn before its launch can be used again, while another claim waits", (t) => {
