@@ -98,9 +98,10 @@ export class Durability {
   /** False if it was closed before there was room for the epoch: then nothing may be done that rests on it. */
   async #persist(writes: readonly Write[], whole: readonly JournalRecord[] | undefined): Promise<boolean> {
     const epoch = writes.findLast((write) => write.kind === "epoch");
-    const storing = epoch === undefined ? true : this.#storeEpoch(epoch.epoch);
-    const journaling = whole === undefined ? this.#append(writes) : this.#rewrite(writes, whole);
-    const [stored] = await Promise.all([storing, journaling]);
+    const store = (): Promise<boolean> | boolean => epoch === undefined || this.#storeEpoch(epoch.epoch);
+    const journal = (): Promise<void> => (whole === undefined ? this.#append(writes) : this.#rewrite(writes, whole));
+    if (writes.some((write) => write.kind === "epoch" && write.followsRecords === true)) return journal().then(store);
+    const [stored] = await Promise.all([store(), journal()]);
     return stored;
   }
 

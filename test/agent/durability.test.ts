@@ -104,6 +104,20 @@ test("8.2: the report waits for its epoch", async (t) => {
   t.is(world.disk.epoch.revision, 7);
 });
 
+test("the epoch of a restore is stored only after the records of its step", async (t) => {
+  const calls = [];
+  const appended = Promise.withResolvers();
+  const checkpoint = { appendable: true, append: () => (calls.push("append"), appended.promise), storeEpoch: async () => calls.push("epoch") };
+  const durability = new Durability({ checkpoint, release: () => {}, clock: new ManualClock() });
+  void durability.run();
+  durability.push({ writes: [{ kind: "epoch", epoch: { generation: 2, revision: 1 }, followsRecords: true }, { kind: "record", record: {} }], outputs: [] });
+  await settled();
+  t.deepEqual(calls, ["append"]);
+  appended.resolve();
+  await settled();
+  t.deepEqual(calls, ["append", "epoch"]);
+});
+
 test("8.3: after a failed append the journal is written anew at once, and nobody notices", async (t) => {
   const world = await World.open();
   world.start("a");

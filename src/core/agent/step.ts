@@ -16,7 +16,7 @@ export type RecordBody = NonNullable<JournalRecord["record"]>;
 
 export type Write =
   | { readonly kind: "record"; readonly record: JournalRecord }
-  | { readonly kind: "epoch"; readonly epoch: Epoch };
+  | { readonly kind: "epoch"; readonly epoch: Epoch; readonly followsRecords?: boolean };
 
 export interface StepResult {
   readonly writes: readonly Write[];
@@ -60,8 +60,10 @@ export class Step implements StepResult {
   }
 
   storeEpoch(epoch: Epoch): void {
+    // A new generation makes the agent repeat its statuses. If it were stored before they are, a crash would lose them for good.
+    const followsRecords = this.#state.epoch.generation < epoch.generation && this.#state.tasks.size > 0;
     this.#state.epoch = epoch;
-    this.writes.push({ kind: "epoch", epoch });
+    this.writes.push({ kind: "epoch", epoch, ...(followsRecords && { followsRecords }) });
   }
 
   output(output: Output): void {
