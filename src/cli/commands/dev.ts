@@ -5,6 +5,7 @@ import { removeTree } from "../../util/files/remove-tree.ts";
 import { UI_PATH } from "../../core/model/browser-api.ts";
 import { integer, onOff, path } from "../config/declare.ts";
 import { leaveFirstPlace } from "../../agent/containers/host/first-process.ts";
+import { otherClusterWarning } from "../contexts/apply-context.ts";
 import { DevCluster } from "../dev/dev-cluster.ts";
 import { INGRESS } from "../dev/dev-ingress.ts";
 import { ClusterNews } from "../dev/news.ts";
@@ -70,6 +71,9 @@ export const define: Define = (command, io) => {
       try {
         served = await tracker.next(undefined, stop.signal).then(() => true, () => false);
         if (served) io.stdout.write(banner(cluster, tracker.leader?.name ?? "", io.env["npm_command"] === "exec" ? "npx mesarch" : "mesarch"));
+        // The commands themselves report a damaged file of contexts.
+        const warning = await otherClusterWarning(cluster.masters, io.env).catch(() => undefined);
+        if (served && warning !== undefined) io.stderr.write(`${warning}\n\n`);
         await new Promise<void>((resolve) => onAbort(stop.signal, resolve));
       } finally {
         io.stderr.write("\n");

@@ -21,6 +21,16 @@ type Connection = Compiled<typeof connectionOptions>;
 
 const rankOf = (origin: Origin): number => ["default", "environment", "flag"].findIndex((source) => origin.startsWith(source));
 
+/** Returns a warning if a context or a login sends commands to another cluster than that of `masters`. */
+export async function otherClusterWarning(masters: readonly string[], env: Environment): Promise<string | undefined> {
+  const contexts = await readContexts(env);
+  const selected = contexts.current === undefined ? await readLoginMasters(env) : contextNamed(contexts, contexts.current).masters;
+  if (selected === undefined || selected.some((address) => masters.includes(address))) return undefined;
+  const source = contexts.current === undefined ? "your last login" : `the context ${contexts.current}`;
+  return `warning: ${source} sends commands to ${selected.join(",")}, not to this cluster. In the other terminal, first run:
+  export MESARCH_MASTERS=${masters.join(",")}`;
+}
+
 /** Fills in `masters` and `identity` from the context that applies. Afterwards `context` is its name, or undefined if none applies. */
 export async function applyContext<C extends Connection>(compiled: C, env: Environment): Promise<C> {
   const { values, origins } = compiled;

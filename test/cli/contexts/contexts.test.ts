@@ -4,7 +4,7 @@ import { join } from "node:path";
 import test from "ava";
 import { connectionOptions } from "../../../src/cli/config/client-options.ts";
 import { compile } from "../../../src/cli/config/compile.ts";
-import { applyContext } from "../../../src/cli/contexts/apply-context.ts";
+import { applyContext, otherClusterWarning } from "../../../src/cli/contexts/apply-context.ts";
 import { runCli } from "../../../src/cli/program.ts";
 import { newUserIdentity, userIdentity } from "../../../src/cli/security/user-identity.ts";
 import { Status } from "../../../src/wire/gen/mesarch/v1/operator.ts";
@@ -45,6 +45,19 @@ test("a flag precedes a variable, and a variable the current context", async (t)
   t.like(await run("status --context a --masters x"), { code: 64 });
   t.regex((await run("status", { MESARCH_CONTEXT: "a", MESARCH_MASTERS: "x" })).err, /MESARCH_CONTEXT and environment MESARCH_MASTERS both name/);
   t.like(await run("status --context prod"), { code: 3 });
+});
+
+test("the development cluster warns if a login or a context sends commands elsewhere", async (t) => {
+  const { HOME, folder, run } = user(t);
+  const warning = () => otherClusterWarning(["127.0.0.1:6050"], { HOME });
+  t.is(await warning(), undefined);
+  writeFileSync(join(folder, "identity.pem"), "");
+  writeFileSync(join(folder, "identity.pem.masters"), "prod:6050\n");
+  t.regex(await warning(), /your last login sends commands to prod:6050[^]*export MESARCH_MASTERS=127.0.0.1:6050/);
+  await run("context set staging --masters staging --use");
+  t.regex(await warning(), /the context staging sends commands to staging:6050/);
+  await run("context set local --masters 127.0.0.1 --use");
+  t.is(await warning(), undefined);
 });
 
 test("a context has its own identity, and never uses or overwrites the default one", async (t) => {
