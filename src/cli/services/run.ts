@@ -33,6 +33,7 @@ const runOptions = {
 
 interface RunFlags extends ExecFlags {
   readonly detach?: boolean;
+  readonly latest?: boolean;
 }
 
 const HELP = `
@@ -48,6 +49,7 @@ export function defineRun(parent: Command, io: Io): void {
     .option("-i, --interactive", "forward standard input to the command; needs -t")
     .option("-t, --tty", "allocate a terminal for the command")
     .option("-d, --detach", "print the task's id, and return when it has started")
+    .option("--latest", "after a stopped rollout, use the latest version instead of the one that still serves")
     .passThroughOptions()
     .addHelpText("after", HELP)
     .action((id: string, given: string[], flags: RunFlags) =>
@@ -57,12 +59,12 @@ export function defineRun(parent: Command, io: Io): void {
 
 async function run(client: Client, id: string, argv: string[], options: RunFlags & Values<typeof runOptions>): Promise<void> {
   const { io, operator } = client;
-  const { interactive = false, tty = false, detach = false } = options;
+  const { interactive = false, tty = false, detach = false, latest = false } = options;
   if (interactive && !tty) throw new UsageError("-i needs -t. To send a file to a command, use mesarch service exec -i");
   if (tty && !detach && !io.stdin.isTTY) throw new UsageError("-t requires standard input to be a terminal; omit it in scripts");
   // A lost terminal must not interrupt a migration, so SIGHUP is ignored.
   using stop = stopSignal(io, () => {});
-  const taskId = await submit(client, id, {
+  const taskId = await submit(client, id, latest, {
     ...(argv.length === 1 ? { cmd: argv[0] } : { args: argv }),
     tty,
     timeLimitSeconds: Math.ceil(options.timeLimit / 1_000),
@@ -85,10 +87,13 @@ async function run(client: Client, id: string, argv: string[], options: RunFlags
 }
 
 /** The request is never repeated, because the command must not run twice. */
-async function submit(client: Client, id: string, body: OneOffCommand): Promise<string> {
-  const path = pathOf("run", id);
+async function submit(client: Client, id: string, latest: boolean, body: OneOffCommand): Promise<string> {
+  const path = `${pathOf("run", id)}?latest=${latest}`;
   try {
-    return ((await call(client, { method: "POST", path, body })) as OneOffView).taskId;
+    const { taskId, earlierVersion } = (await call(client, { method: "POST", path, body })) as OneOffView;
+    if (earlierVersion !== undefined)
+      client.note(`using version ${earlierVersion}, which still serves; add --latest for that of the stopped rollout`);
+    return taskId;
   } catch (error) {
     const { code, message, remedy = "" } = toMesarchError(error);
     if (code !== "unavailable" && code !== "timed_out") throw error;

@@ -346,6 +346,8 @@ export interface OneOffView {
   readonly host?: string | undefined;
   /** Once it has ended: whether its program is known to have started. */
   readonly hasRun?: boolean | undefined;
+  /** In the response to the start: the version that it runs with, if the service has a later one whose rollout has stopped. */
+  readonly earlierVersion?: string | undefined;
   /** Why it waits, or how it ended. */
   readonly message?: string | undefined;
 }

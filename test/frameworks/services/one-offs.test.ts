@@ -2,6 +2,7 @@ import test from "ava";
 import { oneOffAppOf } from "../../../src/frameworks/services/launch/one-off.ts";
 import { remove } from "../../../src/frameworks/services/machine/commands.ts";
 import { killOneOff, renewOneOff, startOneOff } from "../../../src/frameworks/services/machine/one-offs.ts";
+import { clientOf } from "./api/in-process.ts";
 import { SimulatedCluster } from "./driver.ts";
 
 function withService(fields = {}, agents = 1): SimulatedCluster {
@@ -64,13 +65,20 @@ test("a command is refused if its service changed after the authorization, or it
   t.throws(() => start(cluster), { code: "exhausted" });
 });
 
-test("after a stopped rollout, a command runs with the definition that still serves", (t) => {
+test("after a stopped rollout, a command runs with the definition that still serves, unless it asks for the latest", async (t) => {
   const cluster = withService();
   const { queries } = cluster.machine;
   cluster.apply({ env: { STAGE: "broken" }, cpus: 1_000, progressDeadlineSeconds: 10 }, { force: true });
   t.is(queries.servingVersion("/web"), cluster.service().version);
   cluster.run(30_000);
-  const taskId = start(cluster, queries.definition("/web", queries.servingVersion("/web")));
+  const started = [];
+  const startCommand = (request) => (started.push(request), cluster.command((state) => startOneOff(state, request)));
+  const call = clientOf({ services: { queries, startOneOff: startCommand }, signal: new AbortController().signal });
+  const command = { cmd: "migrate", timeLimitSeconds: 60 };
+  const { taskId, earlierVersion } = await call("POST /mesarch/v1/run/web", command);
+  t.is(earlierVersion, queries.servingVersion("/web"));
   cluster.run(10_000);
   t.like(cluster.tasks.get(taskId), { env: { STAGE: "live" } });
+  t.like(await call("POST /mesarch/v1/run/web?latest=true", command), { state: "waiting", earlierVersion: undefined });
+  t.is(started[1].version, cluster.service().version);
 });

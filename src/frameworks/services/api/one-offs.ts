@@ -9,21 +9,26 @@ import { oneOffAppOf, type OneOffCommand } from "../launch/one-off.ts";
 import { launchRequestOf } from "../launch/task-info.ts";
 import { parseOneOffTaskId } from "../machine/task-ids.ts";
 import { type ApiContext, notFound, requireOnServices, targetOf, visibleService } from "./access.ts";
+import { flag } from "./requests.ts";
 
 export const oneOffRoutes: Routes<ApiContext> = {
-  "POST /mesarch/v1/run/*": async (context, { user, body }, name) => {
+  "POST /mesarch/v1/run/*": async (context, request, name) => {
+    const { user, body } = request;
     if (body.length > limits.definitionBytes) throw new MesarchError("invalid", `the command is longer than ${limits.definitionBytes / 1024} KiB`);
     const command = new Field(await inTurns(parseDocumentInSteps(body))).object(readCommand);
     const { id } = await visibleService(context, user, name);
     const { queries } = context.services;
-    const definition = queries.definition(id, queries.servingVersion(id));
+    const latest = queries.definition(id);
+    const definition = flag(request, "latest") ? latest : queries.definition(id, queries.servingVersion(id));
     if (definition === undefined) throw notFound(id);
     await user.require("change", targetOf(definition));
     await user.require("readSecrets", targetOf(definition));
     const app = oneOffAppOf(definition.app, command);
     await user.authorizeLaunch(launchRequestOf(app));
     await takeTurn();
-    return json(await context.services.startOneOff({ app, version: definition.version, timeLimitSeconds: command.timeLimitSeconds }), 201);
+    const { version } = definition;
+    const view = await context.services.startOneOff({ app, version, timeLimitSeconds: command.timeLimitSeconds });
+    return json({ ...view, earlierVersion: version === latest?.version ? undefined : version }, 201);
   },
   "GET /mesarch/v1/runs/:task": async (context, { user }, taskId) => {
     await requireOnTask(context, user, "change", taskId);

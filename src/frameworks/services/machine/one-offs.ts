@@ -32,7 +32,7 @@ const MAX_TOTAL = 2_000;
 
 export function startOneOff(state: State, { app, version, timeLimitSeconds }: OneOffRequest): OneOffView {
   const service = state.services.get(app.id);
-  if (service === undefined || isRemoving(service) || servingVersion(service) !== version) {
+  if (service === undefined || isRemoving(service) || ![servingVersion(service), service.record.version].includes(version)) {
     throw new MesarchError("conflict", `${app.id} has changed, or is being removed`, { remedy: "Repeat the command." });
   }
   const { owner } = service.record;
