@@ -119,6 +119,16 @@ test("an instance on loopback is ready, but replaces only one that is on loopbac
   }
 });
 
+test("an instance on loopback replaces a version that was on loopback on some hosts", (t) => {
+  const cluster = running(2);
+  listen(cluster, "v1", true);
+  cluster.report(live(cluster, "v1")[0], { labels: { labels: [{ key: LOOPBACK_ONLY_LABEL, value: "false" }] } });
+  cluster.run(MINUTE);
+  deploy(cluster, "v2", 2, {}, SECOND);
+  listen(cluster, "v2", true);
+  t.deepEqual([live(cluster, "v1").length, notices(cluster)], [0, ["loopback"]]);
+});
+
 test("ending a deployment leaves both versions running, through scaling and a takeover, until it is applied again", (t) => {
   const cluster = running(3, VOLUME);
   const { deploymentId } = deploy(cluster, "v2", 3, VOLUME, 6 * SECOND);

@@ -30,12 +30,18 @@ export function rulesFor(state: State, service: Service, { app, runVersion, inde
   const inherited = left === proven ? [] : (earlier.fallbackIndexes ?? []);
   const fallback = new Set(runVersion === left ? inherited : [...inherited, ...indexesRunning(service, proven)]);
   const defaultMs = working.length > 0 || (earlier.minReadyMs ?? 0) > 0 ? state.settings.minReadyMs : 0;
-  const wasReachable = earlier.needsPublishedAddress === true || working.some(({ record }) => record.isLoopbackOnly === false);
+  const wasReachable = earlier.needsPublishedAddress === true || hasReachableVersion(working);
   return {
     fallbackIndexes: isRollback && left === proven ? [] : indexes.filter((index) => fallback.has(index)),
     minReadyMs: app.minReadySeconds === undefined ? defaultMs : app.minReadySeconds * 1_000,
     needsPublishedAddress: wasReachable && app.upgradeStrategy.minimumHealthCapacity > 0,
   };
+}
+
+/** A version with an internal port on loopback looks reachable on a host whose own address is loopback, so all its instances must agree. */
+function hasReachableVersion(instances: readonly Instance[]): boolean {
+  const onLoopback = new Set(instances.flatMap(({ record }) => (record.isLoopbackOnly === true ? [record.runVersion] : [])));
+  return instances.some(({ record }) => record.isLoopbackOnly === false && !onLoopback.has(record.runVersion));
 }
 
 export function indexesRunning(service: Service, runVersion: string | undefined): number[] {
