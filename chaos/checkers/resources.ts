@@ -40,6 +40,8 @@ function neverOverCommitted(evidence: Evidence, { beatGapMs }: CheckOptions): Ve
   const tally = new Tally("I14");
   const used = new Map<string, Sums>();
   const rows = new Map<string, Taken>();
+  // A row that returns after a restore is adopted, not launched. Rows of the backup may still wait for their final update then.
+  const launched = new Set<string>();
   const totals = new Map<string, Amounts>();
   for (const commit of evidence.registry.commits) {
     const begun: (Taken & { readonly task: string })[] = [];
@@ -54,7 +56,8 @@ function neverOverCommitted(evidence: Evidence, { beatGapMs }: CheckOptions): Ve
         rows.set(change.id, task);
         if (!isEnd(task.latest)) sumsOf(used, task.agent).add(task.resources, 1);
         // Taken over with its tasks an agent may have too much; then nothing may be added.
-        if (before === undefined && task.state === "TASK_STAGING" && !isRestore(commit)) begun.push(task);
+        if (!launched.has(change.id) && task.state === "TASK_STAGING" && !isRestore(commit)) begun.push(task);
+        launched.add(change.id);
       }
     }
     for (const task of begun) {

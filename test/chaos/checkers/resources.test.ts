@@ -41,6 +41,16 @@ test("I14: an agent that comes back smaller keeps what it runs, and gets nothing
   rejected(t, story().launched("t2", { resources: { cpus: 500 } }), "I14", /t2 takes cpus of s1 to 3500 of 2000/);
 });
 
+test("I14: after a restore, a staging task may be adopted beside an outdated row, but not launched", (t) => {
+  const restored = (): Story => {
+    const story = calm().running("t1", { resources: MOST });
+    const backup = story.revision;
+    return story.finished("t1").launched("t2", { resources: HALF }).restored(backup).failsOver("m2", "2-30");
+  };
+  accepted(t, restored().staged("t2"), "I14");
+  rejected(t, restored().launched("t3", { resources: HALF }), "I14", /t3 takes cpus/);
+});
+
 test("I14: what truly runs at one time is counted, too", (t) => {
   // The rows say that t1 has ended; it says something else.
   const story = (): Story => calm().running("t1", { resources: MOST });
