@@ -13,6 +13,8 @@ const HOLD_MS = 15_000;
 const BOUND_MS = 90_000;
 /** Less than a new leader keeps a stored hold, so that its expiry cannot hide that it was never continued. */
 const RESUME_MS = 15_000;
+/** Batches that waited in the leader's queue commit within this time of each other. */
+const QUEUE_MS = 500;
 
 interface Victim {
   readonly launch: string;
@@ -79,10 +81,11 @@ function clearsHold(commit: Commit, agent: string): boolean {
   return commit.value.rows.some((row) => row.table === "agent" && row.id === agent && row.hold === undefined);
 }
 
-/** A batch is collected while the previous one is in flight, and so after the one before that has committed. */
+/** A queue of batches is collected while the previous batch is in flight, and so after the one before that has committed. */
 function wasClaimWithdrawn(evidence: Evidence, commit: Commit): boolean {
   const { commits } = evidence.registry;
-  const since = commits[commits.indexOf(commit) - 2]?.t ?? 0;
+  const firstQueued = commits.findIndex(({ t }) => t >= commit.t - QUEUE_MS);
+  const since = commits[firstQueued - 2]?.t ?? 0;
   return evidence.of("claim").some(({ t, value }) => t >= since && t <= commit.t && !value.isOpen && value.priority !== "batch");
 }
 

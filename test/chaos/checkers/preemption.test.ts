@@ -17,14 +17,16 @@ test("I11 and I59: a kill mark needs no request if it preempts a batch task for 
 });
 
 test("I59: a hold may begin and end in one batch only if its victim or a claim above batch has ended in it", (t) => {
-  const inOneBatch = (latest: string, agent: string, withdrawn = "batch"): Story => {
+  const inOneBatch = (latest: string, agent: string, withdrawn = "batch", pauseMs = 0): Story => {
     const story = calm().running("a").observe("claim", "framework/f2", { framework: "f2", id: "c", priority: withdrawn, isOpen: false });
+    story.running("b").running("c").after(pauseMs);
     const row = story.rowOf("a");
     const marked = { ...row, task: { ...row.task, latest, killed: true, preempted: true, priority: "batch" } };
     return story.commit(marked, { table: "agent", id: agent, standing: "in", term: 1, total: TOTAL });
   };
   t.deepEqual(findings(inOneBatch("TASK_KILLED", "s1"), "I59"), []);
   t.deepEqual(findings(inOneBatch("TASK_RUNNING", "s1", "normal"), "I59"), []);
+  rejected(t, inOneBatch("TASK_RUNNING", "s1", "normal", 1_000), "I59", /without a stored hold/);
   for (const story of [inOneBatch("TASK_RUNNING", "s2", "normal"), inOneBatch("TASK_RUNNING", "s1"), inOneBatch("TASK_KILLED", "s2")])
     rejected(t, story, "I59", /without a stored hold/);
 });
