@@ -48,11 +48,13 @@ async function main(args: readonly string[]): Promise<number> {
   return missed === 0 ? 0 : 1;
 }
 
-/** Returns the expected invariant that was violated, or undefined if they all held. Rejects if the run did not complete. */
-async function brokenIn(tree: string, { name, run, breaks }: PlantedBug): Promise<string | undefined> {
+/** Returns the expected invariant that was violated. Otherwise it rejects with the run's output. */
+async function brokenIn(tree: string, { name, run, breaks }: PlantedBug): Promise<string> {
   const output = await outputOf(tree, ["chaos/real/main.ts", ...run, "--report", join(tree, "report")]);
   if (!/^(?:held|NOT held): /m.test(output)) throw new Error(`"${name}": the run failed:\n${output}`);
-  return breaks.find((invariant) => new RegExp(`^RED ${invariant} +violated`, "m").test(output));
+  const broken = breaks.find((invariant) => new RegExp(`^RED ${invariant} +violated`, "m").test(output));
+  if (broken === undefined) throw new Error(`"${name}": the run did not violate ${breaks.join(" or ")}:\n${output}`);
+  return broken;
 }
 
 function outputOf(tree: string, args: readonly string[]): Promise<string> {

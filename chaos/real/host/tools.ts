@@ -39,7 +39,7 @@ export function packageOf(tool: Tool): string {
 }
 
 export function find(tool: Tool): string | undefined {
-  return DIRECTORIES.filter((directory) => directory !== "")
+  return DIRECTORIES.filter((directory) => directory !== "" && !directory.endsWith("/node_modules/.bin"))
     .map((directory) => join(directory, tool))
     .find(isExecutable);
 }
