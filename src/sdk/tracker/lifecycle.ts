@@ -19,11 +19,22 @@ export function applyUpdate(state: TrackerState, status: TaskStatus): void {
   } else if (entry.task.phase !== "ended") {
     state.followUps.noteUpdate(entry);
     if (isFinal(status)) applyFinalUpdate(state, entry, state.unconfirmed.interpret(entry.task, status));
-    else applyLiveUpdate(state, entry, status);
+    else applyLiveUpdate(state, entry, withOwnBytes(status));
   }
   const isRetained = entry?.task.phase === "ended" && state.table.byTaskId.has(taskId);
   if (isRetained && isFinal(status) && needsAcknowledgement(status)) entry.unacknowledged = status;
   else acknowledge(state, status);
+}
+
+/** Decoded bytes are views of a network buffer of 64 KiB, which the status of a long-running task would keep in memory. */
+function withOwnBytes(status: TaskStatus): TaskStatus {
+  let own = status;
+  for (const field of ["uuid", "data"] as const) {
+    const bytes = status[field];
+    // The slice of a Buffer is another view.
+    if (bytes !== undefined && bytes.length < bytes.buffer.byteLength) own = { ...own, [field]: Uint8Array.prototype.slice.call(bytes) };
+  }
+  return own;
 }
 
 function applyLiveUpdate(state: TrackerState, entry: Entry, status: TaskStatus): void {

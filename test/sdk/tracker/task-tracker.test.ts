@@ -37,6 +37,15 @@ function launched(task: Partial<DesiredTask> = {}, options?: TaskTrackerOptions)
   return tracker;
 }
 
+test("the status of a running task does not keep its network buffer in memory", (t) => {
+  const tracker = launched();
+  const uuid = Buffer.alloc(65_536, 7).subarray(100, 116);
+  const event = updated("t", TASK_RUNNING);
+  step(tracker, { ...event, status: { ...event.status, uuid } });
+  const kept = tracker.get("t").status.uuid;
+  t.deepEqual([kept, kept.buffer.byteLength], [uuid, 16]);
+});
+
 test("an offer is filled with the oldest tasks that fit, and offers are suppressed when none waits", (t) => {
   const tracker = trackerOf([desired("large", { resources: [cpus(3)] }), desired("x"), desired("y"), desired("z")]);
   const first = step(tracker, offered("a", [cpus(2)]));
