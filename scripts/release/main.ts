@@ -1,5 +1,9 @@
 /** The program behind `scripts/release-check`. */
+import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
+// Puts the programs in .tools on the PATH of the steps.
+import "../../test/support/host-programs.ts";
+import { root } from "../install/tools.ts";
 import { runSteps } from "./run-steps.ts";
 import { parseReleaseCheck, USAGE } from "./steps.ts";
 
@@ -14,7 +18,10 @@ function main(args: readonly string[]): number {
     return 2;
   }
   const { action, steps } = request;
-  if (action === "run") return runSteps(steps, console.log) ? 0 : 1;
+  if (action === "run") {
+    spawnSync("scripts/install/test-tools.sh", ["programs"], { cwd: root, stdio: "inherit" });
+    return runSteps(steps, console.log) ? 0 : 1;
+  }
   if (action === "help") console.log(`${USAGE}\n`);
   for (const { name, command } of steps) console.log(`${name.padEnd(10)}  ${command.join(" ")}`);
   return 0;
