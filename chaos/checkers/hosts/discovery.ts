@@ -41,5 +41,6 @@ function takeovers(evidence: Evidence): Periods {
 function readyPeriods({ listed, live }: InstanceTimeline, stable: Periods): Periods {
   const endedAt = live.all[0]?.[1] ?? 0;
   const lastStable = stable.after(DECISION_MS).and(Periods.between(0, endedAt)).all.at(-1)?.[1] ?? 0;
-  return Periods.between(listed.all[0]?.[0] ?? Infinity, lastStable - DECISION_MS);
+  // The kill also waits for the commit of the decision.
+  return Periods.between(listed.all[0]?.[0] ?? Infinity, lastStable - DECISION_MS - LAG_MS);
 }

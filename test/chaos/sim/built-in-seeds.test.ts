@@ -33,6 +33,10 @@ test.serial("I59: seeds pass in which a hold begins and ends in one batch", asyn
   for (const seed of [920000121, 920000329]) t.deepEqual((await judge(planOfSeed(seed))).flaws, []);
 });
 
+test.serial("I52: a seed passes in which a kill waits for a slow commit", async (t) => {
+  t.deepEqual((await judge(planOfSeed(962000533))).flaws, []);
+});
+
 test.serial("I29: an instance that became healthy after a backup is ready after its restore", async (t) => {
   t.deepEqual((await judge(planOfSeed(920000247))).flaws, []);
 });
