@@ -64,6 +64,7 @@ export class CallSender {
     this.#epoch = epoch;
     this.#stream = stream;
     this.#openedAt = this.#clock.now();
+    this.#dropOutdatedClaims();
     for (const call of this.#pending.values()) this.add(call);
   }
 
@@ -125,6 +126,12 @@ export class CallSender {
     else if (suspects.length > 0) this.#suspect(suspects, broke);
   }
 
+  /** An earlier list can name a task that has been launched since. If it were sent again, it would preempt for that task again (20.2). */
+  #dropOutdatedClaims(): void {
+    const lists = this.#pending.values().filter((call) => call.replacesClaims === true);
+    for (const call of lists.slice(0, -1)) if (call.sent) call.settle();
+  }
+
   #trust(): void {
     this.#breaks = 0;
     this.#window = Infinity;
@@ -179,6 +186,7 @@ export class CallSender {
     this.#refused = Infinity;
     this.#window = 1;
     this.#waiting.clear();
+    this.#dropOutdatedClaims();
     for (const call of this.#pending.values()) {
       const isAside = this.#aside.has(call) || call.cancelPause !== undefined;
       if (!isAside) this.#waiting.push(call);

@@ -195,7 +195,8 @@ export class SchedulerConnection {
     }
     this.#updates.launched(launches, headers);
     const independent = call.independent ?? (killed !== undefined && !this.#launching.has(killed));
-    return this.#pending.add({ number, kind, bytes, repeatable, independent, launches, trace }, options, (pending) => {
+    const replacesClaims = body.request?.claims !== undefined;
+    return this.#pending.add({ number, kind, bytes, repeatable, independent, replacesClaims, launches, trace }, options, (pending) => {
       for (const { value } of (body.accept ?? body.decline)?.offerIds ?? []) this.#offers.delete(value ?? "");
       this.#launching.add(launches);
       this.#calls.add(pending);

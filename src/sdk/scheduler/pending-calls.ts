@@ -25,6 +25,7 @@ export interface PendingCall {
   readonly repeatable: boolean;
   /** It may overtake others, and they it. */
   readonly independent: boolean;
+  readonly replacesClaims?: boolean;
   /** Ids of the tasks that it launches. */
   readonly launches: readonly string[];
   /** Undefined for what comes too often to be told. */
@@ -76,7 +77,7 @@ export class PendingCalls {
 
   /** Adds a call and hands it to `send`, unless it is refused; the promise settles with its outcome. */
   add(
-    call: Pick<PendingCall, "number" | "kind" | "bytes" | "repeatable" | "independent" | "launches" | "trace">,
+    call: Pick<PendingCall, "number" | "kind" | "bytes" | "repeatable" | "independent" | "replacesClaims" | "launches" | "trace">,
     options: CallOptions,
     send: (call: PendingCall) => void,
   ): Promise<void> {

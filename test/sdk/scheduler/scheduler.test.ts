@@ -37,6 +37,21 @@ test("calls of one turn leave in one message", async (t) => {
   t.is(first.batch, 50);
 });
 
+test("20.2: only the latest list of claims is sent again", async (t) => {
+  await using old = await FakeMaster.start("m1");
+  await using standby = await FakeMaster.start("m2");
+  old.lead(5);
+  standby.follow(old);
+  await using session = await connect([old, standby]);
+  old.onCall = () => {};
+  const claimed = [["a", "b"], ["b"]].map((ids) => session.claim([{ ids, resources: [] }]));
+  await old.calls.next(isKind("REQUEST"));
+  standby.lead(9);
+  await Promise.all(claimed);
+  const repeated = standby.calls.all.filter(isKind("REQUEST")).map(({ call }) => call.request.claims.claims[0].ids);
+  t.deepEqual(repeated, [["b"]]);
+});
+
 test("moves to a new leader on its announcement, repeats what had no answer, and reports the dead offers", async (t) => {
   await using old = await FakeMaster.start("m1");
   await using standby = await FakeMaster.start("m2");
