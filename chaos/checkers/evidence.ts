@@ -225,6 +225,8 @@ export class Evidence {
   /** Whether the agent is a member at the horizon, and neither it nor its host is broken then. */
   isInReach(agent: string): boolean {
     const { horizon } = this;
+    // A restore can bring back the row of an agent that no longer exists. I23 checks that nothing else does.
+    if (this.of("agentSetUp").some(({ t, value }) => t <= horizon && value.agent === agent)) return false;
     const host = this.hostOf(agent);
     const last = this.registry.agents.get(agent)?.findLast(({ commit }) => commit.t <= horizon);
     return last?.standing === "in" && !this.faults.hit([`agent/${host}`, "agent/*", `host/${host}`, "host/*"], horizon, horizon);

@@ -171,6 +171,17 @@ test("I23: the row of a replaced agent may remain only if a restore undid its re
   rejected(t, duplicate.restored(backup + 1).phase("final"), "I23", /s7 is in the registry/);
 });
 
+test("I13: a restored row of a task that has ended may remain only on a replaced agent", (t) => {
+  const restored = (replacedAgent: string): Story => {
+    const story = calm().running("t1");
+    const backup = story.revision;
+    story.finished("t1").observe("agentSetUp", "agent/h-s1", { agent: replacedAgent });
+    return story.restored(backup).after(120_000).phase("final");
+  };
+  exempt(t, restored("s1"), "I13");
+  rejected(t, restored("s7"), "I13", /has t1 as TASK_RUNNING/);
+});
+
 test("I25: an event may be replaced at the next revision only if its own batch changed the state again", (t) => {
   // t1 is staging at revision 13, and running from 14 on.
   const story = (): Story => calm().launched("t1").journals("t1", "TASK_STARTING").update("t1", "TASK_RUNNING").commit().commit();
