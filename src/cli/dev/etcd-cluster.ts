@@ -10,6 +10,7 @@ import { type EtcdBinary, findEtcd } from "./etcd-binary.ts";
 import { etcdEnv, etcdFlags, type EtcdTuning } from "./etcd-flags.ts";
 import { EtcdMember } from "./etcd-member.ts";
 import { freePorts } from "./free-ports.ts";
+import { discardPeerCertificate } from "./peer-certificate.ts";
 import { withoutSettings } from "../../util/base/without-settings.ts";
 
 export interface EtcdClusterOptions extends EtcdTuning {
@@ -85,6 +86,7 @@ export class EtcdCluster implements AsyncDisposable {
     const members = ports.map((_, index) => describeMember(index, ports, directory, binary, options));
     const cluster = new EtcdCluster(binary.version, directory, ports, members, options);
     try {
+      for (const { name } of members) await discardPeerCertificate(join(directory, name));
       members.forEach((member) => member.start());
       options.onStart?.(cluster);
       await Promise.all(members.map((member) => cluster.#untilHealthy(member)));

@@ -26,12 +26,13 @@ test("an etcd that is too old for masters is not started", async (t) => {
   }
 });
 
-test("a kept data directory brings the same cluster back", async (t) => {
+test("a kept data directory brings the same cluster back, even if a power loss has emptied its certificate", async (t) => {
   const dataDir = await mkdtemp(join(tmpdir(), "mesarch-etcd-kept-"));
   try {
     const endpoints: string[][] = [];
     const metas: string[] = [];
     for (const meta of ["first", "second"]) {
+      if (meta === "second") await writeFile(join(dataDir, "etcd-0/fixtures/peer/cert.pem"), "");
       await using cluster = await EtcdCluster.start({ members: 1, dataDir });
       await using store = connectStore({ endpoints: cluster.endpoints });
       endpoints.push([...cluster.endpoints]);

@@ -1,6 +1,7 @@
 /** Disks that are full, read-only, slow, damaged, or without power; and processes that die in the middle of a write. */
 import { readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { discardPeerCertificate } from "../../../../src/cli/dev/peer-certificate.ts";
 import type { Chance } from "../../../sim/chance.ts";
 import type { AgentHost } from "../../cluster/agent-host.ts";
 import type { Daemon } from "../../cluster/daemon.ts";
@@ -73,6 +74,7 @@ async function loseEtcdPower(world: World): Promise<Struck> {
     targets: [member.daemon.name],
     undo: async () => {
       await member.disk!.remount();
+      await discardPeerCertificate(member.dataDirectory);
       await light?.();
       await startEtcd(member);
     },
