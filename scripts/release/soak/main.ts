@@ -9,18 +9,20 @@ import { EtcdMeter, readDirectory, readProcess } from "./readings.ts";
 import { runJobs, runRollouts, runTasks } from "./workload.ts";
 
 /**
- * The first phase fills the histories, and is not judged. A restart would hide a leak, so no daemon is killed afterwards.
- * The last phase has no failovers, because they would hide a leak in the state of a leader or an active instance.
+ * The first two phases fill the histories, and are not judged. A restart would hide a leak, so no daemon is killed afterwards.
+ * The steady phase has no failovers, because they would hide a leak in the state of a leader or an active instance.
+ * Its leader must have written the whole history, because its own entries take more memory than those that it read as a standby.
  */
 const PHASES = [
-  { name: "crashes", rounds: 12 },
-  { name: "failovers", rounds: 9 },
+  { name: "crashes", rounds: 3 },
+  { name: "filling", rounds: 9 },
   { name: "steady", rounds: 9 },
+  { name: "failovers", rounds: 9 },
 ] as const;
 type Phase = (typeof PHASES)[number]["name"];
 
 const MIN_COMPLETED = 50_000;
-/** The masters keep 50 removed frameworks, so the first phase must remove more. */
+/** The masters keep 50 removed frameworks, so the first two phases must remove more. */
 const FRAMEWORKS_PER_ROUND = 5;
 const TASKS_PER_FRAMEWORK = 140;
 const FAULT_DELAY_MS = 2_000;
@@ -76,7 +78,7 @@ async function runPhase(phase: Phase, rounds: number): Promise<string[]> {
     const { tasks, runs, rollouts } = completed;
     console.log(`${Math.round(process.uptime())} s  ${phase}, round ${round} of ${rounds}: ${tasks} tasks, ${runs} cron runs, ${rollouts} rollouts`);
   }
-  if (phase === "crashes") return [];
+  if (phase === "crashes" || phase === "filling") return [];
   const growth = findGrowth(readings);
   console.table(growth);
   return growth.filter(({ isLeak }) => isLeak).map(({ name }) => `${name} (${phase})`);
@@ -91,10 +93,9 @@ async function runWork(): Promise<void> {
 }
 
 async function injectFaults(phase: Phase, round: number): Promise<void> {
-  if (phase === "steady") return;
+  if (phase === "filling" || phase === "steady") return;
   await delay(FAULT_DELAY_MS);
-  // The later rounds of the first phase warm up the restarted masters.
-  if (phase === "crashes" && round <= cluster.masters.length) {
+  if (phase === "crashes") {
     const leader = await cluster.leader();
     await cluster.kill(leader);
     leader.start();
