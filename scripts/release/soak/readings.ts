@@ -1,5 +1,5 @@
 /** Measures what the daemons of the soak hold: memory, descriptors, files, and data in etcd. */
-import { lstatSync, readdirSync } from "node:fs";
+import { lstatSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { callEtcd } from "../../../src/cli/dev/call-etcd.ts";
 import { eventually } from "../../../test/support/eventually.ts";
@@ -18,9 +18,13 @@ export async function readProcess(daemon: Member): Promise<Reading[]> {
   const printed = daemon.text.length;
   if (!daemon.kill("SIGUSR2")) throw new Error(`${owner} has exited`);
   const heap = await eventually(`the heap size of ${owner}`, () => /^heap (\d+)\n/m.exec(daemon.text.slice(printed))?.[1]);
+  const folder = `/proc/${daemon.pid}/fd`;
+  const open = readdirSync(folder).flatMap((name) => statSync(join(folder, name), { throwIfNoEntry: false }) ?? []);
+  const directories = open.filter((each) => each.isDirectory()).length;
   return [
     { owner, quantity: "heap KiB", value: kibibytes([Number(heap)]) },
-    { owner, quantity: "descriptors", value: readdirSync(`/proc/${daemon.pid}/fd`).length },
+    { owner, quantity: "descriptors", value: open.length - directories },
+    { owner, quantity: "open directories", value: directories },
   ];
 }
 
