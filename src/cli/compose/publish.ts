@@ -3,7 +3,7 @@ import { isLoopback } from "../../core/model/host-port.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { limits } from "../../frameworks/services/definitions/limits.ts";
-import { readRoutes } from "../../frameworks/services/definitions/read-routes.ts";
+import { readUnlessUnrelated } from "../../frameworks/services/definitions/read-routes.ts";
 import { ANY_HOST, type Route, routeKey } from "../../frameworks/services/definitions/routes.ts";
 import type { Port } from "../../frameworks/services/definitions/app.ts";
 import type { Draft } from "./draft.ts";
@@ -79,7 +79,7 @@ function isUsuallyHttp(target: number, published: number): boolean {
 /** A route without a port leads to the first of `numbers`. */
 function explicitRoutes(field: Field, numbers: readonly number[], ports: readonly ComposePort[]): Route[] {
   const declared = numbers.map((containerPort): Port => ({ containerPort, protocol: "tcp", labels: {}, servicePort: 0 }));
-  const routes = readRoutes(field, { networks: [{ mode: "container" }], ports: declared });
+  const routes = readUnlessUnrelated(field, { networks: [{ mode: "container" }], ports: declared });
   if (routes === undefined) return field.refuse("is not a list of routes", "Write it like [{ host: shop.example }].");
   return routes.map(({ portIndex = 0, ...route }) => {
     const port = Number(route.port ?? numbers[portIndex]);

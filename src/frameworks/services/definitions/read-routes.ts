@@ -31,7 +31,7 @@ function readRoutesOrWarn(field: Field | undefined, networking: Networking): Rou
   }
 }
 
-function readUnlessUnrelated(field: Field | undefined, networking: Networking): Route[] | undefined {
+export function readUnlessUnrelated(field: Field | undefined, networking: Networking): Route[] | undefined {
   if (field === undefined || !isUnrelated(field)) return readRoutes(field, networking);
   field.warn("has no route with a host or a publicPort, and has no effect", "To publish the service, write routes: [{ host: shop.example }].");
   return undefined;
