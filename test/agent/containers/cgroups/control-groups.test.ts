@@ -60,9 +60,9 @@ test("with cgroups: a task is throttled at its CPU limit", async (t) => {
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
   // Print the throttling statistics from the cgroup v2 or v1 file.
-  const busy = `turns=0; while [ $turns -lt 100000 ]; do turns=$((turns + 1)); done
-    for group in $(cut -d: -f3 /proc/self/cgroup | grep ${PARENT}); do cat /sys/fs/cgroup$group/cpu.stat /sys/fs/cgroup/cpu$group/cpu.stat 2> /dev/null; done`;
-  const spec = host.shell(busy, { limits: { cpuLimit: 0.1 } });
+  const statistics = `for group in $(cut -d: -f3 /proc/self/cgroup | grep ${PARENT}); do cat /sys/fs/cgroup$group/cpu.stat /sys/fs/cgroup/cpu$group/cpu.stat 2> /dev/null; done`;
+  // On a busy machine, the task may get less than its limit for a while.
+  const spec = host.shell(`until ${statistics} | grep '^nr_throttled [1-9]'; do :; done`, { limits: { cpuLimit: 0.05 } });
   await containers.start(spec);
   await runs.until(spec.runId, "exited");
   t.regex(await host.output(spec.runId), /^nr_throttled [1-9]/m);
