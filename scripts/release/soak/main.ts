@@ -11,7 +11,7 @@ import { runJobs, runRollouts, runTasks } from "./workload.ts";
 /**
  * The first two phases fill the histories, and are not judged. A restart would hide a leak, so no daemon is killed afterwards.
  * The steady phase has no failovers, because they would hide a leak in the state of a leader or an active instance.
- * Its leader must have written the whole history, because its own entries take more memory than those that it read as a standby.
+ * Its leader must have written the whole history, because its own entries can take more memory than those that it read as a standby.
  */
 const PHASES = [
   { name: "crashes", rounds: 3 },

@@ -13,19 +13,26 @@ const MAX_HISTORY_MS = 12 * 60_000;
 const CLEAN_UP_MS = 150_000;
 const ALL_KEYS = { key: Buffer.of(0), range_end: Buffer.of(0) };
 
+const previousDescriptors = new WeakMap<Member, ReadonlySet<string>>();
+
 export async function readProcess(daemon: Member): Promise<Reading[]> {
   const owner = daemon.name;
   const printed = daemon.text.length;
   if (!daemon.kill("SIGUSR2")) throw new Error(`${owner} has exited`);
   const heap = await eventually(`the heap size of ${owner}`, () => /^heap (\d+)\n/m.exec(daemon.text.slice(printed))?.[1]);
-  const folder = `/proc/${daemon.pid}/fd`;
-  const open = readdirSync(folder).flatMap((name) => statSync(join(folder, name), { throwIfNoEntry: false }) ?? []);
-  const directories = open.filter((each) => each.isDirectory()).length;
   return [
     { owner, quantity: "heap KiB", value: kibibytes([Number(heap)]) },
-    { owner, quantity: "descriptors", value: open.length - directories },
-    { owner, quantity: "open directories", value: directories },
+    { owner, quantity: "descriptors", value: countLastingDescriptors(daemon) },
   ];
+}
+
+/** Counts those that were also open at the previous reading. That leaves out the pipes of an agent that is removing sandboxes. */
+function countLastingDescriptors(daemon: Member): number {
+  const folder = `/proc/${daemon.pid}/fd`;
+  const open = new Set(readdirSync(folder).map((name) => `${name} ${statSync(join(folder, name), { throwIfNoEntry: false })?.ino}`));
+  const previous = previousDescriptors.get(daemon) ?? open;
+  previousDescriptors.set(daemon, open);
+  return open.intersection(previous).size;
 }
 
 export async function readDirectory(owner: string, directory: string): Promise<Reading[]> {
