@@ -21,9 +21,13 @@ let token: string;
 const step = test.serial.skipIf(Isolation.missing);
 const at = (number: number): string => h1.address.replace(/\d+$/, String(number));
 const read = (host: IsolatedHost, path: string): string => readFileSync(join(host.disk, path), "utf8");
-const readdress = (host: IsolatedHost, address: string) => host.sh(`ip -4 address flush dev net0; ip address add ${address}/24 dev net0`);
 /** Fails if the task has ended, and has several lines if it was restarted. */
 const taskProcess = (): Promise<string> => h2.sh("kill -0 $(cat /var/tmp/started); cat /var/tmp/started");
+
+async function readdress(host: IsolatedHost, address: string): Promise<void> {
+  await host.provide("ip");
+  await host.sh(`ip -4 address flush dev net0; ip address add ${address}/24 dev net0`);
+}
 
 function untilResolved(server: string, address: string): Promise<boolean> {
   const script = `dns.setServers(["${server}:8053"]); dns.promises.resolve4("web.marathon.mesos").then((all) => console.log(String(all)))`;
@@ -42,6 +46,7 @@ test.before(async () => {
 test.after.always(() => end?.());
 
 step("setup takes the address of the default route, or that in the cloud's metadata, and names the others", async (t) => {
+  await h1.provide("ip");
   await h1.sh("ip link add name v0 up type veth peer name v1; ip link set v1 up; ip address add 192.0.2.1/24 dev v0");
   await h1.sh("ip route add default via 192.0.2.254");
   const { out, err } = await h1.run("mesarch setup --dry-run");
