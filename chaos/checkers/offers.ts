@@ -51,8 +51,11 @@ export function offers(evidence: Evidence): readonly Verdict[] {
 }
 
 /** Before the batch and after it: within one, what is offered and when is not seen. */
-function isOutOfService({ registry }: Evidence, agent: string, revision: number): boolean {
-  return [revision - 1, revision].every((each) => at(registry.agents.get(agent), each)?.active === false);
+function isOutOfService(evidence: Evidence, agent: string, revision: number): boolean {
+  if (![revision - 1, revision].every((each) => at(evidence.registry.agents.get(agent), each)?.active === false)) return false;
+  // One batch can contain a reactivation, a launch and a drain. Then only the reply shows the reactivation.
+  const replies = evidence.calls("setActive").filter((call) => call.outcome === "ok" && call.revision === revision);
+  return !replies.some(({ value }) => value.agent === agent && value.active);
 }
 
 function gather(evidence: Evidence): Map<string, Offer> {

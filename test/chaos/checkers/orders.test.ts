@@ -1,7 +1,7 @@
 /** What operators order: it is done, kept, and a reason for what follows from it. */
 import test from "ava";
 import { calm, type Story, TOTAL } from "../history-builder.ts";
-import { accepted, rejected } from "../verdicts.ts";
+import { accepted, rejected, verdictOn } from "../verdicts.ts";
 
 const ADMIN = "operator/admin";
 
@@ -59,6 +59,15 @@ test("I3: a weight that a leader forgets is found, and one that a restore takes 
 test("I15: nothing is launched on an agent that is out of service", (t) => {
   rejected(t, takenOut(calm().offer("o-t1")).launch("t1").staged("t1").ok(), "I15", /t1 was launched on s1, of which nothing is offered/);
   accepted(t, takenOut(calm().launched("t1")), "I15");
+});
+
+test("I15: only a reactivation of the same agent in the same batch permits such a launch", (t) => {
+  const launched = (agent: string, active: boolean, batchesEarlier = 0): Story => {
+    const story = takenOut(calm().offer("o-t1")).launch("t1").staged("t1").ok();
+    return story.call("setActive", ADMIN, { agent, active }).ok({ revision: story.revision - batchesEarlier });
+  };
+  t.deepEqual(verdictOn(launched("s1", true).events, "I15").findings, []);
+  for (const story of [launched("s2", true), launched("s1", false), launched("s1", true, 1)]) rejected(t, story, "I15", /nothing is offered/);
 });
 
 test("I11: whom an operator kills was asked for", (t) => {
