@@ -152,6 +152,19 @@ test("9.3: the first session of a process gets a list, later ones a digest, an o
   t.true(world.report().listed, "13.2: after a restore the registry may know less");
 });
 
+test("13.2: an agent with tasks stores a new generation only after the records of that step", (t) => {
+  const world = AgentWorld.started();
+  const link = world.confirmed();
+  link.launch(1);
+  const epochWrite = (generation: number, revision: number) => {
+    const messages = [{ body: { $case: "lead", value: { pingTimeoutMs: 0 } } }];
+    const batch = { clusterId: CLUSTER, epoch: { generation, revision }, session: revision, messages };
+    return world.machine.step({ kind: "fromMaster", link: link.id, batch }, 0, 0).writes.find(({ kind }) => kind === "epoch");
+  };
+  t.deepEqual(epochWrite(1, 20), { kind: "epoch", epoch: { generation: 1, revision: 20 } });
+  t.deepEqual(epochWrite(2, 21), { kind: "epoch", epoch: { generation: 2, revision: 21 }, followsRecords: true });
+});
+
 test("9.1: what is under way leaves the digest as it is: only what is held counts", (t) => {
   const world = AgentWorld.started();
   const link = world.confirmed();

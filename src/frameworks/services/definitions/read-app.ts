@@ -46,6 +46,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
   const hasVolumes = container?.volumes.some((volume) => "persistent" in volume) ?? false;
   const release = readRelease(fields);
   const everyHost = fields.get("everyHost")?.boolean() || undefined;
+  const labels = readLabels(fields.nonEmpty("labels"));
   const app: App = {
     id,
     instances: fields.get("instances")?.integer({ max: limits.instances }) ?? (isStep(release) ? 0 : 1),
@@ -54,7 +55,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     tty: fields.get("tty")?.boolean() ?? false,
     env: readEnvironment(fields.nonEmpty("env"), secrets),
     secrets,
-    labels: readLabels(fields.nonEmpty("labels")),
+    labels,
     fetch: readArtifacts(fields),
     ...readResources(fields),
     role: fields.nonEmpty("role")?.string(255),
@@ -86,7 +87,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     priority: readPriority(fields.nonEmpty("priority")),
     spread: fields.get("spread")?.boolean() === false ? false : undefined,
     everyHost,
-    routes: routesIn(fields.get("routes"), { networks, ports }),
+    routes: routesIn(fields.get("routes"), { networks, ports, labels }),
     ...release,
   };
   checkStep(fields, app);

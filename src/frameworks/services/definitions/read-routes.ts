@@ -3,12 +3,13 @@ import { nearestName } from "../../../sdk/index.ts";
 import { DocumentError, type DocumentNode } from "../../common/documents/document.ts";
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { type App, usesHostNetwork } from "./app.ts";
+import { hasExternalGroup } from "./label-routes.ts";
 import { limits } from "./limits.ts";
 import { refuseDuplicates } from "./read-values.ts";
 import { hasOwnAddress, HTTP_PORTS, normalizeHost, normalizePath, portIndexOf, type Route, routeKey } from "./routes.ts";
 
 type Networking = Pick<App, "networks" | "ports">;
-export type RoutesReader = (field: Field | undefined, networking: Networking) => Route[] | undefined;
+export type RoutesReader = (field: Field | undefined, app: Networking & Pick<App, "labels">) => Route[] | undefined;
 
 const PORT = { min: 1, max: 65_535 } as const;
 const SOURCES = ["host", "publicPort"];
@@ -17,17 +18,19 @@ const FIELDS = ["host", "path", "tls", "publicPort", "port", "portIndex"];
 /** Earlier releases accepted any value, and published nothing. So a mistake is refused only if it would take the service offline. */
 export function routesReaderFor(stored: App | undefined): RoutesReader {
   if (stored?.routes?.length) return readRoutes;
-  return stored?.labelRoutes === undefined ? readRoutesOrWarn : readUnlessUnrelated;
+  // One mistake disables all routes, including those of labels, because the others could then receive its requests.
+  if (stored?.labelRoutes === undefined) return (field, app) => readOrWarn(field, app, []);
+  return (field, app) => (hasExternalGroup(app.labels) ? readOrWarn(field, app, undefined) : readUnlessUnrelated(field, app));
 }
 
-/** One mistake disables all routes, including those of labels, because the others could then receive its requests. */
-function readRoutesOrWarn(field: Field | undefined, networking: Networking): Route[] | undefined {
+function readOrWarn(field: Field | undefined, networking: Networking, fallback: [] | undefined): Route[] | undefined {
   try {
     return readUnlessUnrelated(field, networking);
   } catch (error) {
     if (!(error instanceof DocumentError)) throw error;
-    field!.addWarning({ ...error.problem, message: `${error.problem.message}, so none of this service's routes is published` });
-    return [];
+    const effect = fallback === undefined ? "routes is ignored, and the labels still apply" : "none of this service's routes is published";
+    field!.addWarning({ ...error.problem, message: `${error.problem.message}, so ${effect}` });
+    return fallback;
   }
 }
 

@@ -53,7 +53,9 @@ test("an invalid route neither publishes a service by its labels, nor ends that"
   await succeed(APPLY, mistaken);
   t.deepEqual(queries.routes("/web"), []);
   await succeed(APPLY, idle("web", { labels }));
-  t.like(await call(APPLY, mistaken), { code: "invalid" });
+  t.regex((await succeed(APPLY, mistaken)).warnings.join(), /routes is ignored, and the labels still apply/);
+  t.is(queries.routes("/web").length, 3);
+  t.like(await call(APPLY, idle("web", { routes: [{ host: "shop.example", tls: true }] })), { code: "invalid" });
   await succeed(APPLY, idle("web", { labels, routes: ["/api"] }));
   t.is(queries.routes("/web").length, 3);
 });
