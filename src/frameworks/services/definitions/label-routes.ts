@@ -14,7 +14,8 @@ const USE_ROUTES = "Use the field routes.";
 export function labelRoutesOf(app: App, field: Field): Route[] | undefined {
   const routes = app.routes === undefined ? app.ports.flatMap((port, index) => routesOfPort(app, port, index, field)) : [];
   const ignored = Object.keys(app.labels).filter((name) => name.startsWith("HAPROXY_") && (routes.length === 0 || !TRANSLATED.test(name)));
-  if (ignored.length > 0) field.warn(`the ingress ignores ${listOf(ignored)}`, "Keep such labels only for a marathon-lb of your own.");
+  const cause = app.routes === undefined ? "" : ", because the service has the field routes";
+  if (ignored.length > 0) field.warn(`the ingress ignores ${listOf(ignored)}${cause}`, "Keep such labels only for a marathon-lb of your own.");
   const addresses = [app, ...app.ports].flatMap(({ labels }) => Object.keys(labels).filter((name) => name.startsWith("VIP_")));
   if (addresses.length > 0) field.warn(`no virtual address is created for ${listOf(addresses)}`, "Use the service's DNS name.");
   if (routes.length > limits.routes) field.warn(`only the first ${limits.routes} routes of the labels are published`, USE_ROUTES);

@@ -19,7 +19,7 @@ const FIELDS = ["host", "path", "tls", "publicPort", "port", "portIndex"];
 export function routesReaderFor(stored: App | undefined): RoutesReader {
   if (stored?.routes?.length) return readRoutes;
   // One mistake disables all routes, including those of labels, because the others could then receive its requests.
-  if (stored?.labelRoutes === undefined) return (field, app) => readOrWarn(field, app, []);
+  if (!stored?.labelRoutes?.length) return (field, app) => readOrWarn(field, app, []);
   return (field, app) => (hasExternalGroup(app.labels) ? readOrWarn(field, app, undefined) : readUnlessUnrelated(field, app));
 }
 

@@ -50,7 +50,7 @@ for (const routes of ["/api", ["/api"], { "/api": "backend" }, [{ route: "shop.e
 test("an invalid route neither publishes a service by its labels, nor ends that", async (t) => {
   const { call, succeed, queries } = await startApi(t);
   const mistaken = idle("web", { labels, routes: [{ host: "shop.example", tls: true }] });
-  await succeed(APPLY, mistaken);
+  t.regex((await succeed(APPLY, mistaken)).warnings.join(), /ignores HAPROXY_.*, because the service has the field routes/);
   t.deepEqual(queries.routes("/web"), []);
   await succeed(APPLY, idle("web", { labels }));
   t.regex((await succeed(APPLY, mistaken)).warnings.join(), /routes is ignored, and the labels still apply/);
