@@ -14,6 +14,7 @@ import { PARTLY_APPLIED } from "../../core/model/sdk-http.ts";
 import type { Reply } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import { replyError } from "../errors.ts";
 import type { PendingCall, PendingCalls } from "./pending-calls.ts";
+import { removeWithdrawnClaims } from "./pending-claims.ts";
 import { backoffMs } from "../../util/base/backoff.ts";
 
 /** The sending half of a stream. */
@@ -64,7 +65,7 @@ export class CallSender {
     this.#epoch = epoch;
     this.#stream = stream;
     this.#openedAt = this.#clock.now();
-    this.#dropOutdatedClaims();
+    removeWithdrawnClaims(this.#pending.values());
     for (const call of this.#pending.values()) this.add(call);
   }
 
@@ -126,12 +127,6 @@ export class CallSender {
     else if (suspects.length > 0) this.#suspect(suspects, broke);
   }
 
-  /** An earlier list can name a task that has been launched since. If it were sent again, it would preempt for that task again (20.2). */
-  #dropOutdatedClaims(): void {
-    const lists = this.#pending.values().filter((call) => call.replacesClaims === true);
-    for (const call of lists.slice(0, -1)) if (call.sent) call.settle();
-  }
-
   #trust(): void {
     this.#breaks = 0;
     this.#window = Infinity;
@@ -186,7 +181,7 @@ export class CallSender {
     this.#refused = Infinity;
     this.#window = 1;
     this.#waiting.clear();
-    this.#dropOutdatedClaims();
+    removeWithdrawnClaims(this.#pending.values());
     for (const call of this.#pending.values()) {
       const isAside = this.#aside.has(call) || call.cancelPause !== undefined;
       if (!isAside) this.#waiting.push(call);

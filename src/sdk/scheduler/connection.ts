@@ -195,8 +195,8 @@ export class SchedulerConnection {
     }
     this.#updates.launched(launches, headers);
     const independent = call.independent ?? (killed !== undefined && !this.#launching.has(killed));
-    const replacesClaims = body.request?.claims !== undefined;
-    return this.#pending.add({ number, kind, bytes, repeatable, independent, replacesClaims, launches, trace }, options, (pending) => {
+    const claimIds = body.request?.claims && new Set(body.request.claims.claims.flatMap(({ ids }) => ids));
+    return this.#pending.add({ number, kind, bytes, repeatable, independent, claimIds, launches, trace }, options, (pending) => {
       for (const { value } of (body.accept ?? body.decline)?.offerIds ?? []) this.#offers.delete(value ?? "");
       this.#launching.add(launches);
       this.#calls.add(pending);

@@ -20,12 +20,13 @@ export interface PendingCall {
   /** For messages: "ACCEPT". */
   readonly kind: string;
   /** The encoded NumberedCall. */
-  readonly bytes: Uint8Array;
+  bytes: Uint8Array;
   /** False: when the outcome is unknown it counts as done, since repeating it would do it twice. */
   readonly repeatable: boolean;
   /** It may overtake others, and they it. */
   readonly independent: boolean;
-  readonly replacesClaims?: boolean;
+  /** Set if it replaces the framework's claims. */
+  claimIds?: ReadonlySet<string> | undefined;
   /** Ids of the tasks that it launches. */
   readonly launches: readonly string[];
   /** Undefined for what comes too often to be told. */
@@ -77,7 +78,7 @@ export class PendingCalls {
 
   /** Adds a call and hands it to `send`, unless it is refused; the promise settles with its outcome. */
   add(
-    call: Pick<PendingCall, "number" | "kind" | "bytes" | "repeatable" | "independent" | "replacesClaims" | "launches" | "trace">,
+    call: Pick<PendingCall, "number" | "kind" | "bytes" | "repeatable" | "independent" | "claimIds" | "launches" | "trace">,
     options: CallOptions,
     send: (call: PendingCall) => void,
   ): Promise<void> {

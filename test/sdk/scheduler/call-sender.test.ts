@@ -29,7 +29,7 @@ function sending() {
     sent: () => sent.splice(0),
     call: (independent = false, signal?: AbortSignal, kind = "KILL"): number => {
       const number = ++last;
-      const call = { number, kind, bytes: Uint8Array.of(number), repeatable: true, independent, launches: [], replacesClaims: kind === "CLAIM" };
+      const call = { number, kind, bytes: Uint8Array.of(number), repeatable: true, independent, launches: [] };
       pending.add(call, { signal }, (added) => sender.add(added)).then(
         () => outcomes.set(number, "done"),
         (error: MesarchError) => outcomes.set(number, error.code ?? error.message),
@@ -92,18 +92,6 @@ test("10.8 an ACCEPT that was answered is not sent again behind a refused call: 
   t.deepEqual(sent(), [1]);
   answer(1);
   t.deepEqual(sent(), [3]);
-});
-
-test("20.2 after a 503, only the newest list of claims is sent again", async (t) => {
-  const { open, call, sent, answer, clock, outcomes } = sending();
-  open();
-  const [outdated, newest] = [call(false, undefined, "CLAIM"), call(false, undefined, "CLAIM")];
-  for (const number of sent()) answer(number, 503);
-  clock.advance(1_000);
-  t.deepEqual(sent(), [newest]);
-  answer(newest);
-  await settled();
-  t.deepEqual([...outcomes], [[outdated, "done"], [newest, "done"]]);
 });
 
 for (const kind of ["KILL", "RECONCILE"]) {

@@ -37,7 +37,7 @@ test("calls of one turn leave in one message", async (t) => {
   t.is(first.batch, 50);
 });
 
-test("20.2: only the latest list of claims is sent again", async (t) => {
+test("20.2: a withdrawn claim is not sent to the next leader", async (t) => {
   await using old = await FakeMaster.start("m1");
   await using standby = await FakeMaster.start("m2");
   old.lead(5);
@@ -49,7 +49,23 @@ test("20.2: only the latest list of claims is sent again", async (t) => {
   standby.lead(9);
   await Promise.all(claimed);
   const repeated = standby.calls.all.filter(isKind("REQUEST")).map(({ call }) => call.request.claims.claims[0].ids);
-  t.deepEqual(repeated, [["b"]]);
+  t.deepEqual(repeated, [["b"], ["b"]]);
+});
+
+test("20.2: after a 503, a claim is still withdrawn before its offer is answered", async (t) => {
+  await using master = await FakeMaster.start("m1");
+  master.lead(5);
+  await using session = await connect([master]);
+  const taken = [];
+  let refusals = 4;
+  master.onCall = ({ session, number, kind, call }) => {
+    if (refusals-- > 0) return session.reply(number, 503);
+    taken.push(call.request?.claims?.claims.map(({ ids }) => ids.join()) ?? kind);
+    session.reply(number, 202);
+  };
+  const claim = (...ids) => session.claim(ids.map((id) => ({ ids: [id], resources: [] })));
+  await Promise.all([claim("a", "b"), claim("b"), session.launch("o1", [commandTask({ command: "true" })]), claim("a", "b", "c")]);
+  t.deepEqual(taken, [["b"], ["b"], "ACCEPT", ["a", "b", "c"]]);
 });
 
 test("moves to a new leader on its announcement, repeats what had no answer, and reports the dead offers", async (t) => {
