@@ -41,7 +41,7 @@ export function parseReleaseCheck(
     { name: "sim-bugs", command: npm("sim:bugs", ...bugFilter) },
     { name: "chaos", command: npm("chaos", "--time", values["chaos-seconds"], "--seed", String(seed)) },
     { name: "chaos-bugs", command: npm("chaos:bugs", ...bugFilter) },
-    { name: "soak", command: ["env", "MESARCH_E2E_DIST=1", "node", "scripts/release/soak/main.ts"] },
+    { name: "soak", command: ["node", "scripts/release/soak/main.ts"] },
     { name: "interop", command: ["scripts/interop"] },
     { name: "etcd-3.5", command: ["scripts/test", "--etcd", "3.5"] },
     { name: "etcd-3.6", command: ["scripts/test", "--etcd", "3.6"] },

@@ -1,7 +1,7 @@
 /** Decides whether the quantities that the soak measures still grow. */
 
 /** The growth within one phase that counts as noise. */
-const TOLERANCES = { "heap KiB": 1_536, descriptors: 4, files: 300, "disk KiB": 4_096, keys: 100, "data KiB": 128 } as const;
+const TOLERANCES = { "heap KiB": 1_024, descriptors: 4, files: 300, "disk KiB": 4_096, keys: 100, "data KiB": 128 } as const;
 
 export interface Reading {
   readonly owner: string;

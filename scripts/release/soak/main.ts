@@ -11,7 +11,6 @@ import { runJobs, runRollouts, runTasks } from "./workload.ts";
 /**
  * The first two phases fill the histories, and are not judged. A restart would hide a leak, so no daemon is killed afterwards.
  * The steady phase has no failovers, because they would hide a leak in the state of a leader or an active instance.
- * Its leader must have written the whole history, because its own entries can take more memory than those that it read as a standby.
  */
 const PHASES = [
   { name: "crashes", rounds: 3 },
@@ -70,15 +69,17 @@ async function startDaemon(name: string, command: readonly string[], portNames: 
 
 /** Returns the quantities that leak. */
 async function runPhase(phase: Phase, rounds: number): Promise<string[]> {
+  const isJudged = phase === "steady" || phase === "failovers";
   const readings: Reading[][] = [];
   for (let round = 1; round <= rounds; round += 1) {
     await Promise.all([runWork(), injectFaults(phase, round)]);
+    if (isJudged) await etcd.waitForPruning();
     await delay(SETTLE_MS);
     readings.push(await readAll());
     const { tasks, runs, rollouts } = completed;
     console.log(`${Math.round(process.uptime())} s  ${phase}, round ${round} of ${rounds}: ${tasks} tasks, ${runs} cron runs, ${rollouts} rollouts`);
   }
-  if (phase === "crashes" || phase === "filling") return [];
+  if (!isJudged) return [];
   const growth = findGrowth(readings);
   console.table(growth);
   return growth.filter(({ isLeak }) => isLeak).map(({ name }) => `${name} (${phase})`);

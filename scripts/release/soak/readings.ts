@@ -2,16 +2,19 @@
 import { lstatSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { callEtcd } from "../../../src/cli/dev/call-etcd.ts";
+import { limits } from "../../../src/core/model/limits.ts";
 import { eventually } from "../../../test/support/eventually.ts";
 import type { Member } from "../../../test/support/process-cluster.ts";
 import { WAIT_TIMEOUT_MS } from "../../../test/support/timeouts.ts";
 import type { Reading } from "./growth.ts";
+import { FRAMEWORK_NAME } from "./workload.ts";
 
 /** The leader compacts etcd's history after five minutes. */
 const MAX_HISTORY_MS = 12 * 60_000;
 /** Agents delete sandboxes once a minute, so the number of younger files only reflects the rate of tasks. */
 const CLEAN_UP_MS = 150_000;
 const ALL_KEYS = { key: Buffer.of(0), range_end: Buffer.of(0) };
+const FRAMEWORK_KEYS = { key: Buffer.from("mesarch/f/"), range_end: Buffer.from("mesarch/f0") };
 
 const previousDescriptors = new WeakMap<Member, ReadonlySet<string>>();
 
@@ -54,6 +57,15 @@ export class EtcdMeter {
 
   constructor(endpoint: string) {
     this.#endpoint = endpoint;
+  }
+
+  /** Once a minute, the leader deletes the tasks and then the names of the removed frameworks that it does not keep. */
+  async waitForPruning(): Promise<void> {
+    const isPruned = async (): Promise<boolean> => {
+      const { kvs } = await callEtcd(this.#endpoint, WAIT_TIMEOUT_MS, (etcd, options) => etcd.kv.range(FRAMEWORK_KEYS, options));
+      return kvs.filter(({ value }) => value.includes(FRAMEWORK_NAME)).length === limits.removedFrameworks;
+    };
+    await eventually("the pruning of removed frameworks", isPruned, CLEAN_UP_MS);
   }
 
   /** Rejects if the history is not compacted. */

@@ -3,6 +3,8 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { commandTask, connectScheduler, TaskTracker, TrackerDriver } from "../../../src/sdk/index.ts";
 
+export const FRAMEWORK_NAME = "soak";
+
 const WORKLOADS = 20;
 const RUNS_PER_JOB = 45;
 const ROLLOUTS_PER_SERVICE = 4;
@@ -11,7 +13,7 @@ const TIMEOUT_MS = 300_000;
 
 /** Runs tasks in a new framework, and removes it. */
 export async function runTasks(masters: readonly string[], count: number): Promise<number> {
-  const session = await connectScheduler({ masters, framework: { name: "soak" } });
+  const session = await connectScheduler({ masters, framework: { name: FRAMEWORK_NAME } });
   const tracker = new TaskTracker();
   for (let index = 0; index < count; index += 1) tracker.add(commandTask({ command: "echo task", cpus: 0.1, mem: 32 }));
   let finished = 0;

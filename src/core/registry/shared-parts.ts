@@ -29,6 +29,12 @@ export class SharedParts {
     return this.#strings.size + this.#parts.size;
   }
 
+  clear(): void {
+    this.#strings.clear();
+    this.#parts.clear();
+    this.#characters = 0;
+  }
+
   /**
    * Returns an equal row, made of parts that other rows have too.
    *
@@ -116,8 +122,7 @@ export class SharedParts {
   #makeRoom({ length }: string): void {
     this.#characters += length;
     if (this.size < PARTS && this.#characters <= CHARACTERS) return;
-    this.#strings.clear();
-    this.#parts.clear();
+    this.clear();
     this.#characters = length;
   }
 }
