@@ -86,8 +86,8 @@ class SimCheckpoint implements Checkpoint {
     };
     await this.#write(
       () => keep(bytes.length),
-      // Torn: a reader cuts off what is not whole.
-      () => keep(disk.chance.integer(0, bytes.length)),
+      // The records share one checksum, so a crash leaves all of them or none (8.3).
+      () => keep(disk.chance.integer(0, 1) * bytes.length),
       () => {
         if (!this.#appendable) throw new MesarchError("exhausted", "the journal is not to be trusted");
         if (disk.full) {
