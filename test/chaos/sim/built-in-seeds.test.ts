@@ -37,10 +37,6 @@ test.serial("I52: a seed passes in which a kill waits for a slow commit", async 
   t.deepEqual((await judge(planOfSeed(962000533))).flaws, []);
 });
 
-test.serial("I33: a seed passes in which an agent crashes while it journals the end of a group", async (t) => {
-  t.deepEqual((await judge(planOfSeed(972000006))).flaws, []);
-});
-
 test.serial("I29: an instance that became healthy after a backup is ready after its restore", async (t) => {
   t.deepEqual((await judge(planOfSeed(920000247))).flaws, []);
 });

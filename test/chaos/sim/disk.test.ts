@@ -8,9 +8,9 @@ import { JournalRecord } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 const written = Array.from({ length: 20 }, (_, i) => JournalRecord.fromPartial({ record: { $case: "forgotten", value: { launchId: `${i}` } } }));
 
 /** Kills the writer with `kill`, and returns the records that were reported and those that the journal stored. */
-async function afterDeath(kill: (disk: SimDisk, process: SimProcess) => void) {
+async function afterDeath(kill: (disk: SimDisk, process: SimProcess) => void, seed = 2) {
   const time = new VirtualTime(new Chance(1, "ties").random);
-  const disk = new SimDisk(time, new Chance(2, "disk"), 10);
+  const disk = new SimDisk(time, new Chance(seed, "disk"), 10);
   const process = new SimProcess(time, "p", "h");
   const reported: JournalRecord[] = [];
   const checkpoint = disk.open(process, (records) => reported.push(...records));
@@ -29,8 +29,12 @@ test("a completed write is reported even if the agent is killed before the write
   t.deepEqual(reported, stored);
 });
 
-test("a torn write reports exactly the records that reached the journal", async (t) => {
-  const { reported, stored } = await afterDeath((_, process) => process.kill());
-  t.true(stored.length > 0 && stored.length < written.length, `${stored.length}`);
-  t.deepEqual(reported, stored);
+test("8.3: an interrupted write stores all of its records or none, and reports exactly those", async (t) => {
+  const counts = new Set();
+  for (let seed = 1; seed <= 20; seed += 1) {
+    const { reported, stored } = await afterDeath((_, process) => process.kill(), seed);
+    t.deepEqual(reported, stored);
+    counts.add(stored.length);
+  }
+  t.deepEqual(counts, new Set([0, written.length]));
 });
