@@ -36,5 +36,5 @@ test("8.3: an interrupted write stores all of its records or none, and reports e
     t.deepEqual(reported, stored);
     counts.add(stored.length);
   }
-  t.deepEqual(counts, new Set([0, written.length]));
+  t.deepEqual([...counts].sort(), [0, written.length]);
 });
