@@ -11,11 +11,13 @@ import { runJobs, runRollouts, runTasks } from "./workload.ts";
 /**
  * The first two phases fill the histories, and are not judged. A restart would hide a leak, so no daemon is killed afterwards.
  * The steady phase has no failovers, because they would hide a leak in the state of a leader or an active instance.
+ * A master's heap grows by about 2 MB when it first leads, so the rotation lets each one lead before failovers are judged.
  */
 const PHASES = [
   { name: "crashes", rounds: 3 },
   { name: "filling", rounds: 9 },
   { name: "steady", rounds: 9 },
+  { name: "rotation", rounds: 3 },
   { name: "failovers", rounds: 9 },
 ] as const;
 type Phase = (typeof PHASES)[number]["name"];
@@ -73,7 +75,7 @@ async function runPhase(phase: Phase, rounds: number): Promise<string[]> {
   const readings: Reading[][] = [];
   for (let round = 1; round <= rounds; round += 1) {
     await Promise.all([runWork(), injectFaults(phase, round)]);
-    if (isJudged) await etcd.waitForPruning();
+    if (isJudged || phase === "rotation") await etcd.waitForPruning();
     await delay(SETTLE_MS);
     readings.push(await readAll());
     const { tasks, runs, rollouts } = completed;
