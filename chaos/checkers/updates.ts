@@ -86,7 +86,7 @@ export function isNobodys(evidence: Evidence, { launch, framework }: UpdateStrea
 /** I18. Tested: updates told again. */
 function repetitions(evidence: Evidence): Verdict {
   const tally = new Tally("I18");
-  const first = new Map<string, HistoryEvent & { readonly op: "update" }>();
+  const first = new Map<string, Update>();
   for (const event of evidence.of("update")) {
     const { uuid, state, task, agent } = event.value;
     if (uuid === "") continue;
@@ -96,12 +96,21 @@ function repetitions(evidence: Evidence): Verdict {
       continue;
     }
     tally.tested();
-    if (known.value.state !== state || known.value.task !== task || known.value.agent !== agent) {
+    const hasChanged = known.value.state !== state && !isUndoneDrain(evidence, known, event);
+    if (hasChanged || known.value.task !== task || known.value.agent !== agent) {
       tally.violated(`update ${uuid} of ${task} was ${known.value.state} first, and ${state} when it was told again`, known, event);
     }
   }
   for (const launch of evidence.registry.launches.values()) writtenOnce(tally, evidence, launch);
   return tally.verdict();
+}
+
+type Update = HistoryEvent & { readonly op: "update" };
+
+/** The master, not the agent, reports a drained task as gone. After a restore from before the drain, it passes on the agent's TASK_KILLED. */
+function isUndoneDrain(evidence: Evidence, first: Update, repeated: Update): boolean {
+  const wasDrained = first.value.state === "TASK_GONE_BY_OPERATOR" && first.value.reason === "REASON_AGENT_DRAINING";
+  return wasDrained && repeated.value.state === "TASK_KILLED" && evidence.of("restored").some(({ seq }) => first.seq < seq && seq < repeated.seq);
 }
 
 /** One write for each update, and one end, of all that was not undone. */

@@ -73,6 +73,17 @@ test("I18: an update told again is the same update", (t) => {
   accepted(t, calm().running("t1").told("t1"), "I18");
 });
 
+test("I18: a drained task's end is repeated as TASK_KILLED only after a restore", (t) => {
+  const drained = (reason = "REASON_AGENT_DRAINING") =>
+    calm().running("t1").journals("t1", "TASK_KILLED").written("t1").told("t1", { state: "TASK_GONE_BY_OPERATOR", reason });
+  const restore = (story) => story.restored(story.revision);
+  const changed = /TASK_GONE_BY_OPERATOR first/;
+  accepted(t, restore(drained()).told("t1"), "I18");
+  rejected(t, drained().told("t1"), "I18", changed);
+  rejected(t, restore(drained()).told("t1", { state: "TASK_FINISHED" }), "I18", changed);
+  rejected(t, restore(drained("REASON_RECONCILIATION")).told("t1"), "I18", changed);
+});
+
 test("I18: an update that is written twice is found", (t) => {
   const again = { state: "TASK_RUNNING", uuid: "u-t1-1" } as const;
   rejected(t, calm().running("t1").told("t1").row("t1", { ...again, seq: 2 }), "I18", /row of t1 changed with an update it had already/);
