@@ -1,7 +1,7 @@
 /** I17, I18 and I19: updates, repeated updates, and acknowledgements. */
 import test from "ava";
 import { calm, type Story } from "../history-builder.ts";
-import { accepted, rejected, untested } from "../verdicts.ts";
+import { accepted, rejected, untested, verdictOn } from "../verdicts.ts";
 
 test("I17: an update that is told although no agent journaled it is found", (t) => {
   rejected(t, calm().running("t1").told("t1", { uuid: "u-forged" }), "I17", /f1 was told TASK_RUNNING of t1, which no agent has journaled/);
@@ -78,7 +78,7 @@ test("I18: a drained task's end is repeated as TASK_KILLED only after a restore"
     calm().running("t1").journals("t1", "TASK_KILLED").written("t1").told("t1", { state: "TASK_GONE_BY_OPERATOR", reason });
   const restore = (story) => story.restored(story.revision);
   const changed = /TASK_GONE_BY_OPERATOR first/;
-  accepted(t, restore(drained()).told("t1"), "I18");
+  t.is(verdictOn(restore(drained()).told("t1").events, "I18").outcome, "held");
   rejected(t, drained().told("t1"), "I18", changed);
   rejected(t, restore(drained()).told("t1", { state: "TASK_FINISHED" }), "I18", changed);
   rejected(t, restore(drained("REASON_RECONCILIATION")).told("t1"), "I18", changed);
