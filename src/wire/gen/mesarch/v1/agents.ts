@@ -22,7 +22,7 @@ import {
 import { AgentInfo, FrameworkInfo, TaskInfo, TaskStatus } from "../../mesos/v1/mesos.ts";
 import { MasterAddress } from "./cluster.ts";
 import { RevocationUpdate, RevocationVersion } from "./credentials.ts";
-import { NetworkClaim, NetworkUpdate } from "./network.ts";
+import { HostAccess, NetworkClaim, NetworkUpdate } from "./network.ts";
 import { OperationFinished, OperationJournal, OperationRecord } from "./operations.ts";
 import { BatchMark, EpochId, Incarnation, RevocableResources, RunGrant, TaskGroup, TraceBaggage } from "./registry.ts";
 import { ServiceDns } from "./service_dns.ts";
@@ -252,6 +252,9 @@ export interface MasterMessage {
     /** From protocol 5 on. Repeatable (15.3). */
     { $case: "operation"; value: OperationRecord }
     | { $case: "network"; value: NetworkUpdate }
+    | //
+    /** Precedes a confirmation, and follows each change (19.6). Older agents ignore it. */
+    { $case: "hostAccess"; value: HostAccess }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -1819,6 +1822,9 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "network":
         NetworkUpdate.encode(message.body.value, writer.uint32(130).fork()).join();
         break;
+      case "hostAccess":
+        HostAccess.encode(message.body.value, writer.uint32(170).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1915,6 +1921,11 @@ export const MasterMessage: MessageFns<MasterMessage> = {
           case 16: {
             if (tag !== 130) break;
             message.body = { $case: "network", value: NetworkUpdate.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) break;
+            message.body = { $case: "hostAccess", value: HostAccess.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -2032,6 +2043,12 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "network": {
         if (object.body?.value !== undefined && object.body?.value !== null) {
           message.body = { $case: "network", value: NetworkUpdate.fromPartial(object.body.value) };
+        }
+        break;
+      }
+      case "hostAccess": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "hostAccess", value: HostAccess.fromPartial(object.body.value) };
         }
         break;
       }

@@ -93,6 +93,14 @@ export interface AgentNetwork {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** Which hosts may reach the private ports of tasks, and the DNS servers of services (19.6). */
+export interface HostAccess {
+  isRestricted: boolean;
+  /** IP addresses, ranges in CIDR notation and host names, separated by spaces. Empty unless access is restricted. */
+  sources: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 function createBaseNetworkSettings(): NetworkSettings {
   return { range: "", port: 0, mtu: 0 };
 }
@@ -682,6 +690,61 @@ export const AgentNetwork: MessageFns<AgentNetwork> = {
     message.subnet = object.subnet ?? undefined;
     message.endpoint = object.endpoint ?? undefined;
     message.problem = object.problem ?? undefined;
+    return message;
+  },
+};
+
+function createBaseHostAccess(): HostAccess {
+  return { isRestricted: false, sources: "" };
+}
+
+export const HostAccess: MessageFns<HostAccess> = {
+  encode(message: HostAccess, writer: Writer = new Writer()): Writer {
+    if (message.isRestricted !== false) {
+      writer.uint32(8).bool(message.isRestricted);
+    }
+    if (message.sources !== "") {
+      writer.uint32(18).string(message.sources);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): HostAccess {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseHostAccess();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.isRestricted = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.sources = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<HostAccess>): HostAccess {
+    return HostAccess.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HostAccess>): HostAccess {
+    const message = createBaseHostAccess();
+    message.isRestricted = object.isRestricted ?? false;
+    message.sources = object.sources ?? "";
     return message;
   },
 };

@@ -1,0 +1,36 @@
+/** Which ports of a host only the cluster may reach while access is restricted (19.6). */
+import { DiscoveryInfo_Visibility as Visibility, type ExecutorInfo, type TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import { coalesce, differenceOf, pairsOf, type Ranges } from "./resources/ranges.ts";
+
+/** Both ends are included. */
+export interface PortRange {
+  readonly begin: number;
+  readonly end: number;
+}
+
+type PortOwner = Pick<TaskInfo | ExecutorInfo, "resources" | "discovery">;
+
+/**
+ * Returns the ports that are allocated to the tasks or their executors, and that none of them declares public, in ascending order.
+ * Pass the tasks of one executor together, because they share their ports.
+ */
+export function privatePortsOf(tasks: readonly TaskInfo[]): PortRange[] {
+  const owners = tasks.flatMap((task): PortOwner[] => (task.executor === undefined ? [task] : [task, task.executor]));
+  const allocated = coalesce(owners.flatMap((owner) => pairsOf(allocatedPorts(owner))));
+  const pairs = pairsOf(differenceOf(allocated, coalesce(owners.flatMap(publicPairs))));
+  return Array.from({ length: pairs.length / 2 }, (_, index) => ({ begin: pairs[2 * index]!, end: pairs[2 * index + 1]! }));
+}
+
+function allocatedPorts({ resources }: PortOwner): Ranges {
+  const ranges = resources.flatMap(({ name, ranges }) => (name === "ports" ? (ranges?.range ?? []) : []));
+  return coalesce(ranges.flatMap(({ begin, end }) => [Number(begin), Number(end)]));
+}
+
+/** A port's own visibility overrides that of its DiscoveryInfo. */
+function publicPairs(owner: PortOwner): readonly number[] {
+  const declared = (owner.discovery?.ports?.ports ?? []).filter(({ visibility }) => visibility !== undefined);
+  const pairsWhere = (isPublic: boolean): number[] =>
+    declared.filter(({ visibility }) => (visibility === Visibility.EXTERNAL) === isPublic).flatMap(({ number = 0 }) => [number, number]);
+  if (owner.discovery?.visibility !== Visibility.EXTERNAL) return pairsWhere(true);
+  return [...pairsWhere(true), ...pairsOf(differenceOf(allocatedPorts(owner), coalesce(pairsWhere(false))))];
+}
