@@ -18,16 +18,16 @@ test("a name keeps its addresses while its lookups fail, and follows a change", 
   const resolver = new SourceResolver(clock, async (name) => known.get(name) ?? Promise.reject(new Error("ENOTFOUND")));
   t.like(await resolver.resolve("a b"), { ipv4: ["10.0.0.1"], ipv6: ["fd00::1"], unresolved: ["b"], refreshMs: 5_000 });
   known.clear();
-  await clock.advance(60_000);
+  clock.advance(60_000);
   t.deepEqual((await resolver.resolve("a")).ipv4, ["10.0.0.1"]);
   known.set("a", ["10.0.0.9"]);
-  await clock.advance(5_000);
+  clock.advance(5_000);
   t.deepEqual(await resolver.resolve("a"), { ipv4: ["10.0.0.9"], ipv6: [], unresolved: [], refreshMs: 60_000 });
 });
 
 test("a lookup that hangs does not withhold the other sources", async (t) => {
   const clock = new ManualClock();
   const pending = new SourceResolver(clock, () => new Promise(() => {})).resolve("10.0.0.1 slow");
-  await clock.advance(2_000);
+  clock.advance(2_000);
   t.like(await pending, { ipv4: ["10.0.0.1"], unresolved: ["slow"] });
 });
