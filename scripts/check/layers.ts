@@ -186,6 +186,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "agent/util",
       "agent/assembly",
       "util/files",
+      "util/programs/program-updates",
       "security",
       "telemetry",
       "api/host",
