@@ -211,7 +211,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "agent/containers/io/log-copier",
       "agent/containers/systemd",
       "agent/images/containerd-host",
-      "agent/dns/unbound",
+      "agent/dns/unbound-process",
       "ingress/haproxy/process",
       "api/host/own-process",
       "cli/host/shell-supervisor",

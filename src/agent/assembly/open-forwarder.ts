@@ -15,6 +15,10 @@ export async function openForwarder({ options, paths, scope, clock, log }: Assem
     clock,
     signal: scope.signal,
     onProblem: (error) => log.warn("the names of services do not resolve everywhere on this host", { error }),
+    onUpdate: (error) => {
+      if (error === undefined) log.info("restarted Unbound, because its program or a library was updated");
+      else log.warn("the updated Unbound does not start", { error });
+    },
   });
   scope.run(() => forwarder.maintain());
   return forwarder;

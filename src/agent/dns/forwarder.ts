@@ -32,6 +32,8 @@ export interface ForwarderOptions {
   readonly signal: AbortSignal;
   /** Called once for as long as a problem lasts. */
   readonly onProblem: (error: unknown) => void;
+  /** Called when Unbound was restarted to run an updated program, and once for as long as that fails. */
+  readonly onUpdate: (error?: unknown) => void;
 }
 
 /** They take over 10 s in all, so that a busy framework is not mistaken for a firewall. */
@@ -39,6 +41,9 @@ const FIRST_CONTACT_TRIES = 4;
 const CHECK_MS = 2_000;
 /** Steps that start programs or resolve host names are repeated after this time, or when their input changes. */
 const RECHECK_MS = 60_000;
+const UPDATE_CHECK_MS = 30_000;
+/** An update of Unbound waits at most this long for the services framework to respond. */
+const MAX_UPDATE_DELAY_MS = 24 * 3_600_000;
 
 export class Forwarder {
   readonly #options: ForwarderOptions;
@@ -48,12 +53,13 @@ export class Forwarder {
   readonly #needed = Promise.withResolvers<void>();
   readonly #lastSteps = new Map<string, { readonly input: string; readonly at: number }>();
   #savedState = "";
+  #outdatedSince: number | undefined;
   #upstreams: { readonly all: readonly string[]; readonly chosen: readonly string[] } = { all: [], chosen: [] };
   #queue: Promise<unknown> = Promise.resolve();
 
   private constructor(options: ForwarderOptions, stored: ForwarderState | undefined) {
     this.#options = options;
-    this.#unbound = new Unbound(options.paths.unbound, options.signal);
+    this.#unbound = new Unbound(options.paths.unbound, options.clock, options.signal);
     this.#state = { ...(stored ?? emptyState()), problems: {} };
     this.#list.announce(this.#state.servers, options.clock.now());
     if (stored !== undefined) this.#needed.resolve();
@@ -101,6 +107,7 @@ export class Forwarder {
       await this.#serialized(async () => {
         const isRunning = await this.#attempt("forwarder", () => this.#configure());
         if (isRunning && mode === "host") await this.#attachHost();
+        if (isRunning && this.#isDue("update", "", UPDATE_CHECK_MS)) await this.#update(outages);
       });
       await delay(CHECK_MS, signal, clock);
       await Promise.all([this.#checkUpstreams(), outages.check(this.#state.servers)]);
@@ -129,9 +136,12 @@ export class Forwarder {
     const subnets = [...new Set(Object.values(state.subnets).flat())];
     const privateRanges = [state.clusterRange ?? [], state.subnets["network bridge"] ?? []].flat();
     await this.#save();
-    await this.#unbound.run(
-      unboundConfig({ addresses, user: await unboundUser(), subnets, privateRanges, servers, upstreams: this.#upstreams.chosen }),
-    );
+    const config = unboundConfig({ addresses, user: await unboundUser(), subnets, privateRanges, servers, upstreams: this.#upstreams.chosen });
+    const hasStarted = await this.#unbound.run(config);
+    if (hasStarted) {
+      this.#outdatedSince = undefined;
+      delete state.problems["update"];
+    }
     if (subnets.length > 0) await addLocalAddress(addresses.linkLocal, signal);
   }
 
@@ -182,6 +192,19 @@ export class Forwarder {
     this.#recordStep("host", input);
   }
 
+  /** While the framework is down, Unbound's cache is the only source of the names of services, and a restart would empty it. */
+  async #update(outages: OutageDetector): Promise<void> {
+    const { clock, onUpdate } = this.#options;
+    this.#recordStep("update", "");
+    if (!(await this.#unbound.isOutdated())) return;
+    const now = clock.now();
+    this.#outdatedSince ??= now;
+    if (now - this.#outdatedSince < MAX_UPDATE_DELAY_MS && !(await outages.isAnswering(this.#state.servers))) return;
+    if (!(await this.#attempt("update", () => this.#unbound.update(), onUpdate))) return;
+    this.#outdatedSince = undefined;
+    onUpdate();
+  }
+
   /** An idle host sends no probes. */
   async #checkUpstreams(): Promise<void> {
     const { all, chosen } = this.#upstreams;
@@ -193,9 +216,9 @@ export class Forwarder {
     return chooseUpstreams(all, (server) => probeZone(server, ".", this.#options.signal));
   }
 
-  #isDue(step: string, input: unknown): boolean {
+  #isDue(step: string, input: unknown, intervalMs = RECHECK_MS): boolean {
     const last = this.#lastSteps.get(step);
-    return last?.input !== JSON.stringify(input) || this.#options.clock.now() - last.at >= RECHECK_MS;
+    return last?.input !== JSON.stringify(input) || this.#options.clock.now() - last.at >= intervalMs;
   }
 
   #recordStep(step: string, input: unknown): void {
@@ -203,14 +226,14 @@ export class Forwarder {
   }
 
   /** Records a failure under `key`, and returns whether the work succeeded. It rejects only when the agent stops. */
-  async #attempt(key: string, work: () => Promise<void>): Promise<boolean> {
+  async #attempt(key: string, work: () => Promise<void>, report = this.#options.onProblem): Promise<boolean> {
     const { problems } = this.#state;
     try {
       await work();
       delete problems[key];
     } catch (error) {
       this.#options.signal.throwIfAborted();
-      if (!(key in problems)) this.#options.onProblem(error);
+      if (!(key in problems)) report(error);
       const { message, remedy } = error as MesarchError;
       problems[key] = { message, remedy };
     }

@@ -26,14 +26,15 @@ export class OutageDetector {
   /** Call it periodically. It sends probes only during an outage. */
   async check(servers: readonly KnownServer[]): Promise<void> {
     const expiredAnswers = await this.#unbound.takeExpiredCount();
-    const isOutage = this.#isOutage ? !(await this.#isAnswering(servers)) : expiredAnswers > 0;
+    const isOutage = this.#isOutage ? !(await this.isAnswering(servers)) : expiredAnswers > 0;
     // A reload resets the option, so it is set at every check.
     if (isOutage || this.#isOutage)
       await this.#unbound.setOption("serve-expired-client-timeout", isOutage ? EXPIRED_IN_OUTAGE_AFTER_MS : EXPIRED_AFTER_MS);
     this.#isOutage = isOutage;
   }
 
-  async #isAnswering(servers: readonly KnownServer[]): Promise<boolean> {
+  /** Whether an active instance of the framework responds. */
+  async isAnswering(servers: readonly KnownServer[]): Promise<boolean> {
     const probes = servers.map(({ ip, port, domains }) => probeZone(hostPort(ip, port), `${PROBE_NAME}.${domains[0]}`, this.#signal));
     return (await Promise.all(probes)).some((outcome) => ["ENOTFOUND", "ENODATA"].includes(outcome));
   }

@@ -41,10 +41,9 @@ const FAILOVER = `
   serve-expired-client-timeout: ${EXPIRED_AFTER_MS}
   serve-expired-reply-ttl: 1`;
 
-/** By default, Unbound validates answers, drops those that take over 1.9 s, and denies private and reserved names. */
+/** By default, Unbound validates answers, and denies private and reserved names. */
 const TRANSPARENCY = `
   module-config: "iterator"
-  discard-timeout: 0
   do-not-query-localhost: no
   qname-minimisation: no
   harden-below-nxdomain: no

@@ -1,12 +1,13 @@
-import { readFileSync, readlinkSync, realpathSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 
 /** Returns the pid of the containerd or Unbound that an agent started in this directory, if it is running. */
 export function findOwnDaemon(directory: string): number | undefined {
   try {
     const pid = Number(readFileSync(join(directory, "pid"), "latin1"));
-    // The pid may have been reused.
-    return readlinkSync(`/proc/${pid}/cwd`) === realpathSync(directory) ? pid : undefined;
+    // The pid may have been reused. The daemon may know its directory by another path.
+    const [actual, expected] = [statSync(`/proc/${pid}/cwd`, { bigint: true }), statSync(directory, { bigint: true })];
+    return actual.dev === expected.dev && actual.ino === expected.ino ? pid : undefined;
   } catch {
     return undefined;
   }

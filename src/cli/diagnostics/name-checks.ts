@@ -4,7 +4,8 @@ import { workPaths } from "../../agent/checkpoint/paths.ts";
 import { forwarderAddresses } from "../../agent/dns/addresses.ts";
 import { type ForwarderState, type Problem, readForwarderState } from "../../agent/dns/forwarder-state.ts";
 import { hostResolves, manualRemedy } from "../../agent/dns/host-resolver.ts";
-import { findUnbound, INSTALL_UNBOUND } from "../../agent/dns/unbound.ts";
+import { INSTALL_UNBOUND } from "../../agent/dns/unbound-process.ts";
+import { findUnbound } from "../../agent/dns/unbound.ts";
 import { probeZone } from "../../agent/dns/upstreams.ts";
 import { hostPort } from "../../core/model/host-port.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
@@ -22,14 +23,14 @@ export async function checkServiceNames(agent: Settings | undefined): Promise<re
   const state = await readForwarderState(paths.dns).catch((error: Error) => error);
   if (state instanceof Error) return [skipped(CHECK, `${paths.dns} cannot be read: ${fileTrouble(state)}`, "Run this command as root.")];
   if (state === undefined) return [checkUnused(agent)];
-  const { forwarder, host, ...networks } = state.problems;
+  const { forwarder, host, update, ...networks } = state.problems;
   if (forwarder !== undefined) return [asWarning(forwarder)];
   const { loopback } = forwarderAddresses(paths.root);
   if ((await probeZone(loopback, "localhost")) !== "ok") {
     return [failure(CHECK, `the DNS forwarder at ${loopback} does not respond`, "Start the agent, which starts the forwarder.")];
   }
   const servers = await checkServers(state);
-  const problems = [...Object.values(networks).map(asWarning), ...servers, ...checkOverride(agent)];
+  const problems = [...Object.values(networks).map(asWarning), ...servers, ...checkUpdate(update), ...checkOverride(agent)];
   if (servers.some(({ status }) => status === "failure")) return problems;
   const fine = ok(CHECK, `the DNS forwarder at ${loopback} reaches ${someOf(state.servers.map(({ address }) => address))}`);
   return [...orElse(problems, fine), await checkHostResolver(agent, loopback, state.servers[0]!.domains, host)];
@@ -37,6 +38,11 @@ export async function checkServiceNames(agent: Settings | undefined): Promise<re
 
 function asWarning({ message, remedy = "See the agent's log." }: Problem): Finding {
   return warning(CHECK, `the names of services do not resolve: ${message}`, remedy);
+}
+
+function checkUpdate(problem: Problem | undefined): Finding[] {
+  if (problem === undefined) return [];
+  return [warning(CHECK, `the DNS forwarder still runs the previous Unbound: ${problem.message}`, problem.remedy ?? "See the agent's log.")];
 }
 
 function checkUnused({ serviceNames }: Settings): Finding {

@@ -1,9 +1,11 @@
 /** The part of forwarder.test.ts that runs on the private host. */
+import { mkdir, rename, writeFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { workPaths } from "../../../src/agent/checkpoint/paths.ts";
 import { forwarderAddresses } from "../../../src/agent/dns/addresses.ts";
 import { Forwarder, type ForwarderOptions } from "../../../src/agent/dns/forwarder.ts";
+import { findUnbound } from "../../../src/agent/dns/unbound.ts";
 import { findOwnDaemon } from "../../../src/agent/util/own-daemon.ts";
 import { endAbandonedRuns } from "../../../src/cli/abandoned-runs.ts";
 import { checkServiceNames } from "../../../src/cli/diagnostics/name-checks.ts";
@@ -14,15 +16,24 @@ export { query, serve, sh } from "./name-servers.ts";
 
 const paths = workPaths("/var/lib/mesarch/agent");
 const warnings: string[] = [];
+const updates: string[] = [];
+let skippedMs = 0;
+let onPause = (): void => {};
 let forwarder: Forwarder, stop: AbortController, done: Promise<void>, serviceNames: string;
 
 export async function startAgent(mode: ForwarderOptions["mode"], offersDnsPort = false): Promise<void> {
   process.umask(0o077);
   stop = new AbortController();
   serviceNames = mode;
-  const clock = { ...systemClock, after: (ms, callback) => systemClock.after(ms / 10, callback) };
+  const after = (ms, callback) => {
+    onPause();
+    return systemClock.after(ms / 10, callback);
+  };
+  const clock = { ...systemClock, now: () => systemClock.now() + skippedMs, after };
   const onProblem = (error) => warnings.push(error.message);
-  forwarder = await Forwarder.open({ mode, paths, addresses: forwarderAddresses(paths.root), offersDnsPort, clock, signal: stop.signal, onProblem });
+  const onUpdate = (error) => updates.push(error?.message ?? "restarted");
+  const addresses = forwarderAddresses(paths.root);
+  forwarder = await Forwarder.open({ mode, paths, addresses, offersDnsPort, clock, signal: stop.signal, onProblem, onUpdate });
   done = forwarder.maintain().catch((error) => void (stop.signal.aborted || Promise.reject(error)));
 }
 
@@ -51,6 +62,28 @@ export async function expiredAfterMs(): Promise<number> {
   const socket = connect(`${paths.unbound}/control`);
   socket.write("UBCT1 get_option serve-expired-client-timeout\n");
   return Number(await text(socket));
+}
+
+const realUnbound = findUnbound();
+
+/** Replaces the program as a package would. The new one runs `prelude` first. */
+export async function installUnbound(prelude = ""): Promise<void> {
+  await mkdir("/run/bin", { recursive: true });
+  await writeFile("/run/bin/new", `#!/bin/sh\n${prelude}\nexec ${realUnbound} "$@"\n`, { mode: 0o755 });
+  await rename("/run/bin/new", "/run/bin/unbound");
+  process.env["PATH"] = `/run/bin:${process.env["PATH"]}`;
+}
+
+/** Advances the agent's clock, and returns the outcomes of all updates so far. */
+export function skipMinutes(minutes: number): string[] {
+  skippedMs += minutes * 60_000;
+  return updates;
+}
+
+/** Advances the agent's clock, and waits until the forwarder has gone through all of its checks. */
+export async function passCheck(minutes: number): Promise<void> {
+  skipMinutes(minutes);
+  for (let pauses = 0; pauses < 2; pauses++) await new Promise<void>((resolve) => (onPause = resolve));
 }
 
 export const logged = () => warnings;

@@ -90,6 +90,65 @@ onHost("lookups stop waiting for the framework while it is down, and wait again 
   t.deepEqual(await host.logged(), []);
 });
 
+onHost("with AppArmor, Unbound sees its directory where the profile allows it, and is still adopted and cleaned up", async (t) => {
+  const { host, until } = await start(t);
+  await host.sh(`
+    mount -t tmpfs tmpfs /sys/module; mkdir -p /sys/module/apparmor/parameters /var/lib/unbound
+    echo Y > /sys/module/apparmor/parameters/enabled`);
+  t.is(await host.startContainer(), LOOPBACK);
+  const pid = await host.pid();
+  t.is(await host.sh(`readlink /proc/${pid}/cwd /proc/${pid}/fd/9; ls /var/lib/unbound`), "/var/lib/unbound\n/var/lib/unbound/lock");
+  await host.stopAgent();
+  await host.startAgent("containers");
+  t.is(await host.startContainer(80), LINK_LOCAL);
+  await until(WEB, "10.1.0.1");
+  t.is(await host.pid(), pid);
+  await host.stopAgent();
+  await host.cleanUp();
+  t.is(await host.query(LOOPBACK, WEB), "ECONNREFUSED");
+});
+
+onHost("an updated Unbound replaces the running one once, but only if it starts with the configuration", async (t) => {
+  const { host, until } = await start(t);
+  const nthUpdate = (number: number) => eventually(`update ${number}`, async () => (await host.skipMinutes(1))[number - 1]);
+  await host.installUnbound();
+  await host.startContainer();
+  const first = await host.pid();
+  await host.installUnbound('[ "$1" = -V ] || echo "no-such-option: 1" >> unbound.conf');
+  t.regex(await nthUpdate(1), /unknown keyword 'no-such-option'/);
+  await eventually("the finding", async () => (await host.doctor())[0]!.message.includes("still runs the previous Unbound"));
+  t.is(await host.pid(), first);
+  t.is(await host.startContainer(), LOOPBACK);
+
+  await host.installUnbound();
+  t.is(await nthUpdate(2), "restarted");
+  const second = await host.pid();
+  t.not(second, first);
+  await until(WEB, "10.1.0.1");
+  t.is((await host.doctor())[0]!.status, "ok");
+  await eventually("the end of the trial", async () => (await host.sh("grep -l '^unbound$' /proc/[0-9]*/comm")) === `/proc/${second}/comm`);
+  t.is(await host.sh(`echo nameserver ${LOOPBACK} > /run/client; unshare --mount sh -c '${SLOW_LOOKUP}'`), "10.2.0.2");
+
+  await host.stopAgent();
+  await host.startAgent("containers");
+  for (let round = 0; round < 3; round++) await host.passCheck(20);
+  t.is(await host.pid(), second);
+});
+
+onHost("an update waits while only Unbound's cache knows the names of services", async (t) => {
+  const { host, until } = await start(t);
+  await host.startContainer();
+  await until(WEB, "10.1.0.1");
+  const pid = await host.pid();
+  await host.sh("iptables -A INPUT -p udp --dport 8051:8053 -j REJECT");
+  await host.installUnbound();
+  for (let round = 0; round < 3; round++) await host.passCheck(20);
+  t.is(await host.pid(), pid);
+  await until(WEB, "10.1.0.1");
+  await host.sh("iptables -F INPUT");
+  t.is(await eventually("the update", async () => (await host.skipMinutes(1))[0]), "restarted");
+});
+
 onHost("only the host and its containers get answers, and a container behind a firewall keeps its usual servers", async (t) => {
   const { host } = await start(t);
   t.is(await host.startContainer(80), LINK_LOCAL);
@@ -159,6 +218,7 @@ test.serial.skipIf(PrivateHost.missing)("containers do without the forwarder if 
     t.is(await host.startContainer(), undefined);
     t.regex((await host.doctor())[0]!.message, reason);
   }
+  t.regex((await host.doctor())[0]!.remedy!, /^No other program may listen on port 53/);
   t.is((await host.logged()).length, 2);
 });
 
