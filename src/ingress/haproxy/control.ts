@@ -5,7 +5,6 @@
 import { open } from "node:fs/promises";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { text } from "node:stream/consumers";
 import { withDeadline } from "../../util/async/abort.ts";
 import { systemClock } from "../../util/async/clock.ts";
 import { inTurns } from "../../util/async/in-turns.ts";
@@ -15,6 +14,8 @@ import type { Command } from "./commands.ts";
 export const MASTER_SOCKET = "master.sock";
 
 const CURRENT_WORKER = "@1";
+/** After this response, HAProxy 3.1 and newer ignore `quit` and keep the connection open. */
+const NO_WORKER = "Can't find the target PID";
 const TIMEOUT_MS = 30_000;
 const MAX_SOCKET_PATH_BYTES = 103;
 /** A command must fit into one of HAProxy's buffers, which have 16 KiB. */
@@ -72,7 +73,16 @@ export class Control {
         .sort((a, b) => Number(b[2]) - Number(a[2]))
         .map(([pid]) => Number(pid));
     const oldWorkers = oldFrom < 0 ? [] : workers(rows.splice(oldFrom));
-    return { reloads: Number(master[2]), worker: workers(rows).at(-1), oldWorkers };
+    let worker = workers(rows).at(-1);
+    // After a failed reload, HAProxy 3.1 and newer list the worker that still serves among the old ones.
+    if (worker === undefined && oldWorkers.length > 0 && (await this.isAccepting(oldWorkers.at(-1)!))) worker = oldWorkers.pop();
+    return { reloads: Number(master[2]), worker, oldWorkers };
+  }
+
+  /** HAProxy 3.1 and newer list a worker before it has read its configuration, which it may still reject. */
+  async hasStarted(worker: number): Promise<boolean> {
+    const info = await this.#sendWhileRunning(worker, `${CURRENT_WORKER} show info`).catch(() => "");
+    return info.includes(`\nPid: ${worker}\n`);
   }
 
   /** False once the worker has begun to stop. */
@@ -96,13 +106,17 @@ export class Control {
     return rows;
   }
 
+  #sendToOld(worker: number, line: string): Promise<string> {
+    return this.#sendWhileRunning(worker, `@!${worker} ${line}`);
+  }
+
   /** The master may never respond to a command that it relays to an exiting worker. The response is then empty. */
-  async #sendToOld(worker: number, line: string): Promise<string> {
+  async #sendWhileRunning(worker: number, request: string): Promise<string> {
     const exited = new AbortController();
     using _timer = setInterval(() => {
       if (!isRunning(worker)) exited.abort();
     }, EXIT_CHECK_MS);
-    return await this.#send(`@!${worker} ${line}`, exited.signal).catch((error: unknown) => (isRunning(worker) ? Promise.reject(error) : ""));
+    return await this.#send(request, exited.signal).catch((error: unknown) => (isRunning(worker) ? Promise.reject(error) : ""));
   }
 
   async #send(request: string, signal?: AbortSignal): Promise<string> {
@@ -111,7 +125,12 @@ export class Control {
     using deadline = withDeadline(signal, TIMEOUT_MS);
     const socket = connect({ path: directory === undefined ? path : `/proc/self/fd/${directory.fd}/${MASTER_SOCKET}`, signal: deadline.signal });
     socket.write(`${request}\nquit\n`);
-    return (await text(socket)).trim();
+    let response = "";
+    for await (const chunk of socket.setEncoding("utf8")) {
+      response += chunk as string;
+      if (response.startsWith(NO_WORKER)) break;
+    }
+    return response.trim();
   }
 }
 

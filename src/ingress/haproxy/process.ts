@@ -5,6 +5,7 @@
  *     ├── haproxy-config/    the files of the latest reload. They are rewritten before each start, so a crash cannot damage them
  *     ├── haproxy.pid        the master's id, written before the program starts
  *     ├── haproxy.log        its messages since the latest reload, up to 1 MiB. haproxy.log.1 has the previous ones
+ *     ├── program.json       identifies the program and libraries of the latest reload
  *     ├── *.sock
  *     ├── lock               held by the daemon
  *     └── table.jsonl        the last routing table, replaced atomically
@@ -37,11 +38,11 @@ export class Haproxy {
   }
 
   /** Returns undefined if HAProxy is not running. Waits while the master is starting or reloading. */
-  async processes(isAwaited: (processes: Processes) => boolean = () => true): Promise<Processes | undefined> {
+  async processes(isAwaited: (processes: Processes) => boolean | Promise<boolean> = () => true): Promise<Processes | undefined> {
     using deadline = withDeadline(undefined, TOOL_TIMEOUT_MS);
     for (; !deadline.signal.aborted; await delay(POLL_MS)) {
       const processes = await this.control.processes().catch(() => undefined);
-      if (processes !== undefined && isAwaited(processes)) return processes;
+      if (processes !== undefined && (await isAwaited(processes))) return processes;
       if (processes === undefined && this.#master(true) === undefined) return undefined;
     }
     throw new MesarchError("timed_out", "HAProxy does not respond", { remedy: `Kill the process in ${this.#path(PID_FILE)}.` });
@@ -56,7 +57,11 @@ export class Haproxy {
     await this.#rotateLog();
     if (before === undefined) await this.#start(program);
     else await this.control.reload();
-    const after = await this.processes(({ reloads }) => reloads !== before?.reloads);
+    const after = await this.processes(async ({ reloads, worker }) => {
+      if (reloads === before?.reloads) return false;
+      const hasFailed = worker === undefined || worker === before?.worker;
+      return hasFailed || (await this.control.hasStarted(worker));
+    });
     if (after?.worker === undefined || after.worker === before?.worker) {
       throw new MesarchError("unavailable", `HAProxy did not start: ${alerts(await readFile(this.#path(LOG_FILE), "utf8"))}`);
     }
