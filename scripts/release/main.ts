@@ -23,6 +23,6 @@ function main(args: readonly string[]): number {
     return runSteps(steps, console.log) ? 0 : 1;
   }
   if (action === "help") console.log(`${USAGE}\n`);
-  for (const { name, command } of steps) console.log(`${name.padEnd(10)}  ${command.join(" ")}`);
+  for (const { name, command } of steps) console.log(`${name.padEnd(20)}  ${command.join(" ")}`);
   return 0;
 }

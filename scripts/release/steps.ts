@@ -6,6 +6,8 @@ export interface Step {
   readonly command: readonly [program: string, ...args: string[]];
 }
 
+const HAPROXY_SUITES = ["bookworm", "trixie", "unstable", "experimental"];
+
 export const USAGE = `usage: scripts/release-check [--only STEP,...] [--seeds N] [--chaos-seconds N] [--bugs TEXT] [--list]
   --only STEP,...     run only these steps
   --seeds N           the number of fresh simulation seeds (default 500)
@@ -45,6 +47,7 @@ export function parseReleaseCheck(
     { name: "interop", command: ["scripts/interop"] },
     { name: "etcd-3.5", command: ["scripts/test", "--etcd", "3.5"] },
     { name: "etcd-3.6", command: ["scripts/test", "--etcd", "3.6"] },
+    ...HAPROXY_SUITES.map((suite): Step => ({ name: `haproxy-${suite}`, command: ["scripts/test", "--haproxy", suite] })),
     { name: "packages", command: npm("package", "deb", "npm") },
     { name: "minimal", command: ["scripts/minimal-root"] },
     { name: "guest", command: ["scripts/guest"] },

@@ -42,7 +42,7 @@ export async function openRig(t, settings = {}) {
     rmSync(directory, { recursive: true });
   });
   const options = {
-    ...{ directory, httpPort, httpsPort, healthPort, ip: LOOPBACK, advertiseHost: LOOPBACK, program: await findHaproxy() },
+    ...{ directory, httpPort, httpsPort, healthPort, ip: LOOPBACK, advertiseHost: LOOPBACK, program: await findHaproxy(process.env.MESARCH_HAPROXY) },
     ...{ connectTimeoutMs: 30_000, responseTimeoutMs: 600_000, trustedProxies: [], maxOldWorkers: 32, ...settings },
     log: { info() {}, warn: (message, fields) => rig.warnings.push({ message, ...fields }) },
     now: () => rig.now,
