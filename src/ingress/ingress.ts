@@ -1,9 +1,12 @@
 /** Keeps one HAProxy running with the latest routing table. */
+import { join } from "node:path";
 import type { IngressStatus, RoutingTable } from "../frameworks/routing/table.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { Semaphore } from "../util/async/semaphore.ts";
 import { memoized } from "../util/base/memoized.ts";
 import { listenError } from "../util/net/ports.ts";
+import { ProgramUpdates } from "../util/programs/program-updates.ts";
+import { failureReason } from "../util/programs/run-program.ts";
 import { CertificateFilter } from "./certificates.ts";
 import { configFiles, FRONTEND_PREFIX } from "./haproxy/config.ts";
 import type { Processes } from "./haproxy/control.ts";
@@ -33,6 +36,7 @@ type NoteProblem = (key: string) => boolean;
 
 /** Unavailable ports and failed reloads are tried again after this time. */
 export const RETRY_MS = 5_000;
+const UPDATE_CHECK_MS = 10_000;
 
 const routedPorts = (table: RoutingTable): number[] => poolsOf(table).flatMap(({ tcpPorts }) => tcpPorts);
 const serverNames = memoized(({ backends }: Plan) => new Set(backends.values().flatMap(({ servers }) => servers.keys())));
@@ -42,6 +46,7 @@ export class Ingress {
   readonly #haproxy: Haproxy;
   readonly #certificates: CertificateFilter;
   readonly #oldWorkers: OldWorkers;
+  readonly #updates: ProgramUpdates;
   readonly #traffic = new Traffic();
   readonly #mutex = new Semaphore(1);
   #table: RoutingTable | undefined;
@@ -55,12 +60,14 @@ export class Ingress {
   #draining: readonly string[] = [];
   #problems: ReadonlySet<string> = new Set();
   #retryAt: number | undefined;
+  #updateCheckAt = 0;
 
   private constructor(options: IngressOptions) {
     this.#options = options;
     this.#haproxy = new Haproxy(options.directory);
     this.#certificates = new CertificateFilter(options.program, options.directory);
     this.#oldWorkers = new OldWorkers(this.#haproxy.control);
+    this.#updates = new ProgramUpdates({ recordFile: join(options.directory, "program.json"), versionArgs: ["-v"], now: options.now });
   }
 
   /** Adopts a running HAProxy, or starts one from the saved table. */
@@ -94,12 +101,13 @@ export class Ingress {
     });
   }
 
-  /** Restarts HAProxy if it has exited, retries what has failed, and updates the draining instances. Call it periodically. */
+  /** Restarts HAProxy if it has exited or was updated, retries what has failed, and updates the draining instances. Call it periodically. */
   maintain(): Promise<void> {
     return this.#exclusively(async () => {
       await this.#haproxy.limitLog();
       const processes = await this.#inspect();
       if (this.#isAdopted && processes?.worker !== undefined) return;
+      if (await this.#isProgramReplaced()) return await this.#reconcile({ mustReload: true });
       const isDue = this.#retryAt === undefined ? this.#worker === undefined : this.#options.now() >= this.#retryAt;
       await (isDue ? this.#reconcile() : this.#drain(processes));
     });
@@ -136,7 +144,22 @@ export class Ingress {
     return processes;
   }
 
-  async #reconcile(): Promise<void> {
+  /** An update is reported once in a long while, so a new program that rejects the configuration causes no reload loop. */
+  async #isProgramReplaced(): Promise<boolean> {
+    const { program, log, now } = this.#options;
+    if (this.#worker === undefined || now() < this.#updateCheckAt) return false;
+    this.#updateCheckAt = now() + UPDATE_CHECK_MS;
+    try {
+      const files = await this.#updates.replacedFiles(program);
+      if (files.length > 0) log.info("HAProxy was updated on disk, and is reloaded", { files });
+      return files.length > 0;
+    } catch (error) {
+      log.warn("the updated HAProxy does not run, so the previous one keeps serving; reinstall it", { program, reason: failureReason(error) });
+      return false;
+    }
+  }
+
+  async #reconcile({ mustReload = false } = {}): Promise<void> {
     const { log, now } = this.#options;
     const processes = await this.#inspect();
     this.#isAdopted = false;
@@ -157,7 +180,7 @@ export class Ingress {
     const own = ownPorts(this.#options);
     this.#failedPorts = routedPorts(valid).filter((port) => own.includes(port) || !ports.has(port));
     this.#problems = problems;
-    await this.#change({ ...valid, certificates: ports.has(this.#options.httpsPort) ? certificates : new Map() }, ports);
+    await this.#change({ ...valid, certificates: ports.has(this.#options.httpsPort) ? certificates : new Map() }, ports, mustReload);
     if (problems.size === 0) this.#retryAt = undefined;
     await this.#drain(await this.#haproxy.processes());
   }
@@ -184,9 +207,9 @@ export class Ingress {
     return true;
   }
 
-  async #change(table: RoutingTable, ports: ReadonlySet<number>): Promise<void> {
+  async #change(table: RoutingTable, ports: ReadonlySet<number>, mustReload: boolean): Promise<void> {
     const plan = this.#worker && planFor(table, this.#worker.plan);
-    const fits = plan !== undefined && plan.isComplete && plan.ports.symmetricDifference(ports).size === 0;
+    const fits = !mustReload && plan !== undefined && plan.isComplete && plan.ports.symmetricDifference(ports).size === 0;
     if (fits && (await this.#update(plan))) return;
     try {
       await this.#reload(planFor(table, newLayout(table, ports, ownPorts(this.#options))));
@@ -213,7 +236,8 @@ export class Ingress {
   async #reload(plan: Plan): Promise<void> {
     const { program, maxOldWorkers, log } = this.#options;
     await this.#recordTraffic();
-    const { worker, oldWorkers } = await this.#haproxy.load(program, configFiles(plan, this.#options, this.#table !== undefined));
+    const files = configFiles(plan, this.#options, this.#table !== undefined);
+    const { worker, oldWorkers } = await this.#updates.recordStart(program, () => this.#haproxy.load(program, files));
     this.#worker = new Worker(this.#haproxy.control, worker!, plan);
     this.#ports = plan.ports;
     log.info("started an HAProxy worker", { worker, ports: plan.ports.size, routes: plan.maps.routes.size });
