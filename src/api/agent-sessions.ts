@@ -12,6 +12,7 @@ import { acceptOrigin } from "./call-traces.ts";
 import type { AgentMessage, Greeting, MasterBatch, MasterList, MasterMessage } from "../wire/gen/mesarch/v1/agents.ts";
 import type { ServiceDns } from "../wire/gen/mesarch/v1/service_dns.ts";
 import { HeldParts } from "./held-parts.ts";
+import { HostAccessFeed } from "./host-access-feed.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
 import { admit } from "./permission.ts";
 import type { RevocationFeed } from "./revocation-feed.ts";
@@ -68,6 +69,7 @@ export class AgentSessions {
   #opening: PromiseWithResolvers<void> | undefined;
   #cancelSweep = (): void => {};
   readonly #clock: Clock;
+  readonly #hostAccess: HostAccessFeed<Stream>;
 
   readonly #policy: Policy;
 
@@ -78,6 +80,12 @@ export class AgentSessions {
     this.#revocations = revocations;
     this.#numbers = numbers;
     this.#policy = policy;
+    this.#hostAccess = new HostAccessFeed({
+      clock,
+      read: () => this.#leadership?.hostAccess?.(),
+      masters: () => this.#masters,
+      send: (stream, value) => stream.sink.send({ body: { $case: "hostAccess", value } }, stream.fence),
+    });
   }
 
   /** Throws for who may be no agent at all; which one it is shows when it reports. */
@@ -108,6 +116,7 @@ export class AgentSessions {
 
   end(): void {
     this.#leadership = undefined;
+    this.#hostAccess.clear();
     this.#bySession.clear();
     for (const stream of this.#streams) stream.session = 0;
     this.#finishOpening();
@@ -116,6 +125,7 @@ export class AgentSessions {
 
   /** The leadership goes on with a fresh machine: every stream gets a new session of it (3.5). */
   restart(): void {
+    this.#hostAccess.clear();
     this.#bySession.clear();
     this.#openSessions();
   }
@@ -131,6 +141,11 @@ export class AgentSessions {
     this.#masters = masters;
   }
 
+  /** A command may have changed the hosts that may reach private ports. Other changes are noticed with the next ping. */
+  refreshHostAccess(): void {
+    this.#hostAccess.refresh();
+  }
+
   say(output: Extract<Output, { kind: "agent" | "closeAgent" | "whenRead" }>): void {
     const stream = this.#bySession.get(output.session);
     if (stream === undefined) return;
@@ -141,6 +156,8 @@ export class AgentSessions {
       if (body?.$case === "confirm") stream.caller.audit?.("register agent", { agentId: body.value.agentId }, 200);
       if (body?.$case === "refusal") stream.caller.audit?.("register agent", undefined, 403, body.value.reason);
       if (body?.$case === "confirm" || body?.$case === "launch" || body?.$case === "ping") this.#sendServiceDns(stream);
+      if (body?.$case === "confirm") this.#hostAccess.add(stream);
+      if (body?.$case === "ping") this.#hostAccess.refresh();
       stream.sink.send(output.message, stream.fence);
       if (output.message.body?.$case === "ping") this.#tellMasters(stream);
     } else if (output.kind === "closeAgent") this.#close(stream, output.reason);
@@ -290,6 +307,7 @@ export class AgentSessions {
     stream.stopRevocations?.();
     stream.parts.clear();
     this.#streams.delete(stream);
+    this.#hostAccess.delete(stream);
     if (stream.session === 0) return;
     this.#bySession.delete(stream.session);
     this.#leadership?.deliver({ kind: "agentClosed", session: stream.session });

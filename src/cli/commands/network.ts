@@ -1,5 +1,6 @@
-/** `mesarch network`: enables, shows and disables the network that connects containers across hosts. */
+/** `mesarch network`: enables, shows and disables the network that connects containers across hosts, and restricts access to ports. */
 import { DEFAULT_VXLAN_PORT, rangeError } from "../../core/model/cluster-network.ts";
+import { allowedError } from "../../core/model/host-access.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { AgentNetwork } from "../../wire/gen/mesarch/v1/network.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
@@ -7,6 +8,7 @@ import { defaultRange } from "../cluster-network.ts";
 import type { Define } from "../commands.ts";
 import { integer, text, type Values } from "../config/declare.ts";
 import { confirm } from "../confirm.ts";
+import { UsageError } from "../config/usage-error.ts";
 import type { Kind } from "../output/render.ts";
 
 const enableOptions = {
@@ -46,12 +48,32 @@ export const define: Define = (command, io) => {
         await client.done("disable", "network", await client.operator.disableNetwork());
       }),
     );
+
+  const restrict = command.command("restrict").description("let only the cluster's hosts reach the private ports of tasks and the DNS of services");
+  clientCommand(restrict)
+    .option("--allow <sources...>", "also accept these addresses or CIDR ranges; replaces the list, and none empties it; default: unchanged")
+    .action((flags: { allow?: string[] }) => withClient(restrict, io, (client) => restrictAccess(client, flags.allow)));
+
+  const unrestrict = command.command("unrestrict").description("let every source reach the ports of tasks and the DNS of services");
+  clientCommand(unrestrict).action(() =>
+    withClient(unrestrict, io, async (client) => client.done("unrestrict", "network", await client.operator.unrestrictAccess())),
+  );
 };
+
+async function restrictAccess(client: Client, given: readonly string[] | undefined): Promise<void> {
+  const sources = given?.flatMap((each) => each.split(",")).filter((source) => source !== "none");
+  const error = sources?.map(allowedError).find((each) => each !== undefined);
+  if (error !== undefined) throw new UsageError(`--allow ${error}`);
+  const allowed = sources ?? (await client.operator.hostAccess())?.allowed;
+  await client.done("restrict", "network", await client.operator.restrictAccess(allowed));
+}
 
 async function listSubnets(client: Client): Promise<void> {
   const settings = (await client.operator.status()).network?.settings;
   if (settings === undefined) client.note("the cluster network is not enabled; an admin can run: mesarch network enable");
   else client.note(`range ${settings.range}, UDP port ${settings.port}, MTU ${settings.mtu || "automatic"}`);
+  const access = await client.operator.hostAccess();
+  if (access?.isRestricted === true) client.note(`private ports accept only ${["the cluster's hosts", ...access.allowed].join(", ")}`);
   const agents = settings === undefined ? [] : await client.operator.agents();
   const present = agents.filter(({ record }) => record?.standing?.$case !== "goneAt");
   const rows = present.map(({ id, record, network }) => ({ agentId: id, hostname: record?.info?.hostname, ...network }));

@@ -93,6 +93,7 @@ export const rules = {
   stepDown: { what: "hand leadership over", may: { admin: "any" } },
   convertRegistry: { what: "convert the registry to a newer format", may: { admin: "any" } },
   configureNetwork: { what: "enable or disable the cluster network", may: { admin: "any" } },
+  restrictAccess: { what: "choose which hosts may reach private ports", may: { admin: "any" } },
   drill: { what: "cause faults", may: { admin: "any" } },
   viewCredentials: { what: "list tokens and identities", may: operators },
   revokeCredentials: { what: "revoke a token or an identity", may: { admin: "any" } },

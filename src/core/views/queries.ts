@@ -152,6 +152,12 @@ export function read(tables: Tables, call: OperatorCall, { policy, caller }: Ask
       const found = frameworkAddress(tables, policy, caller, call.value.name);
       return found.ok ? { $case: "frameworkAddress", value: found.value } : { refused: "notFound", message: found.error };
     }
+    case "getHostAccess": {
+      const { access, digest, omittedHosts } = tables.agents.accessList.current(tables.meta);
+      const sources = call.value.knownDigest === digest ? undefined : access.sources;
+      const allowed = tables.meta?.hostAccess?.allowed ?? [];
+      return { $case: "hostAccess", value: { isRestricted: access.isRestricted, allowed, sources, digest, omittedHosts } };
+    }
     case "getMaintenanceSchedule":
       return refusal(denial(policy, caller, "viewMaintenanceSchedule")) ?? { $case: "maintenanceSchedule", value: tables.maintenance.schedule.record };
     case "listAgentMaintenance":
@@ -194,6 +200,7 @@ const TABLE_QUERIES = [
   "listAgentMaintenance",
   "dumpRegistry",
   "findFramework",
+  "getHostAccess",
 ] as const;
 const LEADER_QUERIES = ["explainOffers", "listCredentials", "listRoles"] as const;
 

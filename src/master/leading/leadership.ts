@@ -274,6 +274,7 @@ export class Leadership {
       clusterId: this.#deps.follower.tables.meta!.clusterId,
       mark: () => this.#marks.newest(),
       serviceDns: () => loop.machine.state.instances.serviceDns,
+      hostAccess: () => loop.machine.state.tables.agents.accessList.current(loop.machine.state.tables.meta).access,
       submit: (input, bytes) => loop.submit(input, bytes),
       room: (share, of) => loop.room(share, of),
       deliver: (input) => loop.deliver(input),
@@ -299,6 +300,7 @@ export class Leadership {
       case "notice":
       case "snapshot":
       case "handOver":
+        if (output.kind === "operatorReply") doors.agents.refreshHostAccess();
         return doors.operators.say(output, this.loop.epoch, revision);
       case "mesosAnswer":
       case "mesosEvent":

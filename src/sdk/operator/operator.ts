@@ -253,6 +253,29 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     return this.connection.command({ $case: "setNetwork", value: { settings } }, options);
   }
 
+  /** Lets only the cluster's hosts and the `allowed` addresses or ranges reach private ports and the DNS of services. */
+  async restrictAccess(allowed: readonly string[] = [], options: CallOptions = {}): Promise<string> {
+    return this.#setHostAccess(true, [...stringsOf("allowed", allowed)], options);
+  }
+
+  /** Lets every source reach them. The allowed sources stay stored. */
+  async unrestrictAccess(options: CallOptions = {}): Promise<string> {
+    return this.#setHostAccess(false, undefined, options);
+  }
+
+  async #setHostAccess(isRestricted: boolean, allowed: string[] | undefined, options: CallOptions): Promise<string> {
+    const current = await this.hostAccess(options);
+    if (current === undefined) {
+      throw new MesarchError("refused", "the leader runs an older version, which cannot restrict access", { remedy: "Upgrade all masters first." });
+    }
+    return this.connection.command({ $case: "setHostAccess", value: { isRestricted, allowed: allowed ?? current.allowed } }, options);
+  }
+
+  /** For the framework `services`: these hosts belong to the cluster, although they may have no agent. */
+  async reportClusterHosts(hosts: readonly string[], options: CallOptions = {}): Promise<string> {
+    return this.connection.command({ $case: "reportClusterHosts", value: { hosts: [...stringsOf("hosts", hosts)] } }, options);
+  }
+
   /** Share of a role against others; 1 unless set. */
   async setWeight(role: string, weight: number, options: CallOptions = {}): Promise<string> {
     return this.connection.command({ $case: "setWeight", value: { role: stringOf("role", role), weight: numberOf("weight", weight) } }, options);

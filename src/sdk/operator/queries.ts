@@ -1,4 +1,5 @@
 /** The methods of `OperatorClient` that change nothing. */
+import type { HostAccessView } from "../../wire/gen/mesarch/v1/network.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { QuotaView, RoleView } from "../../wire/gen/mesarch/v1/quota.ts";
 import type {
@@ -205,6 +206,17 @@ export abstract class OperatorQueries {
    */
   async files(id: string, options: ReadOptions = {}): Promise<TaskFiles> {
     return openTaskFiles(this.connection, await this.task(id, options), options);
+  }
+
+  /** Which sources may reach private ports. Resolves to undefined if the master is of a release without this setting. */
+  async hostAccess(options: ReadOptions & { readonly knownDigest?: number | undefined } = {}): Promise<HostAccessView | undefined> {
+    const { knownDigest, ...rest } = options;
+    try {
+      return await this.connection.query({ $case: "getHostAccess", value: { knownDigest } }, "hostAccess", rest);
+    } catch (error) {
+      if (error instanceof MesarchError && error.code === "invalid" && error.message.includes("no call")) return undefined;
+      throw error;
+    }
   }
 
   /** Finds the API of the framework with this name. Rejects with "not_found". */

@@ -8,6 +8,7 @@ import * as agents from "./commands/agents.ts";
 import * as credentials from "./commands/credentials.ts";
 import * as drain from "./commands/drain.ts";
 import * as frameworks from "./commands/frameworks.ts";
+import * as hostAccess from "./commands/host-access.ts";
 import * as leader from "./commands/leader.ts";
 import * as operations from "./commands/operations.ts";
 import * as owners from "./commands/owners.ts";
@@ -26,6 +27,7 @@ const entries = {
   ...credentials,
   ...drain,
   ...frameworks,
+  ...hostAccess,
   ...leader,
   ...maintenance,
   ...network,

@@ -2,6 +2,7 @@ import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { RoleConsumption } from "../../model/role-consumption.ts";
 import { totalOf } from "../agent-total.ts";
 import { count, countScalarsApart } from "../count.ts";
+import { AccessList } from "./access-list.ts";
 import { OrderedRows } from "./rows.ts";
 import { networkOf, SubnetIndex } from "./subnets.ts";
 
@@ -27,6 +28,7 @@ export class AgentTable extends OrderedRows<AgentRecord> {
   /** This table counts the reservations of the members of the cluster in it, and `Tables` counts their tasks. */
   readonly consumption = new RoleConsumption();
   readonly subnets = new SubnetIndex();
+  readonly accessList = new AccessList();
   /** The ids of the agents whose row has a hold (20.5). */
   readonly held = new Set<string>();
   /** Registration nonce to agent id (8.7). */
@@ -44,6 +46,7 @@ export class AgentTable extends OrderedRows<AgentRecord> {
     if (record?.hold === undefined) this.held.delete(id);
     else this.held.add(id);
     this.subnets.apply(id, networkOf(before), networkOf(record));
+    this.accessList.apply(before, record);
     const [was, is] = [drainPhaseOf(before), drainPhaseOf(record)];
     if (was !== undefined) count(this.drains, was, -1);
     if (is !== undefined) count(this.drains, is, 1);

@@ -101,6 +101,51 @@ export interface HostAccess {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface HostAccessRecord {
+  isRestricted: boolean;
+  /** The addresses and ranges that an admin has allowed in addition to the cluster's hosts. */
+  allowed: string[];
+  reported: ReportedHost[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ReportedHost {
+  host: string;
+  /** Wall clock, in milliseconds since 1970. */
+  reportedMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface SetHostAccess {
+  isRestricted: boolean;
+  /** Replaces the list. */
+  allowed: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** From the framework `services`: hosts of the cluster that may have no agent, such as those of ingresses. */
+export interface ReportClusterHosts {
+  hosts: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface GetHostAccess {
+  /** If it equals the current digest, the response omits `sources`. */
+  knownDigest?: number | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface HostAccessView {
+  isRestricted: boolean;
+  allowed: string[];
+  /** As in HostAccess. */
+  sources?: string | undefined;
+  digest: number;
+  /** The number of hosts that do not fit into `sources`. */
+  omittedHosts: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 function createBaseNetworkSettings(): NetworkSettings {
   return { range: "", port: 0, mtu: 0 };
 }
@@ -745,6 +790,354 @@ export const HostAccess: MessageFns<HostAccess> = {
     const message = createBaseHostAccess();
     message.isRestricted = object.isRestricted ?? false;
     message.sources = object.sources ?? "";
+    return message;
+  },
+};
+
+function createBaseHostAccessRecord(): HostAccessRecord {
+  return { isRestricted: false, allowed: [], reported: [] };
+}
+
+export const HostAccessRecord: MessageFns<HostAccessRecord> = {
+  encode(message: HostAccessRecord, writer: Writer = new Writer()): Writer {
+    if (message.isRestricted !== false) {
+      writer.uint32(8).bool(message.isRestricted);
+    }
+    for (const v of message.allowed) {
+      writer.uint32(18).string(v!);
+    }
+    for (const v of message.reported) {
+      ReportedHost.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): HostAccessRecord {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseHostAccessRecord();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.isRestricted = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.allowed = appended(message.allowed, reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.reported = appended(message.reported, ReportedHost.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<HostAccessRecord>): HostAccessRecord {
+    return HostAccessRecord.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HostAccessRecord>): HostAccessRecord {
+    const message = createBaseHostAccessRecord();
+    message.isRestricted = object.isRestricted ?? false;
+    message.allowed = object.allowed?.map((e) => e) || [];
+    message.reported = object.reported?.map((e) => ReportedHost.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseReportedHost(): ReportedHost {
+  return { host: "", reportedMs: 0 };
+}
+
+export const ReportedHost: MessageFns<ReportedHost> = {
+  encode(message: ReportedHost, writer: Writer = new Writer()): Writer {
+    if (message.host !== "") {
+      writer.uint32(10).string(message.host);
+    }
+    if (message.reportedMs !== 0) {
+      writer.uint32(16).uint64(message.reportedMs);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ReportedHost {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseReportedHost();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.host = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.reportedMs = reader.uint64Number();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ReportedHost>): ReportedHost {
+    return ReportedHost.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ReportedHost>): ReportedHost {
+    const message = createBaseReportedHost();
+    message.host = object.host ?? "";
+    message.reportedMs = object.reportedMs ?? 0;
+    return message;
+  },
+};
+
+function createBaseSetHostAccess(): SetHostAccess {
+  return { isRestricted: false, allowed: [] };
+}
+
+export const SetHostAccess: MessageFns<SetHostAccess> = {
+  encode(message: SetHostAccess, writer: Writer = new Writer()): Writer {
+    if (message.isRestricted !== false) {
+      writer.uint32(8).bool(message.isRestricted);
+    }
+    for (const v of message.allowed) {
+      writer.uint32(18).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): SetHostAccess {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseSetHostAccess();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.isRestricted = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.allowed = appended(message.allowed, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<SetHostAccess>): SetHostAccess {
+    return SetHostAccess.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SetHostAccess>): SetHostAccess {
+    const message = createBaseSetHostAccess();
+    message.isRestricted = object.isRestricted ?? false;
+    message.allowed = object.allowed?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseReportClusterHosts(): ReportClusterHosts {
+  return { hosts: [] };
+}
+
+export const ReportClusterHosts: MessageFns<ReportClusterHosts> = {
+  encode(message: ReportClusterHosts, writer: Writer = new Writer()): Writer {
+    for (const v of message.hosts) {
+      writer.uint32(10).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ReportClusterHosts {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseReportClusterHosts();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.hosts = appended(message.hosts, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ReportClusterHosts>): ReportClusterHosts {
+    return ReportClusterHosts.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ReportClusterHosts>): ReportClusterHosts {
+    const message = createBaseReportClusterHosts();
+    message.hosts = object.hosts?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseGetHostAccess(): GetHostAccess {
+  return { knownDigest: undefined };
+}
+
+export const GetHostAccess: MessageFns<GetHostAccess> = {
+  encode(message: GetHostAccess, writer: Writer = new Writer()): Writer {
+    if (message.knownDigest !== undefined) {
+      writer.uint32(8).uint32(message.knownDigest);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): GetHostAccess {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseGetHostAccess();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.knownDigest = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<GetHostAccess>): GetHostAccess {
+    return GetHostAccess.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetHostAccess>): GetHostAccess {
+    const message = createBaseGetHostAccess();
+    message.knownDigest = object.knownDigest ?? undefined;
+    return message;
+  },
+};
+
+function createBaseHostAccessView(): HostAccessView {
+  return { isRestricted: false, allowed: [], sources: undefined, digest: 0, omittedHosts: 0 };
+}
+
+export const HostAccessView: MessageFns<HostAccessView> = {
+  encode(message: HostAccessView, writer: Writer = new Writer()): Writer {
+    if (message.isRestricted !== false) {
+      writer.uint32(8).bool(message.isRestricted);
+    }
+    for (const v of message.allowed) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.sources !== undefined) {
+      writer.uint32(26).string(message.sources);
+    }
+    if (message.digest !== 0) {
+      writer.uint32(32).uint32(message.digest);
+    }
+    if (message.omittedHosts !== 0) {
+      writer.uint32(40).uint32(message.omittedHosts);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): HostAccessView {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseHostAccessView();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.isRestricted = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.allowed = appended(message.allowed, reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.sources = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) break;
+            message.digest = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) break;
+            message.omittedHosts = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<HostAccessView>): HostAccessView {
+    return HostAccessView.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HostAccessView>): HostAccessView {
+    const message = createBaseHostAccessView();
+    message.isRestricted = object.isRestricted ?? false;
+    message.allowed = object.allowed?.map((e) => e) || [];
+    message.sources = object.sources ?? undefined;
+    message.digest = object.digest ?? 0;
+    message.omittedHosts = object.omittedHosts ?? 0;
     return message;
   },
 };

@@ -37,7 +37,15 @@ import {
   SetMachinesDown,
   UpdateMaintenanceSchedule,
 } from "./maintenance.ts";
-import { AgentNetwork, NetworkStatus, SetNetwork } from "./network.ts";
+import {
+  AgentNetwork,
+  GetHostAccess,
+  HostAccessView,
+  NetworkStatus,
+  ReportClusterHosts,
+  SetHostAccess,
+  SetNetwork,
+} from "./network.ts";
 import { ApplyOperation, ListOperations, Operations, OperationView } from "./operations.ts";
 import { Overview } from "./overview.ts";
 import { ListQuotas, ListRoles, QuotaViews, RoleQuota, RoleViews, UpdateQuota } from "./quota.ts";
@@ -101,6 +109,9 @@ export interface OperatorRequest {
     | { $case: "endSession"; value: EndSession }
     | { $case: "convertRegistry"; value: ConvertRegistry }
     | { $case: "setNetwork"; value: SetNetwork }
+    | { $case: "setHostAccess"; value: SetHostAccess }
+    | { $case: "getHostAccess"; value: GetHostAccess }
+    | { $case: "reportClusterHosts"; value: ReportClusterHosts }
     | { $case: "setRolePriority"; value: RolePriority }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -325,6 +336,7 @@ export interface OperatorResponse {
     | { $case: "operations"; value: Operations }
     | { $case: "frameworkAddress"; value: FrameworkAddress }
     | { $case: "stores"; value: Stores }
+    | { $case: "hostAccess"; value: HostAccessView }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -988,6 +1000,15 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "setNetwork":
         SetNetwork.encode(message.call.value, writer.uint32(1122).fork()).join();
         break;
+      case "setHostAccess":
+        SetHostAccess.encode(message.call.value, writer.uint32(1130).fork()).join();
+        break;
+      case "getHostAccess":
+        GetHostAccess.encode(message.call.value, writer.uint32(1138).fork()).join();
+        break;
+      case "reportClusterHosts":
+        ReportClusterHosts.encode(message.call.value, writer.uint32(1146).fork()).join();
+        break;
       case "setRolePriority":
         RolePriority.encode(message.call.value, writer.uint32(1282).fork()).join();
         break;
@@ -1216,6 +1237,21 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
           case 140: {
             if (tag !== 1122) break;
             message.call = { $case: "setNetwork", value: SetNetwork.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 141: {
+            if (tag !== 1130) break;
+            message.call = { $case: "setHostAccess", value: SetHostAccess.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 142: {
+            if (tag !== 1138) break;
+            message.call = { $case: "getHostAccess", value: GetHostAccess.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 143: {
+            if (tag !== 1146) break;
+            message.call = { $case: "reportClusterHosts", value: ReportClusterHosts.decode(reader, reader.uint32()) };
             continue;
           }
           case 160: {
@@ -1483,6 +1519,24 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "setNetwork": {
         if (object.call?.value !== undefined && object.call?.value !== null) {
           message.call = { $case: "setNetwork", value: SetNetwork.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "setHostAccess": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "setHostAccess", value: SetHostAccess.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "getHostAccess": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "getHostAccess", value: GetHostAccess.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "reportClusterHosts": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "reportClusterHosts", value: ReportClusterHosts.fromPartial(object.call.value) };
         }
         break;
       }
@@ -3000,6 +3054,9 @@ export const OperatorResponse: MessageFns<OperatorResponse> = {
       case "stores":
         Stores.encode(message.answer.value, writer.uint32(722).fork()).join();
         break;
+      case "hostAccess":
+        HostAccessView.encode(message.answer.value, writer.uint32(1122).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3111,6 +3168,11 @@ export const OperatorResponse: MessageFns<OperatorResponse> = {
           case 90: {
             if (tag !== 722) break;
             message.answer = { $case: "stores", value: Stores.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 140: {
+            if (tag !== 1122) break;
+            message.answer = { $case: "hostAccess", value: HostAccessView.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -3233,6 +3295,12 @@ export const OperatorResponse: MessageFns<OperatorResponse> = {
       case "stores": {
         if (object.answer?.value !== undefined && object.answer?.value !== null) {
           message.answer = { $case: "stores", value: Stores.fromPartial(object.answer.value) };
+        }
+        break;
+      }
+      case "hostAccess": {
+        if (object.answer?.value !== undefined && object.answer?.value !== null) {
+          message.answer = { $case: "hostAccess", value: HostAccessView.fromPartial(object.answer.value) };
         }
         break;
       }

@@ -11,7 +11,7 @@ import { Writer } from "../../../protobuf/writer.ts";
 import { Address, AgentInfo, FrameworkInfo, Resource, Secret, TaskInfo, TaskStatus } from "../../mesos/v1/mesos.ts";
 import { EndedSessions, IssuedList, RevocationList } from "./credentials.ts";
 import { DrainRecord, InverseOfferResponses } from "./maintenance.ts";
-import { NetworkRecord, SubnetRecord } from "./network.ts";
+import { HostAccessRecord, NetworkRecord, SubnetRecord } from "./network.ts";
 import { Reservations } from "./operations.ts";
 
 export const protobufPackage = "mesarch.v1";
@@ -56,7 +56,11 @@ export interface MetaRecord {
     | EndedSessions
     | undefined;
   /** Absent if the cluster network was never enabled. */
-  network?: NetworkRecord | undefined;
+  network?:
+    | NetworkRecord
+    | undefined;
+  /** Absent: access is not restricted (19.6). */
+  hostAccess?: HostAccessRecord | undefined;
   priorities?: RolePriorities | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -731,6 +735,7 @@ function createBaseMetaRecord(): MetaRecord {
     issued: undefined,
     endedSessions: undefined,
     network: undefined,
+    hostAccess: undefined,
     priorities: undefined,
   };
 }
@@ -766,6 +771,9 @@ export const MetaRecord: MessageFns<MetaRecord> = {
     }
     if (message.network !== undefined) {
       NetworkRecord.encode(message.network, writer.uint32(1122).fork()).join();
+    }
+    if (message.hostAccess !== undefined) {
+      HostAccessRecord.encode(message.hostAccess, writer.uint32(1130).fork()).join();
     }
     if (message.priorities !== undefined) {
       RolePriorities.encode(message.priorities, writer.uint32(1282).fork()).join();
@@ -832,6 +840,11 @@ export const MetaRecord: MessageFns<MetaRecord> = {
             message.network = NetworkRecord.decode(reader, reader.uint32());
             continue;
           }
+          case 141: {
+            if (tag !== 1130) break;
+            message.hostAccess = HostAccessRecord.decode(reader, reader.uint32());
+            continue;
+          }
           case 160: {
             if (tag !== 1282) break;
             message.priorities = RolePriorities.decode(reader, reader.uint32());
@@ -875,6 +888,9 @@ export const MetaRecord: MessageFns<MetaRecord> = {
       : undefined;
     message.network = (object.network !== undefined && object.network !== null)
       ? NetworkRecord.fromPartial(object.network)
+      : undefined;
+    message.hostAccess = (object.hostAccess !== undefined && object.hostAccess !== null)
+      ? HostAccessRecord.fromPartial(object.hostAccess)
       : undefined;
     message.priorities = (object.priorities !== undefined && object.priorities !== null)
       ? RolePriorities.fromPartial(object.priorities)
