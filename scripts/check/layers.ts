@@ -43,9 +43,18 @@ const MASTER_FOLDERS = [
   "operator",
 ].map((name) => `core/master/${name}`);
 const MASTER_MACHINE = [...MACHINE, "core/authorization", "core/registry", "core/allocator", "core/views"];
-const AGENT_ADAPTERS = ["checkpoint", "sandboxes", "containers", "fetcher", "images", "networks", "dns", "health-checks", "volumes"].map(
-  (name) => `agent/${name}`,
-);
+const AGENT_ADAPTERS = [
+  "checkpoint",
+  "sandboxes",
+  "containers",
+  "fetcher",
+  "images",
+  "networks",
+  "dns",
+  "health-checks",
+  "volumes",
+  "daemon-ports",
+].map((name) => `agent/${name}`);
 const SERVERS = ["security", "api", "api/host", "api/grpc", "api/http"];
 
 export const layers: readonly Layer[] = [
@@ -113,8 +122,12 @@ export const layers: readonly Layer[] = [
   // It reads resolv.conf as `networks` does.
   { path: "agent/dns", imports: [...AGENT_ADAPTER, "agent/networks"] },
   { path: "agent/health-checks", imports: AGENT_ADAPTER },
+  { path: "agent/daemon-ports", imports: [...AGENT_ADAPTER, "agent/containers", "agent/health-checks"] },
   { path: "agent", imports: [...SHELL, ...MACHINE, "core/agent", "api", "agent/util"] },
-  { path: "agent/assembly", imports: [...ADAPTER, ...SERVERS, "core/agent", "core/authorization", "agent", "agent/util", ...AGENT_ADAPTERS] },
+  {
+    path: "agent/assembly",
+    imports: [...ADAPTER, ...SERVERS, "core/agent", "core/authorization", "core/validation", "agent", "agent/util", ...AGENT_ADAPTERS],
+  },
 
   {
     path: "sdk",

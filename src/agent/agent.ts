@@ -13,7 +13,7 @@ import { MesarchError } from "../util/base/errors.ts";
 import type { Random } from "../util/base/random.ts";
 import { needsScanBefore } from "../core/agent/checks.ts";
 import { needsOtherPorts } from "../core/agent/diagnosis.ts";
-import type { Input } from "../core/agent/input.ts";
+import type { DaemonPortTaken, Input } from "../core/agent/input.ts";
 import { AgentMachine } from "../core/agent/machine.ts";
 import { executorGraceOf, graceOf } from "../core/agent/launches.ts";
 import type { Output } from "../core/agent/output.ts";
@@ -75,6 +75,8 @@ export interface AgentPorts {
   readonly telemetry: Telemetry;
   /** Default: tasks may listen where they like. */
   readonly portBounds?: PortWatchSettings | undefined;
+  /** The runs that were killed for a daemon's port before this agent started. */
+  readonly evicted?: readonly DaemonPortTaken[] | undefined;
   /** By which an executor proves who it is. Default: none gets one. */
   readonly executorToken?: ((executor: { readonly fid: string; readonly eid: string; readonly cid: string }) => string) | undefined;
   /** Leaves in the sandbox of an executor that is to start what proves that this is its agent. Default: nothing. */
@@ -248,7 +250,7 @@ export class Agent implements Component {
     this.#scope.run(() => this.#durability.run());
     this.#scope.defer(() => this.#durability.close());
     await this.#findNetworks();
-    this.#step({ kind: "started", runs });
+    this.#step({ kind: "started", runs, evicted: this.#ports.evicted });
     const isLiving = (runId: string): boolean => livingIn(this.state.runs.get(runId)).length > 0;
     const runIds = [...this.state.runs.keys()];
     let isTold = false;
@@ -310,6 +312,11 @@ export class Agent implements Component {
     if (portBounds === undefined) return;
     const deliver = (input: Input): void => void this.#mailbox.deliver(input);
     this.#scope.run((signal) => watchPorts({ ...portBounds, state: this.state, containers, deliver, clock, log: telemetry.log }, signal));
+  }
+
+  /** Records why a run is being killed. */
+  daemonPortTaken(input: DaemonPortTaken): void {
+    this.#mailbox.deliver(input);
   }
 
   /** Reports the time until the cloud stops this host, or undefined if there is no preemption notice. */

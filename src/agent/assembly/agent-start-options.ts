@@ -24,6 +24,7 @@ import { type DnsDefault, parseDnsDefaults } from "../../core/model/container-dn
 import { hostOf } from "../../core/model/host-port.ts";
 import { withTraits } from "../../core/model/resources/resource-entries.ts";
 import { Resources } from "../../core/model/resources/resources.ts";
+import type { DaemonPort } from "../daemon-ports/decisions.ts";
 import type { NetworksOptions } from "../networks/networks.ts";
 import type { AgentInfo, DomainInfo, Flag, VersionInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { PortRequest } from "../../api/http/open-on-port.ts";
@@ -103,6 +104,8 @@ export interface AgentOptions {
    * to it is killed. Default: every 30 s, not enforced.
    */
   readonly ports?: PortWatchSettings;
+  /** The ports of the host's other daemons, which tasks must not take. Only the host's installed agent has it. */
+  readonly daemonPorts?: (() => readonly DaemonPort[]) | undefined;
   /** Settings of the URI fetcher. Default: a 2 GiB cache, an idle timeout of one minute, and no base directory for relative paths. */
   readonly fetcher?: Partial<FetcherSettings>;
   /** The parent cgroup of the tasks' cgroups, if the host allows it. An explicit undefined disables cgroups. Default "mesarch". */
@@ -165,6 +168,7 @@ export interface CompiledAgentOptions {
   readonly disk: DiskBounds;
   readonly diskLimits: DiskLimitsChoice;
   readonly ports: PortWatchSettings | undefined;
+  readonly daemonPorts: AgentOptions["daemonPorts"];
   readonly fetcher: FetcherSettings;
   readonly controlGroup: string | undefined;
   readonly isolation: Isolation;
@@ -227,6 +231,7 @@ export async function compileAgentOptions(
     disk: { ...defaultDiskBounds, ...options.disk },
     diskLimits: options.diskLimits ?? "auto",
     ports: options.isolation?.includes("network/ports") === true ? (options.ports ?? { intervalMs: 30_000, isEnforced: false }) : undefined,
+    daemonPorts: options.daemonPorts,
     fetcher: { cacheBytes: 2 * 1024 ** 3, stallMs: 60_000, ...options.fetcher },
     controlGroup: "controlGroup" in options ? options.controlGroup : "mesarch",
     isolation: new Set(options.isolation),

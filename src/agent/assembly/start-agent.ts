@@ -27,6 +27,7 @@ import { AgentReference } from "./agent-reference.ts";
 import { type AgentOptions, compileAgentOptions, type CompiledAgentOptions } from "./agent-start-options.ts";
 import type { Assembly } from "./assembly.ts";
 import { openForwarder, withForwarder } from "./open-forwarder.ts";
+import { openPortGuard } from "./open-port-guard.ts";
 import { openProvisioning } from "./open-provisioning.ts";
 import { openFetchers, openSandboxes } from "./open-sandboxes.ts";
 import { executorAuthorities, openDialer, openGrpcServer, openHttpServers } from "./open-servers.ts";
@@ -94,6 +95,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
 
   const checkpoint = deps.checkpoint ?? (await scope.start(() => DirectoryCheckpoint.open(paths.root, random)));
   const host = await openTaskHost(assembly, deps.containers);
+  const portGuard = await openPortGuard(assembly, host);
   const volumes = await openVolumes(assembly, host, checkpoint);
   const forwarder = await openForwarder(assembly);
   const dialer = withForwarder(openDialer(assembly, deps.dialer), forwarder, reference.clusterId);
@@ -155,6 +157,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     telemetry,
     mesos,
     portBounds: options.ports,
+    evicted: portGuard?.evicted,
     acceptsAnyIssuer: options.acceptsAnyIssuer,
     introduceTo: (sandbox) => authorities.install(sandbox),
     onRun: (runId, state) => nested?.taskChanged(runId, state),
@@ -166,6 +169,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   activity.recoverySeconds = process.uptime();
   scope.run((signal) => authorities.keepCurrent(signal));
   startFirewallWatch();
+  portGuard?.start();
   nested?.begin();
   // When the agent stops by itself, its subsystems stop too. An agent that was marked gone first kills its nested containers.
   const stopSubsystems = async (): Promise<void> => {

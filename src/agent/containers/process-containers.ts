@@ -260,10 +260,14 @@ export class ProcessContainers implements Containers, InnerCommands {
   }
 
   async portsOf(runId: string): Promise<readonly number[]> {
+    return portsOfProcesses(await this.processesOf(runId));
+  }
+
+  async processesOf(runId: string): Promise<readonly number[]> {
     const state = await this.inspect(runId);
     if (state.kind !== "running" || !hasProcfs) return [];
     const groups = this.#options.controlGroups;
-    return portsOfProcesses(groups?.has(runId) === true ? groups.processesIn(runId) : [state.pid, ...descendants(state.pid)]);
+    return groups?.has(runId) === true ? groups.processesIn(runId) : [state.pid, ...descendants(state.pid)];
   }
 
   limitDisk(limitOf: (runId: string) => number | undefined): void {

@@ -55,13 +55,16 @@ async function readTable(path: string): Promise<ListeningSocket[]> {
   return sockets;
 }
 
-/** An address consists of 32-bit numbers in the host's byte order: on x86, `0100007F:0050` is 127.0.0.1:80. */
 function parseRow(row: string): ListeningSocket | undefined {
   const [, hex, port = ""] = LISTENING_ROW.exec(row) ?? [];
-  if (hex === undefined) return undefined;
+  return hex === undefined ? undefined : { address: parseTableAddress(hex), port: parseInt(port, 16) };
+}
+
+/** An address consists of 32-bit numbers in the host's byte order: on x86, `0100007F` is 127.0.0.1. */
+export function parseTableAddress(hex: string): string {
   const bytes = Buffer.from(hex, "hex");
   if (endianness() === "LE") bytes.swap32();
-  return { address: bytes.length === 4 ? bytes.join(".") : formatIpv6(bytes), port: parseInt(port, 16) };
+  return bytes.length === 4 ? bytes.join(".") : formatIpv6(bytes);
 }
 
 function formatIpv6(bytes: Buffer): string {

@@ -34,7 +34,7 @@ export const define: Define = (command, io) => {
       const { workDir, logFile, auditLog } = compiled.values;
       await refuseUnwritable({ directories: { "work-dir": workDir }, files: { "log-file": logFile, "audit-log": auditLog } });
       using signals = daemonSignals(io);
-      await (await daemon()).runAgent(compiled.values, signals);
+      await (await daemon()).runAgent(compiled.values, signals, command.opts<{ config?: string }>().config);
     });
 
   const list = command.command("list").alias("ls").description("list agents with their total and used resources");

@@ -20,7 +20,7 @@ export const define: Define = (command, io) => {
       if (showConfig(command, masterOptions, compiled, io)) return;
       await refuseUnwritable({ files: { "log-file": compiled.values.logFile, "audit-log": compiled.values.auditLog } });
       using signals = daemonSignals(io);
-      await (await daemon()).runMaster(compiled.values, signals);
+      await (await daemon()).runMaster(compiled.values, signals, command.opts<{ config?: string }>().config);
     });
   const list = command.command("list").alias("ls").description("list masters with their roles and how up to date they are");
   clientCommand(list).action(() =>

@@ -20,10 +20,17 @@ import { givenDockerConfig } from "./given-docker-config.ts";
 import { advertisedAddress } from "./advertised-address.ts";
 import { advertisedIp } from "../../util/net/own-address.ts";
 import { readinessNotifier } from "./systemd-notify.ts";
+import { watchFiles } from "./watch-files.ts";
+import { readDaemonPorts } from "../host/daemon-ports.ts";
+import { hostPaths, isInstalled } from "../host/layout.ts";
 import { buildInfo, version } from "../version.ts";
 
 /** Resolves after a clean stop, or when the agent was marked gone. Otherwise rejects with an error for the operator. */
-export async function runAgent(given: AgentConfig, { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>): Promise<void> {
+export async function runAgent(
+  given: AgentConfig,
+  { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>,
+  configFile?: string,
+): Promise<void> {
   const log = createLogger({
     service: "mesarch-agent",
     role: "agent",
@@ -38,6 +45,7 @@ export async function runAgent(given: AgentConfig, { signal, onHangup }: Omit<Da
   const reloadContext = { log, onHangup };
   using security = await agentSecurity(config, reloadContext);
   reportExposure("agent", config, log, telemetry);
+  const daemonPorts = { what: "the ports of this host's daemons", read: () => readDaemonPorts(hostPaths("/")) };
   const options: AgentOptions = {
     security,
     acceptsAnyIssuer: jwtWarning(config) !== undefined,
@@ -90,6 +98,7 @@ export async function runAgent(given: AgentConfig, { signal, onHangup }: Omit<Da
     processesPerTask: config.pidsLimit,
     seccompProfile: config.seccompProfile,
     ports: { intervalMs: config.containerPortsWatchInterval, isEnforced: config.enforceContainerPorts },
+    daemonPorts: isInstalled("agent", configFile) ? await watchFiles(daemonPorts, reloadContext) : undefined,
     disk: { intervalMs: config.containerDiskWatchInterval, isEnforced: config.enforceContainerDiskQuota },
     diskLimits: config.diskLimits,
     timings: {

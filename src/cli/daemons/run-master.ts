@@ -32,13 +32,18 @@ import { advertisedHost, advertisedIp } from "../../util/net/own-address.ts";
 import { watchFiles, type ReloadContext } from "./watch-files.ts";
 import { type MasterProcessOptions, startMaster } from "../../master/assembly/start-master.ts";
 import { buildInfo, version } from "../version.ts";
+import { isInstalled } from "../host/layout.ts";
 import { readinessNotifier } from "./systemd-notify.ts";
 import { zooKeeperAccess } from "./zookeeper-access.ts";
 
 const ETCD_CHECK_INTERVAL_MS = 1_000;
 
 /** Resolves after a clean stop. Otherwise rejects with an error for the operator. */
-export async function runMaster(given: MasterConfig, { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>): Promise<void> {
+export async function runMaster(
+  given: MasterConfig,
+  { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>,
+  configFile?: string,
+): Promise<void> {
   const log = createLogger({
     service: "mesarch-master",
     role: "master",
@@ -63,7 +68,8 @@ export async function runMaster(given: MasterConfig, { signal, onHangup }: Omit<
   using upkeep = anySignal([signal, ended.signal]);
   const backups = masterBackups(config, telemetry, upkeep.signal);
   const reports = { open, doubts: warnings, jwtWarning: jwtWarning(config), backup: () => backups.status() };
-  const options = { ...configured, audit, master: { ...configured.master, ...reports } };
+  const http = configured.http && { ...configured.http, waitsForPort: isInstalled("master", configFile) };
+  const options = { ...configured, ...(http && { http }), audit, master: { ...configured.master, ...reports } };
   const onStoreError = (error: StoreUnavailable): void => log.debug("etcd", { error });
   const running = await startMaster({ ...options, etcd: { ...options.etcd, onTrouble: onStoreError, onDoubt: (warning) => log.warn(warning) } }, telemetry);
   const { tls: known } = options.etcd;

@@ -75,3 +75,8 @@ export function hostPaths(directory: string): HostPaths {
     pid: (daemon) => join(root, "run/mesarch", `${daemon}.pid`),
   };
 }
+
+/** Whether a daemon with this configuration file is the host's own, as opposed to one of several that were started by hand. */
+export function isInstalled(daemon: HostDaemon, configFile: string | undefined): boolean {
+  return configFile !== undefined && resolve(configFile) === hostPaths("/").config(daemon);
+}

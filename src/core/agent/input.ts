@@ -13,7 +13,7 @@ export type LinkId = number;
 
 export type Input =
   /** First of all, once: by run id, what became of every run this agent, or one before it, ever asked for (8.4). */
-  | { readonly kind: "started"; readonly runs: ReadonlyMap<string, RunState> }
+  | { readonly kind: "started"; readonly runs: ReadonlyMap<string, RunState>; readonly evicted?: readonly DaemonPortTaken[] | undefined }
   | { readonly kind: "linkOpened"; readonly link: LinkId }
   | { readonly kind: "linkClosed"; readonly link: LinkId }
   | { readonly kind: "fromMaster"; readonly link: LinkId; readonly batch: MasterBatch }
@@ -22,6 +22,7 @@ export type Input =
   | { readonly kind: "networksJoined"; readonly runId: string; readonly networks: readonly NetworkInfo[] }
   /** Something in the run listens on ports of the host that its tasks do not hold, for which it is to end. */
   | { readonly kind: "portsTaken"; readonly runId: string; readonly ports: readonly number[] }
+  | DaemonPortTaken
   /** A `start` was carried out: a monitor is on its way to the start mark. */
   | { readonly kind: "spawned"; readonly runId: string }
   /** A `start` came to nothing, and spawned nothing. `isInvalid`: for what the task asks for, so that it always would here. */
@@ -54,3 +55,12 @@ export type Input =
 
 /** Does not compile if an input contains a function. */
 export type InputsArePlainData = AssertAssignable<Input, WithoutFunctions<Input>>;
+
+/** The run is being killed, because it has a port of one of the host's daemons. */
+export interface DaemonPortTaken {
+  readonly kind: "daemonPortTaken";
+  readonly runId: string;
+  readonly port: number;
+  /** Names the port and the daemon. */
+  readonly description: string;
+}

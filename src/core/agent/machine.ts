@@ -22,7 +22,7 @@ import { cancelAnswered, recover, runChanged, runDue, spawned, startFailed } fro
 import { fromMaster, linkClosed, linkOpened, pingDue, reportDue } from "./session.ts";
 import type { AgentSettings } from "./settings.ts";
 import type { AgentState, DeadlineKind } from "./state.ts";
-import { portsTaken } from "./ports.ts";
+import { daemonPortTaken, portsTaken, recordEviction } from "./ports.ts";
 import { invalid, notFetched, notProvided, notStarted } from "./statuses.ts";
 import { headDue, sayHeads } from "./status-stream.ts";
 import { Step, type StepResult } from "./step.ts";
@@ -32,13 +32,14 @@ type Handler<K extends Input["kind"]> = (state: AgentState, step: Step, input: E
 
 /** An input without a handler does not compile. */
 const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
-  started: (state, step, { runs }) => started(state, step, runs),
+  started: (state, step, input) => started(state, step, input),
   linkOpened: (state, step, { link }) => linkOpened(state, step, link),
   linkClosed: (state, step, { link }) => linkClosed(state, step, link),
   fromMaster: (state, step, { link, batch }) => fromMaster(state, step, link, batch),
   runChanged: (state, step, input) => runChanged(state, step, input.runId, input.state),
   networksJoined: (state, _, { runId, networks }) => void Object.assign(state.runs.get(runId) ?? {}, { networks }),
   portsTaken: (state, step, { runId, ports }) => portsTaken(state, step, runId, ports),
+  daemonPortTaken,
   spawned: (state, step, { runId }) => spawned(state, step, runId),
   startFailed: (state, step, { runId, reason, isInvalid }) => startFailed(state, step, runId, isInvalid ? invalid(reason) : notStarted(reason)),
   fetchFailed: (state, step, { runId, reason }) => startFailed(state, step, runId, notFetched(runId, reason)),
@@ -129,11 +130,12 @@ function handle(state: AgentState, step: Step, input: Input): void {
   (handlers[input.kind] as Handler<typeof input.kind>)(state, step, input as never);
 }
 
-function started(state: AgentState, step: Step, runs: Extract<Input, { kind: "started" }>["runs"]): void {
+function started(state: AgentState, step: Step, { runs, evicted = [] }: Extract<Input, { kind: "started" }>): void {
   // 8.7: kept before the first registration, so that a repeated one yields the same id.
   if (state.identity.registrationNonce === "") {
     step.journal({ $case: "identity", value: { ...state.identity, registrationNonce: state.random.hex(16) } });
   }
+  for (const eviction of evicted) recordEviction(state, step, eviction);
   recover(state, step, runs);
 }
 

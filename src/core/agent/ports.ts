@@ -1,6 +1,7 @@
 /** Tasks in the host's network may listen only on their allocated ports, as with the Mesos isolator `network/ports`. */
 import { Resources } from "../model/resources/resources.ts";
 import { includesPort } from "../validation/port-mappings.ts";
+import type { DaemonPortTaken } from "./input.ts";
 import { orderKill } from "./launches.ts";
 import { type AgentState, livingIn, type Run } from "./state.ts";
 import type { Step } from "./step.ts";
@@ -17,4 +18,20 @@ export function unallocatedPorts(run: Run, listening: readonly number[]): number
 export function portsTaken(state: AgentState, step: Step, runId: string, ports: readonly number[]): void {
   const reason = `it listened on ${ports.length === 1 ? "port" : "ports"} ${ports.join(", ")}, which it did not hold`;
   for (const task of livingIn(state.runs.get(runId))) orderKill(state, step, task, { reason, takenPorts: ports });
+}
+
+export function daemonPortTaken(state: AgentState, step: Step, eviction: DaemonPortTaken): void {
+  for (const task of livingIn(state.runs.get(eviction.runId))) orderKill(state, step, task, evictionOrder(eviction));
+}
+
+/** Records the reason for a kill that preceded the recovery of the runs. The recovery then acts on it. */
+export function recordEviction(state: AgentState, step: Step, eviction: DaemonPortTaken): void {
+  for (const { accepted } of livingIn(state.runs.get(eviction.runId))) {
+    step.journal({ $case: "kill", value: { launchId: accepted.launchId, ownGrace: false, ...evictionOrder(eviction) } });
+  }
+}
+
+/** There is no grace period, because the daemon is waiting for its port. */
+function evictionOrder({ port, description }: DaemonPortTaken): { graceMs: number; reason: string; takenPorts: number[] } {
+  return { graceMs: 0, reason: `it took ${description}`, takenPorts: [port] };
 }

@@ -39,3 +39,18 @@ test("a port violation after a kill request still results in TASK_KILLED", (t) =
   world.run(1, exited(143, true));
   t.is(world.machine.state.tasks.get(launchId(1))!.updates.at(-1)!.status?.state, TaskState.TASK_KILLED);
 });
+
+const eviction = { kind: "daemonPortTaken", runId: launchId(1), port: 8053, description: "UDP port 8053" };
+
+test("a task that took a daemon's port is killed without a grace period, and fails with the reason", (t) => {
+  const world = AgentWorld.started();
+  world.confirmed().launch(1);
+  world.run(1, RUNNING);
+  world.take();
+  world.step(eviction);
+  t.deepEqual(world.take(), ["kill 1 0"]);
+  world.run(1, exited(137, true));
+  const { status } = world.machine.state.tasks.get(launchId(1))!.updates.at(-1)!;
+  t.is(status.state, TaskState.TASK_FAILED);
+  t.regex(status.message, /^Killed, because it took UDP port 8053\. /);
+});

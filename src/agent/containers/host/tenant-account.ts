@@ -11,7 +11,7 @@ import { failureReason, type ProgramError, runProgram } from "../../../util/prog
 /** The limit of useradd(8). */
 const MAX_NAME_LENGTH = 32;
 /** Above the ranges of subordinate ids and of systemd's containers, and below 2^31. */
-const IDS = { first: 0x7000_0000, count: 0x0ff0_0000 } as const;
+export const TENANT_IDS = { first: 0x7000_0000, count: 0x0ff0_0000 } as const;
 /** useradd(8) waits up to 15 s for the lock of the user database. */
 const TIMEOUT_MS = 30_000;
 /** Exit statuses of useradd(8). */
@@ -60,7 +60,7 @@ async function addAccount(name: string): Promise<void> {
 async function preferredId(name: string): Promise<string | undefined> {
   const map = await readFile("/proc/self/uid_map", "utf8").catch(() => undefined);
   if (map !== undefined && !map.includes(String(2 ** 32 - 1))) return undefined;
-  return String(IDS.first + (Number.parseInt(digest(name).slice(0, 12), 16) % IDS.count));
+  return String(TENANT_IDS.first + (Number.parseInt(digest(name).slice(0, 12), 16) % TENANT_IDS.count));
 }
 
 function digest(text: string): string {

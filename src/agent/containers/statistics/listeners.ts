@@ -57,7 +57,7 @@ export function listening(table: string): [inode: string, port: number][] {
 }
 
 /** Inodes of the sockets that these processes have open. */
-async function socketsOf(processes: Iterable<number>, maxDescriptors: number = Infinity): Promise<string[]> {
+export async function socketsOf(processes: Iterable<number>, maxDescriptors: number = Infinity): Promise<string[]> {
   const found: string[] = [];
   for (const pid of processes) {
     // The process may have exited.
