@@ -142,7 +142,7 @@ export const layers: readonly Layer[] = [
   {
     path: "ingress",
     imports: ["util/base", "util/async", "util/programs", "util/files", "util/net", "core/model", "frameworks/routing"],
-    types: ["telemetry"],
+    types: ["telemetry", "sdk"],
   },
   { path: "cli/config", imports: ["util/base", "core/model"], types: ["master/etcd", "master", "agent", "telemetry"] },
   {

@@ -2,15 +2,28 @@
 import { type FollowerOptions, followRoutingTable } from "../frameworks/routing/follower.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import { delay } from "../util/async/abort.ts";
+import { ownAddresses } from "../util/net/own-address.ts";
+import type { HostWatcher } from "./host-facts.ts";
 import type { Ingress } from "./ingress.ts";
 import { observeIngress } from "./metrics.ts";
+import { probe } from "./probe.ts";
+import { NOT_READY, Readiness } from "./readiness.ts";
 
 const MAINTAIN_MS = 500;
 const SAVE_MS = 1_000;
+const HOST_CHECK_MS = 3_000;
+const READY_CHECK_MS = 3_000;
+const NOT_READY_CHECK_MS = 500;
 const WARN_EVERY_MS = 60_000;
 
 /** Resolves after the signal has fired. HAProxy keeps running. */
-export async function serveIngress(ingress: Ingress, client: FollowerOptions["client"], telemetry: Telemetry, signal: AbortSignal): Promise<void> {
+export async function serveIngress(
+  ingress: Ingress,
+  host: HostWatcher,
+  client: FollowerOptions["client"],
+  telemetry: Telemetry,
+  signal: AbortSignal,
+): Promise<void> {
   const { log, instruments } = telemetry;
   let confirmedAt = performance.now();
   observeIngress(instruments, ingress);
@@ -18,6 +31,7 @@ export async function serveIngress(ingress: Ingress, client: FollowerOptions["cl
   const onUpdateError = throttled((error) => log.warn("the routing table is not being updated; the last one stays in effect", { error }));
   const onMaintainError = throttled((error) => log.warn("HAProxy cannot be controlled", { error }));
   const onSaveError = throttled((error) => log.warn("the routing table cannot be saved", { error }));
+  const onHostError = throttled((error) => log.warn("the state of this host cannot be saved", { error }));
   await Promise.all([
     followRoutingTable({
       client,
@@ -29,8 +43,28 @@ export async function serveIngress(ingress: Ingress, client: FollowerOptions["cl
     }),
     repeat(MAINTAIN_MS, signal, () => ingress.maintain().catch(onMaintainError)),
     repeat(SAVE_MS, signal, () => ingress.save().catch(onSaveError)),
+    repeat(HOST_CHECK_MS, signal, () => host.refresh(signal).catch(onHostError)),
+    updateReadiness(ingress, host, signal, onMaintainError),
   ]);
   await ingress.save().catch(onSaveError);
+}
+
+async function updateReadiness(ingress: Ingress, host: HostWatcher, signal: AbortSignal, onError: (error: unknown) => void): Promise<void> {
+  const readiness = new Readiness(probe);
+  const check = () =>
+    readiness.check({ table: ingress.table, host: host.facts, ownAddresses: ownAddresses(), mastersRespond: host.mastersRespond }, signal);
+  while (!signal.aborted) {
+    try {
+      let reason = await check();
+      // The table may have changed during the probes.
+      if (reason === NOT_READY.unreachable && ingress.isReady) reason = await check();
+      // An adopted HAProxy keeps its readiness if the saved table is missing.
+      if (reason !== NOT_READY.unchecked) await ingress.setReadiness(reason);
+    } catch (error) {
+      if (!signal.aborted) onError(error);
+    }
+    await delay(ingress.isReady ? READY_CHECK_MS : NOT_READY_CHECK_MS, signal).catch(() => {});
+  }
 }
 
 async function repeat(pauseMs: number, signal: AbortSignal, work: () => Promise<void>): Promise<void> {

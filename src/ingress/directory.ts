@@ -7,6 +7,7 @@ import { tryLockFile } from "../util/files/lock-file.ts";
 import { makeDirectory } from "../util/files/make-directory.ts";
 import { CONFIG_DIRECTORY } from "./haproxy/config.ts";
 import { Haproxy } from "./haproxy/process.ts";
+import { HOST_FILE } from "./host-facts.ts";
 import { TABLE_FILE } from "./stored-table.ts";
 
 /** Creates the directory if needed, and locks it. */
@@ -30,9 +31,9 @@ export async function stopHaproxy(directory: string, graceMs: number): Promise<b
   return await new Haproxy(directory).stop(graceMs);
 }
 
-/** Deletes the files that contain TLS keys. HAProxy and the daemon must have stopped. */
+/** Deletes the files that contain TLS keys, and the record of the host's agent. HAProxy and the daemon must have stopped. */
 export async function deleteKeys(directory: string): Promise<void> {
-  for (const name of [CONFIG_DIRECTORY, TABLE_FILE]) await rm(join(directory, name), { recursive: true, force: true });
+  for (const name of [CONFIG_DIRECTORY, TABLE_FILE, HOST_FILE]) await rm(join(directory, name), { recursive: true, force: true });
 }
 
 async function lock(directory: string): Promise<AsyncDisposable> {

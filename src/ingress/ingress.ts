@@ -8,11 +8,12 @@ import { listenError } from "../util/net/ports.ts";
 import { ProgramUpdates } from "../util/programs/program-updates.ts";
 import { failureReason } from "../util/programs/run-program.ts";
 import { CertificateFilter } from "./certificates.ts";
-import { configFiles, FRONTEND_PREFIX } from "./haproxy/config.ts";
+import { configFiles, FRONTEND_PREFIX, READY } from "./haproxy/config.ts";
 import type { Processes } from "./haproxy/control.ts";
 import { Haproxy } from "./haproxy/process.ts";
 import { OldWorkers } from "./old-workers.ts";
 import { instanceOf, newLayout, type Plan, planFor, poolsOf } from "./plan.ts";
+import { NOT_READY, type NotReadyReason } from "./readiness.ts";
 import { type IngressSettings, ownPorts } from "./settings.ts";
 import { emptyTable, loadTable, saveTable } from "./stored-table.ts";
 import { Traffic, TRAFFIC_COLUMNS } from "./traffic.ts";
@@ -39,6 +40,7 @@ export const RETRY_MS = 5_000;
 const UPDATE_CHECK_MS = 10_000;
 
 const routedPorts = (table: RoutingTable): number[] => poolsOf(table).flatMap(({ tcpPorts }) => tcpPorts);
+const withoutInvalid = memoized((table: RoutingTable) => validTable(table, () => {}));
 const serverNames = memoized(({ backends }: Plan) => new Set(backends.values().flatMap(({ servers }) => servers.keys())));
 
 export class Ingress {
@@ -61,6 +63,9 @@ export class Ingress {
   #problems: ReadonlySet<string> = new Set();
   #retryAt: number | undefined;
   #updateCheckAt = 0;
+  #readiness: string = NOT_READY.unchecked;
+  /** The value that the worker has. Undefined for an adopted worker of an earlier release, which cannot change it. */
+  #workerReadiness: string | undefined;
 
   private constructor(options: IngressOptions) {
     this.#options = options;
@@ -77,9 +82,39 @@ export class Ingress {
     ingress.#table = await loadTable(directory).catch((error: unknown) => void log.warn("the saved routing table is ignored", { error }));
     ingress.#savedTable = ingress.#table;
     ingress.#isAdopted = (await ingress.#inspect())?.worker !== undefined;
-    if (ingress.#isAdopted) log.info("adopted the running HAProxy");
-    else await ingress.#reconcile();
+    if (ingress.#isAdopted) {
+      ingress.#workerReadiness = await ingress.#haproxy.control.readiness();
+      ingress.#readiness = ingress.#workerReadiness ?? READY;
+      log.info("adopted the running HAProxy");
+    } else {
+      await ingress.#reconcile();
+    }
     return ingress;
+  }
+
+  /** The valid part of the table. Undefined until the first one has arrived. */
+  get table(): RoutingTable | undefined {
+    return this.#table && withoutInvalid(this.#table);
+  }
+
+  get isReady(): boolean {
+    return this.#readiness === READY;
+  }
+
+  /** Sets the response of /readyz. Without a reason it is 200, provided that HAProxy has a table and its ports. */
+  setReadiness(reason: NotReadyReason | undefined): Promise<void> {
+    return this.#exclusively(async () => {
+      const { log } = this.#options;
+      const readiness = reason ?? READY;
+      if (readiness !== this.#readiness) {
+        if (reason === undefined) log.info("the ingress is ready");
+        else log.warn("the ingress is not ready", { reason });
+      }
+      this.#readiness = readiness;
+      if (this.#workerReadiness === undefined || this.#workerReadiness === readiness) return;
+      await this.#haproxy.control.setReadiness(readiness);
+      this.#workerReadiness = readiness;
+    });
   }
 
   get problemCount(): number {
@@ -236,9 +271,10 @@ export class Ingress {
   async #reload(plan: Plan): Promise<void> {
     const { program, maxOldWorkers, log } = this.#options;
     await this.#recordTraffic();
-    const files = configFiles(plan, this.#options, this.#table !== undefined);
+    const files = configFiles(plan, this.#options, this.#table !== undefined, this.#readiness);
     const { worker, oldWorkers } = await this.#updates.recordStart(program, () => this.#haproxy.load(program, files));
     this.#worker = new Worker(this.#haproxy.control, worker!, plan);
+    this.#workerReadiness = this.#readiness;
     this.#ports = plan.ports;
     log.info("started an HAProxy worker", { worker, ports: plan.ports.size, routes: plan.maps.routes.size });
     // The reloads that cannot wait are rare, but their workers need a bound too.

@@ -18,6 +18,8 @@ let floating: string;
 const until = <T>(reason: string, ask: () => Promise<T>) =>
   eventually(reason, ask).catch((error: Error) => Promise.reject(new Error(`${error.message}: ${String(error.cause)}`)));
 const haproxyOf = (host: IsolatedHost): Promise<string> => host.sh("cat /var/lib/mesarch/ingress/proxy/haproxy.pid");
+const readiness = (host: IsolatedHost): Promise<string> => host.sh("curl -sS http://127.0.0.1:8089/readyz");
+const untilReadiness = (host: IsolatedHost, pattern: RegExp) => until(`readiness ${pattern}`, async () => pattern.test(await readiness(host)));
 const hasFloating = async (host: IsolatedHost): Promise<boolean> => (await host.sh("ip address")).includes(`${floating}/`);
 
 /** Sends six POST requests, which must all succeed. Returns the hosts of the instances that responded. */
@@ -64,6 +66,16 @@ test("an agent's host gets an ingress with a token, and both ingresses reach all
   for (const { address } of [h1, h2]) await until("both instances", async () => (await respondents(address)) === "h1,h2");
 });
 
+test("an ingress is not ready while its host has no route to any instance", async (t) => {
+  const rule = "prohibit to 0.0.0.0/0 ipproto 6 dport 31000-32000 pref 1";
+  // The rule for the host's own addresses must come after the new one.
+  await h2.sh(`ip rule add pref 2 table local && ip rule del pref 0 && ip rule add ${rule}`);
+  await untilReadiness(h2, /^not ready: no instance can be reached/);
+  t.is(await readiness(h1), "ok");
+  await h2.sh(`ip rule del ${rule}`);
+  await untilReadiness(h2, /^ok$/);
+});
+
 test("HAProxy serves while all daemons are stopped, and is adopted again", async (t) => {
   const before = await haproxyOf(h2);
   for (const host of [h1, h2]) await host.sh("mesarch host stop");
@@ -90,10 +102,24 @@ test("the manual's floating address leaves a host whose HAProxy has stopped", as
 test("without a master, an ingress starts from its saved table, and no new request fails when an instance's host loses power", async (t) => {
   await h2.sh("mesarch host start ingress");
   t.is(await respondents(h2.address), "h1,h2");
+  await untilReadiness(h2, /^ok$/);
   await h1.cutPower();
   t.is(await respondents(h2.address), "h2");
   await until("the address on h2", () => hasFloating(h2));
   t.is(await until("a response", () => respondents(floating)), "h2");
+});
+
+test("the ingress of a removed host is not ready, also after a restart without masters", async (t) => {
+  await h1.boot();
+  await h1.provide("haproxy", "curl");
+  await h1.sh("mesarch host start");
+  await until("the removal", () => h1.sh("mesarch agent gone h2 --yes"));
+  await untilReadiness(h2, /^not ready: the agent of this host was removed/);
+  await untilReadiness(h1, /^ok$/);
+  await h1.sh("mesarch host stop");
+  await h2.sh("mesarch host stop --disable ingress && mesarch host start ingress");
+  await untilReadiness(h2, /^not ready: the agent of this host was removed/);
+  t.is(await readiness(h1), "ok");
 });
 
 test("an agent's host removes its ingress with its keys, and may repeat that", async (t) => {

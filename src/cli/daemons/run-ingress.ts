@@ -4,6 +4,7 @@ import { hostPort } from "../../core/model/host-port.ts";
 import { serveIngress } from "../../ingress/daemon.ts";
 import { openDirectory } from "../../ingress/directory.ts";
 import { findHaproxy } from "../../ingress/haproxy/program.ts";
+import { HostWatcher } from "../../ingress/host-facts.ts";
 import { Ingress } from "../../ingress/ingress.ts";
 import { ApiClient } from "../../sdk/delegation/api-client.ts";
 import { OperatorClient } from "../../sdk/operator/operator.ts";
@@ -11,6 +12,7 @@ import { createLogger } from "../../telemetry/logs/logger.ts";
 import { serveMetrics } from "../../telemetry/metrics/prometheus-server.ts";
 import { startTelemetry } from "../../telemetry/start.ts";
 import { Scope } from "../../util/async/scope.ts";
+import { ownAddresses } from "../../util/net/own-address.ts";
 import type { IngressConfig } from "../config/ingress-options.ts";
 import type { DaemonSignals } from "../io.ts";
 import { version } from "../version.ts";
@@ -51,7 +53,9 @@ export async function runIngress(config: IngressConfig, { signal, onHangup }: Da
   background.run(async (ended) => {
     while (!ended.aborted) await address.nextChange(ended);
   });
+  const ownHosts = (): string[] => [...ownAddresses(), address.current, name];
+  const host = await HostWatcher.open({ directory, operator, ownHosts, now: () => performance.now() });
   notifyReady();
-  await serveIngress(ingress, new ApiClient({ name: "services", operator, identity }), telemetry, signal);
+  await serveIngress(ingress, host, new ApiClient({ name: "services", operator, identity }), telemetry, signal);
   log.info(`HAProxy keeps serving. To stop it, run: mesarch ingress stop --state-dir ${directory}`);
 }

@@ -9,8 +9,10 @@ export const CONFIG_FILE = `${CONFIG_DIRECTORY}/haproxy.cfg`;
 export const CERTIFICATE_LIST = `${CONFIG_DIRECTORY}/certificates.list`;
 export const FRONTEND_PREFIX = "port-";
 export const SUCCESSOR = "successor";
-/** This map gets the key `last` in a worker that stops without a successor. */
+/** This map has the key `readiness`, and gets the key `last` in a worker that stops without a successor. */
 export const FLAGS_FILE = `${CONFIG_DIRECTORY}/flags.map`;
+/** Any other value of `readiness` is the reason why the ingress is not ready. */
+export const READY = "ok";
 
 /** With the default connect timeout, the attempts last longer than the cluster takes to notice a silent host. */
 const RETRIES = 20;
@@ -24,10 +26,10 @@ export const certificateFile = (host: string): string => `${CONFIG_DIRECTORY}/${
 export const certificateEntry = (host: string): string => `${certificateFile(host)} ${host}`;
 
 /** Yields paths with their contents. `hasTable` is false until the ingress has received its first routing table. */
-export function* configFiles(plan: Plan, settings: IngressSettings, hasTable: boolean): Generator<[string, string]> {
+export function* configFiles(plan: Plan, settings: IngressSettings, hasTable: boolean, readiness: string): Generator<[string, string]> {
   for (const name of MAPS) yield [mapFile(name), lines(Array.from(plan.maps[name], ([key, value]) => `${key} ${value}`))];
   for (const [host, pem] of plan.certificates) yield [certificateFile(host), `${pem}\n`];
-  yield [FLAGS_FILE, ""];
+  yield [FLAGS_FILE, `readiness ${readiness}\n`];
   yield [CERTIFICATE_LIST, lines(Array.from(plan.certificates.keys(), certificateEntry))];
   yield [CONFIG_FILE, lines([preamble(settings), ...ownFrontends(plan, settings, hasTable), successor(settings), ...pools(plan, settings)])];
 }
@@ -80,19 +82,21 @@ function* ownFrontends({ ports }: Plan, settings: IngressSettings, hasTable: boo
   if (ports.has(httpPort)) yield* [frontend(httpPort, settings), ...logging, ...forwardingRules("http", settings), routingRules(settings)];
   if (ports.has(httpsPort)) yield* [frontend(httpsPort, settings, tls), ...logging, ...forwardingRules("https", settings), routingRules(settings)];
   if (!ports.has(healthPort)) return;
-  let readiness = respond(200, "ok");
-  if (!hasTable) readiness = respond(503, "not ready: no routing table has been received");
-  if (!ownPorts(settings).every((port) => ports.has(port))) readiness = respond(503, "not ready: the HTTP or HTTPS port is unavailable");
+  let reason = `str(readiness),map_str(${FLAGS_FILE})`;
+  if (!hasTable) reason = "str(no routing table has been received)";
+  if (!ownPorts(settings).every((port) => ports.has(port))) reason = "str(the HTTP or HTTPS port is unavailable)";
   yield `${frontend(healthPort, settings)}
   no log
   option httpclose
   ${respond(200, "ok")} if { path /livez }
-  ${readiness} if { path /readyz }
+  http-request set-var(txn.reason) '${reason}'
+  ${respond(200, "ok")} if { path /readyz } { var(txn.reason) -m str ${READY} }
+  ${respond(503, "not ready: %[var(txn.reason)]", "lf-string")} if { path /readyz }
   ${respond(404, "this port has only /livez and /readyz")}`;
 }
 
-function respond(status: number, text: string): string {
-  return `http-request return status ${status} content-type text/plain string "${text}\\n" hdr cache-control no-store`;
+function respond(status: number, text: string, format = "string"): string {
+  return `http-request return status ${status} content-type text/plain ${format} "${text}\\n" hdr cache-control no-store`;
 }
 
 function forwardingRules(scheme: string, { trustedProxies }: IngressSettings): string[] {

@@ -10,6 +10,7 @@ import { systemClock } from "../../util/async/clock.ts";
 import { inTurns } from "../../util/async/in-turns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Command } from "./commands.ts";
+import { FLAGS_FILE } from "./config.ts";
 
 export const MASTER_SOCKET = "master.sock";
 
@@ -54,6 +55,15 @@ export class Control {
     if ((payload?.length ?? 0) > MAX_PAYLOAD_BYTES) throw new MesarchError("refused", `the payload of "${line}" is too large`);
     const response = await this.#send(`${CURRENT_WORKER} ${line}${payload === undefined ? "" : ` <<\n${payload}\n`}`);
     if (!success.test(response)) throw new MesarchError("refused", `HAProxy refused "${line}": ${response.slice(0, 300)}`);
+  }
+
+  /** Returns undefined for a worker of an earlier release. */
+  async readiness(): Promise<string | undefined> {
+    return /^\S+ readiness (.+)$/m.exec(await this.#send(`${CURRENT_WORKER} show map ${FLAGS_FILE}`))?.[1];
+  }
+
+  setReadiness(value: string): Promise<void> {
+    return this.run({ line: `set map ${FLAGS_FILE} readiness ${value.replaceAll(" ", "\\ ")}` });
   }
 
   /** The master drops the connection as it reloads, so only `processes` shows the result. */

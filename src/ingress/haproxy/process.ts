@@ -5,6 +5,7 @@
  *     ├── haproxy-config/    the files of the latest reload. They are rewritten before each start, so a crash cannot damage them
  *     ├── haproxy.pid        the master's id, written before the program starts
  *     ├── haproxy.log        its messages since the latest reload, up to 1 MiB. haproxy.log.1 has the previous ones
+ *     ├── host.json          this host's agent, and whether it was removed
  *     ├── program.json       identifies the program and libraries of the latest reload
  *     ├── *.sock
  *     ├── lock               held by the daemon

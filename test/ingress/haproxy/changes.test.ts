@@ -9,6 +9,7 @@ import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { openDirectory, stopHaproxy } from "../../../src/ingress/directory.ts";
 import { RETRY_MS } from "../../../src/ingress/ingress.ts";
 import { MIN_SPARE_SLOTS } from "../../../src/ingress/plan.ts";
+import { NOT_READY } from "../../../src/ingress/readiness.ts";
 import { DELETE_AFTER_MS } from "../../../src/ingress/worker.ts";
 import { acceptsConnections } from "../../../src/util/net/ports.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -289,4 +290,27 @@ test("HAProxy's log is rotated when it is large, without a reload", async (t) =>
   t.true(statSync(log).size < 10_000);
   t.true(statSync(`${log}.1`).size >= 2_000_000);
   t.is(await rig.worker(), worker);
+});
+
+test("/readyz gives the reason, which changes without a reload, and survives reloads and a restart of the daemon", async (t) => {
+  const rig = await openRig(t, { staysUnchecked: true });
+  async function expect(status, body) {
+    t.like(await rig.request("any/readyz", { port: rig.options.healthPort }), { status, body });
+  }
+  await expect(503, "not ready: no routing table has been received\n");
+  await rig.apply({});
+  await expect(503, `not ready: ${NOT_READY.unchecked}\n`);
+  const worker = await rig.worker();
+  for (const reason of Object.values(NOT_READY)) {
+    await rig.ingress.setReadiness(reason);
+    await expect(503, `not ready: ${reason}\n`);
+  }
+  t.is(await rig.worker(), worker);
+  for (const reason of [NOT_READY.removed, undefined]) {
+    await rig.startDaemon();
+    await rig.ingress.setReadiness(reason);
+    await rig.startDaemon();
+    await rig.apply({});
+    await (reason === undefined ? expect(200, "ok\n") : expect(503, `not ready: ${reason}\n`));
+  }
 });

@@ -59,6 +59,7 @@ export async function openRig(t, settings = {}) {
 
     async startDaemon() {
       rig.ingress = await Ingress.start(options);
+      if (!settings.staysUnchecked) await rig.ingress.setReadiness(undefined);
     },
 
     apply(services, certificates = {}, challenges = {}) {

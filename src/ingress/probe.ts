@@ -1,0 +1,26 @@
+/** Tests the network path to an instance with a TCP connection, on which it sends nothing. */
+import { once } from "node:events";
+import { connect } from "node:net";
+import type { HostPort } from "../core/model/host-port.ts";
+import { withDeadline } from "../util/async/abort.ts";
+
+/** A refused connection counts as "reached", because the path works. "blocked" means that the network has reported an error. */
+export type ProbeResult = "reached" | "silent" | "blocked";
+
+/** It leaves time for one retransmission. */
+const TIMEOUT_MS = 1_500;
+
+export async function probe({ host, port }: HostPort): Promise<ProbeResult> {
+  using deadline = withDeadline(undefined, TIMEOUT_MS);
+  const socket = connect({ host, port });
+  try {
+    await once(socket, "connect", { signal: deadline.signal });
+    return "reached";
+  } catch (error) {
+    if (deadline.signal.aborted) return "silent";
+    const { code } = error as NodeJS.ErrnoException;
+    return code === "ECONNREFUSED" || code === "ECONNRESET" ? "reached" : "blocked";
+  } finally {
+    socket.destroy();
+  }
+}
