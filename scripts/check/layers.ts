@@ -137,7 +137,7 @@ export const layers: readonly Layer[] = [
   // The bundled frameworks reach the cluster only through the SDK's entry point (see layer-rules.ts): what they lack there, users lack too.
   { path: "frameworks/common", imports: FRAMEWORK },
   { path: "frameworks/routing", imports: [...FRAMEWORK, "frameworks/common"] },
-  { path: "frameworks/services", imports: [...FRAMEWORK, "frameworks/common", "frameworks/routing"] },
+  { path: "frameworks/services", imports: [...FRAMEWORK, "util/net", "frameworks/common", "frameworks/routing"] },
   { path: "frameworks/cron", imports: [...FRAMEWORK, "frameworks/common"] },
   {
     path: "ingress",

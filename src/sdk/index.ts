@@ -118,3 +118,4 @@ export { decodeTextFile } from "../util/base/decode-text-file.ts";
 export { sameContent } from "../util/base/same-content.ts";
 export { nearest as nearestName } from "../util/base/suggest.ts";
 export { type ProbeResponse, probeResponse, type Readiness, type ReadinessCheck } from "../core/model/readiness.ts";
+export type { HostAccessView } from "../wire/gen/mesarch/v1/network.ts";

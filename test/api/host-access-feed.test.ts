@@ -30,12 +30,12 @@ test("19.6 connected agents get each change, with the hosts of the masters", (t)
   t.deepEqual([...state.received.values()], ["10.0.0.1 10.0.0.5", ""]);
 });
 
-test("19.6 a large list is sent in turns, and the changes meanwhile are sent together", async (t) => {
+test("19.6 a large list is sent in turns, and the changes meanwhile are sent together", (t) => {
   const { clock, state, change } = feedOf(100);
   change("a".repeat(64 * 1024));
   t.is(state.messages, 108);
   for (const sources of ["b", "c", "d"]) change(sources);
-  await clock.advance(1_000);
+  clock.advance(1_000);
   t.is(state.messages, 300);
   t.deepEqual(new Set(state.received.values()), new Set(["d 10.0.0.5"]));
 });

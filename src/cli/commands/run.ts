@@ -74,6 +74,7 @@ export const define: Define = (command, io) => {
     .option("--volume <SOURCE:TARGET[:ro]>", "mount a host file or directory into the task; a relative SOURCE is resolved in the task's working directory; may be repeated", repeatable)
     .option("--persistent-volume <ID[:PATH][:ro]>", "use a volume of --role, and run on its agent; PATH is relative to the working directory, or absolute in a container; may be repeated", repeatable)
     .option("--publish <[HOST:]CONTAINER[/udp]>", "publish a container port on a host port, by default any free one; may be repeated", repeatable)
+    .option("--public", "let every source reach the ports of --port and --publish, also if the cluster restricts access to its own hosts")
     .option("--network <name>", "connect the task to this network, with its own IP address; default: the host's network, or bridge with --publish")
     .option("--constraint <field:OP:value>", "run only on agents with this attribute, for example rack:EQUALS:r1; operators: EQUALS, LIKE, UNLIKE, IS; may be repeated", repeatable)
     .option("-t, --tty", "allocate a terminal for the task; connect to it with mesarch task attach")
@@ -98,6 +99,7 @@ interface RunFlags {
   readonly env?: string[];
   readonly secret?: string[];
   readonly port?: string[];
+  readonly public?: boolean;
   readonly healthCmd?: string;
   readonly uri?: string[];
   readonly image?: string;
@@ -130,7 +132,7 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
   const revocable = revocableCpus ? (["cpus"] as const) : [];
   const taskOptions = { name, cpus, mem, disk, gpus, priority, revocable, ...(words.length > 0 && { command: words.length === 1 ? words[0]! : words }), env, container: containerOptions(flags, volumes.mounts), uris: flags.uri ?? [], tty: flags.tty ?? false };
   const ports = parsePorts(flags.port ?? [], flags.publish ?? []);
-  const extras: TaskExtras = { ports, secrets: await readSecrets(flags.secret ?? [], io), cpuLimit, health: { ...config, healthCmd: flags.healthCmd }, isDetached: flags.detach === true };
+  const extras: TaskExtras = { ports, secrets: await readSecrets(flags.secret ?? [], io), cpuLimit, health: { ...config, healthCmd: flags.healthCmd }, isDetached: flags.detach === true, isPublic: flags.public === true };
   checkExtras(taskOptions, extras);
   // Rejects malformed options before a framework is created.
   buildTask(taskOptions, extras, ports.map(({ port }) => port));

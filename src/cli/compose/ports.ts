@@ -13,6 +13,8 @@ export interface ComposePort {
   /** Empty for all addresses. */
   readonly hostIp: string;
   readonly protocol: string;
+  /** `x-mesarch.public`: the hosts of the instances publish it themselves, instead of the ingress. */
+  readonly isPublic?: boolean;
 }
 
 export function readPort(field: Field, report: Report): ComposePort {
@@ -24,10 +26,16 @@ export function readPort(field: Field, report: Report): ComposePort {
 
 function readLongSyntax(keys: Keys): ComposePort {
   keys.ignore("name", "app_protocol");
-  if (keys.get("mode")?.oneOf(["host", "ingress"]) === "host")
-    keys.withoutEffect("mode", "Only the ingress publishes ports; or use network_mode: host.");
+  const isPublic = keys.object("x-mesarch", (extension) => extension.flag("public")) === true;
+  if (keys.get("mode")?.oneOf(["host", "ingress"]) === "host" && !isPublic)
+    keys.withoutEffect("mode", "To publish it on the hosts of the instances, add x-mesarch: { public: true } to this entry.");
   const [published, hostIp, protocol] = ["published", "host_ip", "protocol"].map((key) => keys.get(key)?.string());
-  return portOf(keys.self, keys.require("target").string(), published, hostIp, protocol);
+  const port = portOf(keys.self, keys.require("target").string(), published, hostIp, protocol);
+  if (!isPublic) return port;
+  if (port.hostIp !== "" || port.count > 1 || port.protocol === "sctp") {
+    keys.self.refuse("cannot be public", "Make it a single TCP or UDP port without host_ip, or remove x-mesarch.public.");
+  }
+  return { ...port, isPublic };
 }
 
 function portOf(field: Field, targets: string, published: string = "", address: string = "", protocol: string = "tcp"): ComposePort {

@@ -17,9 +17,11 @@ const TAKEN_PORTS: Readonly<Record<number, string>> = { 22: "SSH", 5050: "the ma
 const TAKEN_PORT_OFFSET = 10_000;
 
 /** Sets the routes, and returns the ports to declare. */
-export function readPorts(draft: Draft): Pick<Port, "containerPort">[] {
+export function readPorts(draft: Draft): Partial<Port>[] {
   const { keys, project } = draft;
-  const ports = keys.list("ports", (entry) => readPort(entry, project.report));
+  const all = keys.list("ports", (entry) => readPort(entry, project.report));
+  const ports = all.filter(({ isPublic }) => isPublic !== true);
+  const direct = all.filter(({ isPublic }) => isPublic === true);
   const exposed = keys.list("expose", (entry) => readPort(entry, project.report));
   const explicit = fieldAt(keys.self, "x-mesarch.routes");
   // Even an empty list keeps labels from publishing anything.
@@ -28,9 +30,10 @@ export function readPorts(draft: Draft): Pick<Port, "containerPort">[] {
     if (explicit?.isEmpty === false)
       project.report.refuse(explicit, "a release step or a service with the network_mode host or none cannot have routes", "Remove them.");
     if (draft.network === "host") draft.notes.push("public: every port that it opens, on its host's addresses (network_mode: host)");
+    else for (const { field } of direct) project.report.refuse(field, "cannot be public in a release step or without a network", "Remove it.");
     return [];
   }
-  const numbers = [...new Set([...ports, ...exposed].flatMap(({ target, protocol }) => (protocol === "tcp" ? [target] : [])))].slice(0, limits.ports);
+  const numbers = [...new Set([...all, ...exposed].flatMap(({ target, protocol }) => (protocol === "tcp" ? [target] : [])))].slice(0, limits.ports);
   const wanted =
     explicit === undefined ? publishedRoutes(draft, ports) : (project.report.attempt(() => explicitRoutes(explicit, numbers, ports)) ?? []);
   const routes = [...new Map(wanted.map((route) => [routeKey(route), route])).values()];
@@ -42,7 +45,18 @@ export function readPorts(draft: Draft): Pick<Port, "containerPort">[] {
     const reason = obstacleOf(port) ?? (explicit === undefined ? "add --publish or x-mesarch.routes to publish it" : "x-mesarch.routes omits it");
     draft.notes.push(`private: port ${target}${count > 1 ? `-${target + count - 1}` : ""}${protocol === "tcp" ? "" : `/${protocol}`} (${reason})`);
   }
-  return numbers.map((containerPort) => ({ containerPort }));
+  const mappings = direct.map((port) => publicMapping(draft, port));
+  const tcpMappings = numbers.flatMap((containerPort): Partial<Port>[] => {
+    const own = mappings.filter((mapping) => mapping.containerPort === containerPort && mapping.protocol === "tcp");
+    return own.length > 0 ? own : [{ containerPort }];
+  });
+  return [...tcpMappings, ...mappings.filter(({ protocol }) => protocol === "udp")];
+}
+
+function publicMapping({ notes }: Draft, { target, published = 0, protocol }: ComposePort): Partial<Port> {
+  const hostPort = published === 0 ? "a free port" : `port ${published}`;
+  notes.push(`public: port ${target}${protocol === "tcp" ? "" : "/udp"}, on ${hostPort} of each instance's host`);
+  return { containerPort: target, hostPort: published, protocol: protocol === "udp" ? "udp" : "tcp", public: true };
 }
 
 /** Returns the reason why `--publish` leaves the port private. */

@@ -3,6 +3,7 @@ import { hostOf, isAnyAddress } from "../../core/model/host-port.ts";
 import { checkHost, checkName } from "./addresses.ts";
 import { checkCloud, cloudOptions } from "./cloud-options.ts";
 import { choice, duration, fromHome, list, onOff, path, text, type Values } from "./declare.ts";
+import { allowedError } from "../../core/model/host-access.ts";
 import { rangeError } from "../../core/model/cluster-network.ts";
 
 const OPTIONAL_DAEMONS = ["agent", "services", "cron", "ingress"];
@@ -48,6 +49,10 @@ export const firstHostOptions = {
     check: (range) => (range === "none" ? undefined : rangeError(range)),
     placeholder: "cidr",
   }),
+  restrictAccess: choice(["on", "off"], {
+    doc: "Let only the cluster's hosts reach the private ports of tasks and the DNS of services; default: on for a new cluster",
+  }),
+  allow: list({ doc: "Addresses or CIDR ranges that may reach them too; replaces the cluster's list", check: allowedError, placeholder: "sources" }),
   snapshot: path({ doc: "Recreate the cluster from this file of mesarch snapshot save, after all masters' hosts were lost" }),
   authorityKey: path({ doc: "With --snapshot: a copy of that cluster's /etc/mesarch/authority.key" }),
 };
@@ -76,6 +81,7 @@ export type FirstHostConfig = Values<typeof firstHostOptions>;
 export type JoinConfig = Values<typeof joinOptions>;
 
 export function checkFirstHost({ snapshot, authorityKey, ...config }: FirstHostConfig): string[] {
+  if (config.restrictAccess === "off" && config.allow !== undefined) return ["allow cannot be used with restrict-access off"];
   return (snapshot === undefined) === (authorityKey === undefined) ? checkCloud(config) : ["snapshot and authority-key must be set together"];
 }
 

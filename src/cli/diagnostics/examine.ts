@@ -6,6 +6,7 @@ import type { Client } from "../client.ts";
 import { list, type Values } from "../config/declare.ts";
 import type { MasterConfig } from "../config/master-options.ts";
 import { etcdAccess } from "../daemons/etcd-access.ts";
+import { examineAccess } from "./access-checks.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import { type ClusterFacts, readClusterFacts } from "./cluster-facts.ts";
 import { readDaemonFlags } from "./daemon-flags.ts";
@@ -48,12 +49,13 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   const facts = cluster instanceof Error ? undefined : cluster;
   const isolation = checkTenantIsolation(await readDaemonFlags(client.operator, facts, daemons));
   const network = await examineNetwork(client.operator, facts);
+  const access = await examineAccess(client.operator, facts);
   const now = Date.now();
   return {
     sections: {
       host: [...daemons.findings, ...checkHost(host, now), ...(await checkServiceNames(daemons.agent))],
       etcd,
-      cluster: [...(cluster instanceof Error ? [clusterFailure(cluster)] : checkCluster(cluster, now)), ...network, ...isolation],
+      cluster: [...(cluster instanceof Error ? [clusterFailure(cluster)] : checkCluster(cluster, now)), ...network, ...access, ...isolation],
     },
     daemons,
     cluster: facts,

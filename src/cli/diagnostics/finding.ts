@@ -22,6 +22,7 @@ export type Check =
   | "masters"
   | "agents"
   | "network"
+  | "private-ports"
   | "tenant-users"
   | "master-keys"
   | "clocks"
@@ -42,7 +43,7 @@ export const failure = (check: Check, message: string, remedy: string): Finding 
 export const skipped = (check: Check, message: string, remedy: string): Finding => ({ check, status: "skipped", message, remedy });
 
 /** A host that passed with release e87e5cc9 must still pass without the optional programs and settings that these checks warn about. */
-const OPTIONAL_CHECKS: readonly Check[] = ["service-names", "host-resolver", "network", "backups", "etcd-upgrade"];
+const OPTIONAL_CHECKS: readonly Check[] = ["service-names", "host-resolver", "network", "private-ports", "backups", "etcd-upgrade"];
 
 export function affectsExitCode({ check, status }: Finding): boolean {
   return status === "failure" || (status === "warning" && !OPTIONAL_CHECKS.includes(check));

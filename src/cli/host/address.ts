@@ -1,15 +1,28 @@
 /** Finds the facts from which setup and join choose a host's address. */
 import { isIp, isLoopback } from "../../core/model/host-port.ts";
 import { MesarchError } from "../../util/base/errors.ts";
-import { currentAddress, firstSource, hasAddress, isNeighbourAddress, otherAddresses, primaryAddress } from "../../util/net/host-address.ts";
+import {
+  currentAddress,
+  firstSource,
+  hasAddress,
+  interfaceAddresses,
+  isNeighbourAddress,
+  otherAddresses,
+  primaryAddress,
+} from "../../util/net/host-address.ts";
 import type { Host, HostContext } from "./host.ts";
 import { agentMasters } from "./ingress.ts";
+import { preferPrivate, publicAddressNote } from "./private-address.ts";
 import type { HostFacts, HostRecord } from "./record.ts";
 import { waitForMasters } from "./wait-for-masters.ts";
 
 /** A joining host waits for a route, because a master's name may not resolve until its host has started. */
-export async function detectAddress(masters: readonly string[], context: HostContext): Promise<string> {
-  if (masters.length === 0) return primaryAddress();
+export async function detectAddress(masters: readonly string[], context: HostContext, recorded?: string): Promise<string> {
+  if (masters.length === 0) {
+    const primary = await primaryAddress();
+    // A host that was set up with its public address keeps it.
+    return primary === recorded ? primary : preferPrivate(primary, interfaceAddresses());
+  }
   return waitForMasters(context, async () => {
     const source = await firstSource(masters);
     if (source === undefined) throw new MesarchError("unavailable", `this host cannot resolve ${masters.join(", ")}, or has no route there`);
@@ -43,6 +56,7 @@ export function addressNote({ address, isAddressGiven }: HostRecord, before: Hos
   if (isIp(address) && !hasAddress(address))
     return `warning: no interface of this host has ${address}. Unless NAT forwards it here, set --address to another one, or to auto`;
   const others = isAddressGiven === false && address !== before?.address ? otherAddresses(address) : [];
-  if (others.length === 0) return undefined;
-  return `Using the address ${address}. This host also has ${others.join(", ")}; to use one of those, set --address.`;
+  const choice = `Using the address ${address}. This host also has ${others.join(", ")}; to use one of those, set --address.`;
+  const notes = [others.length === 0 ? undefined : choice, publicAddressNote(address)].filter((note) => note !== undefined);
+  return notes.length === 0 ? undefined : notes.join("\n");
 }

@@ -28,7 +28,7 @@ export function networkStep(host: Host, identity: string, range: string): Step {
       using operator = await adminClient(host, identity);
       const { network } = await host.until("a leader", "master", () => operator.status());
       host.note(`  ${await operator.enableNetwork({ ...network?.settings, range })}`);
-      await host.withRecord({ ...(await readRecord(host.paths)), pendingNetwork: undefined }).writeRecord();
+      await host.withRecord({ ...(await readRecord(host.paths)), pendingNetwork: undefined, pendingAccess: undefined }).writeRecord();
     },
   };
 }

@@ -16,6 +16,7 @@ import { readAuthorityKey } from "../security/master-security.ts";
 import { progressLines } from "../snapshot/progress.ts";
 import { checkRestorable, restoreSnapshot } from "../snapshot/restore.ts";
 import type { Snapshot } from "../snapshot/snapshot-file.ts";
+import { accessChangeFor, type AccessOptions, accessStep } from "./access-step.ts";
 import { MASTER_HOST_AGENT } from "./configs.ts";
 import {
   AGENT_GRANT,
@@ -51,13 +52,20 @@ export interface Backup {
   readonly authorityKey: string;
 }
 
-export async function planSetup(found: Host, admin: Admin, backup: Backup | undefined, networkRange?: string): Promise<Step[]> {
+export async function planSetup(
+  found: Host,
+  admin: Admin,
+  backup: Backup | undefined,
+  networkRange?: string,
+  access: AccessOptions = {},
+): Promise<Step[]> {
   const { paths } = found;
   const isMember = await isBootstrapped(found);
   // An existing cluster keeps its settings, also when it is restored on a new host.
   const isolatesTenants = backup === undefined || backup.snapshot.meta.authorities?.separatesUsers === true;
   const pendingNetwork = await networkRangeFor(found, networkRange, !isMember && backup === undefined);
-  const host = found.withRecord({ pendingNetwork, ...(!isMember && { isolatesTenants }) });
+  const pendingAccess = accessChangeFor(access, !isMember && backup === undefined, (await readRecord(paths))?.pendingAccess);
+  const host = found.withRecord({ pendingNetwork, pendingAccess, ...(!isMember && { isolatesTenants }) });
   const present = await readKeys(paths);
   if (isMember && (present === undefined || !hasEtcdData(paths))) {
     throw new MesarchError("conflict", `this host has lost ${present === undefined ? "its keys" : "the data of its etcd member"}`, {
@@ -82,7 +90,7 @@ export async function planSetup(found: Host, admin: Admin, backup: Backup | unde
     keysStep(host, keys),
     etcd,
     ...(backup ? [restoreStep(host, backup.snapshot)] : []),
-    ...masterSteps(host, admin),
+    ...masterSteps(host, admin, undefined, pendingAccess && accessStep(host, admin.identity, pendingAccess)),
     ...network,
   ];
 }
@@ -224,10 +232,12 @@ function restoreStep(host: Host, snapshot: Snapshot): Step {
   };
 }
 
-function masterSteps(host: Host, admin: Admin, etcdPrefix?: string): Step[] {
+/** `access` runs before the daemons that it protects start. */
+function masterSteps(host: Host, admin: Admin, etcdPrefix: string | undefined, access?: Step): Step[] {
   return [
     { title: startTitle(host, "master"), run: () => startMaster(host, etcdPrefix) },
     { title: `Log in as the admin ${admin.name}, with the certificate in ${admin.identity}`, run: () => logIn(host, admin.name, admin.identity) },
+    ...(access === undefined ? [] : [access]),
     ...daemonSteps(host),
     { title: "Wait until the cluster uses this host", run: () => waitUntilReady(host, admin.identity) },
   ];

@@ -36,7 +36,7 @@ export async function prepareHost(role: HostRecord["role"], config: SetupConfig,
   const previousAddress = before && addressState(before);
   const needsAddress = config.address === AUTO_ADDRESS || (config.address === undefined && (previousAddress ?? "outdated") === "outdated");
   const fromCloud = needsAddress || config.cloud !== undefined ? await cloudAddress(config, paths) : undefined;
-  const address = fromCloud ?? (await detectAddress(masters, context));
+  const address = fromCloud ?? (await detectAddress(masters, context, before?.address));
   const init = hasSystemd ? "systemd" : "none";
   const record = decideRecord(request, before, { name: hostName(), address, previousAddress, init, hasEtcdData: hasEtcdData(paths) });
   const note = addressNote(record, before);
@@ -54,7 +54,7 @@ export async function prepareNewEtcd(found: Host, given: string | undefined, io:
   await requireFreePorts(found.withRecord({ daemons: ["etcd", "master"] }));
   if (given === undefined) return found;
   if (given !== AUTO_ADDRESS) return found.withRecord({ address: hostOf(given), isAddressGiven: true });
-  const address = (await cloudAddress({}, found.paths)) ?? (await detectAddress([], found));
+  const address = (await cloudAddress({}, found.paths)) ?? (await detectAddress([], found, found.record.address));
   return found.withRecord({ address, isAddressGiven: false });
 }
 

@@ -19,6 +19,14 @@ export interface HostRecord {
   readonly isolatesTenants?: boolean | undefined;
   /** The range of the cluster network until setup has enabled it, so that an interrupted setup still does. */
   readonly pendingNetwork?: string | undefined;
+  /** Likewise, the change of access to private ports until setup has made it. */
+  readonly pendingAccess?: AccessChange | undefined;
+}
+
+export interface AccessChange {
+  readonly isRestricted: boolean;
+  /** Undefined keeps the cluster's list. */
+  readonly allowed?: readonly string[] | undefined;
 }
 
 /** As the value of `--address`, it discards an address that was given before. */

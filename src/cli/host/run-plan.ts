@@ -31,7 +31,7 @@ export async function runSetup(config: FirstHostConfig, io: Io): Promise<void> {
     authorityKey: await readAuthorityKey(config.authorityKey!),
     snapshot: await readSnapshot(config.snapshot, prefix, progressLines(io.stderr)),
   };
-  if (!(await execute(host, await planSetup(host, admin, backup || undefined, config.networkRange), config, io))) return;
+  if (!(await execute(host, await planSetup(host, admin, backup || undefined, config.networkRange, config), config, io))) return;
   host.note(`\n${await summary(host)}\nKeep a copy of ${host.paths.authorityKey} in a safe place: a restore on a new host needs it.\n`);
   io.stdout.write(await joinCommands(host, admin));
 }

@@ -4,7 +4,14 @@ import { textOfSecret } from "../../core/model/secrets.ts";
 import { commandTask, type CommandTaskOptions } from "../../sdk/tasks/tasks.ts";
 import { DIAGNOSE_LABEL } from "../../core/model/labels.ts";
 import type { HealthCheckOptions } from "../../sdk/tasks/health.ts";
-import { type Environment_Variable, Environment_Variable_Type, Secret_Type, type TaskInfo, Value_Type } from "../../wire/gen/mesos/v1/mesos.ts";
+import {
+  type Environment_Variable,
+  Environment_Variable_Type,
+  Secret_Type,
+  type TaskInfo,
+  DiscoveryInfo_Visibility,
+  Value_Type,
+} from "../../wire/gen/mesos/v1/mesos.ts";
 import { decimal, duration, integer, onOff, text, type Values } from "../config/declare.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { readInput } from "../input-file.ts";
@@ -53,6 +60,8 @@ export interface PortRequest {
 
 export interface TaskExtras {
   readonly ports?: readonly PortRequest[];
+  /** The ports accept every source, also while access is restricted. */
+  readonly isPublic?: boolean;
   readonly secrets?: readonly Environment_Variable[];
   readonly cpuLimit?: number | undefined;
   readonly health?: HealthConfig;
@@ -111,7 +120,8 @@ export async function readSecrets(given: readonly string[], io: Io): Promise<Env
 }
 
 /** Throws `UsageError` for options that contradict each other. */
-export function checkExtras({ cpus = 0, env = {} }: CommandTaskOptions, { ports = [], secrets = [], cpuLimit, health }: TaskExtras): void {
+export function checkExtras({ cpus = 0, env = {} }: CommandTaskOptions, { ports = [], secrets = [], cpuLimit, health, isPublic }: TaskExtras): void {
+  if (isPublic === true && ports.length === 0) throw new UsageError("--public needs a port: add --port or --publish");
   if (cpuLimit !== undefined && cpuLimit < cpus) throw new UsageError(`--cpu-limit ${cpuLimit} is less than --cpus ${cpus}: lower --cpus, too`);
   const names = [...Object.keys(env), ...ports.flatMap(({ variable }) => variable ?? []), ...secrets.map(({ name }) => name)];
   const repeated = names.find((name, i) => names.indexOf(name) < i);
@@ -131,7 +141,7 @@ export function checkExtras({ cpus = 0, env = {} }: CommandTaskOptions, { ports 
 /** `numbers` are the host ports, in the order of `extras.ports`. For a sample of the task, one that is not chosen yet is 0. */
 export function buildTask(
   options: CommandTaskOptions,
-  { ports = [], secrets = [], cpuLimit, health, isDetached = false }: TaskExtras,
+  { ports = [], secrets = [], cpuLimit, health, isDetached = false, isPublic = false }: TaskExtras,
   numbers: readonly number[],
 ): TaskInfo {
   const chosen = ports.map((request, i) => ({ ...request, port: numbers[i] || 1 }));
@@ -148,6 +158,7 @@ export function buildTask(
   task.command!.environment!.variables.push(...secrets);
   // The updates of a detached task are not acknowledged, so a diagnosis would hold back the first health result (7.1).
   if (healthCheck !== undefined && !isDetached) task.labels = { labels: [...(task.labels?.labels ?? []), { key: DIAGNOSE_LABEL, value: "true" }] };
+  if (isPublic) task.discovery = { visibility: DiscoveryInfo_Visibility.EXTERNAL };
   if (cpuLimit !== undefined) task.limits = { cpus: { value: cpuLimit } };
   const range = [...new Set(numbers)].filter((port) => port > 0).map((port) => ({ begin: BigInt(port), end: BigInt(port) }));
   const others = task.resources.filter(({ name }) => name !== "ports");

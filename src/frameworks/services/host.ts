@@ -1,16 +1,19 @@
 /** Runs one instance of the services framework: the common host, with the services' API and a DNS server. */
 import { hostPort } from "../../core/model/host-port.ts";
 import { DNS_SERVER_LABEL } from "../../core/model/service-dns.ts";
-import { ApiClient, MesarchError, OperatorClient } from "../../sdk/index.ts";
+import { ApiClient, MesarchError, OperatorClient, systemClock } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
 import { startIssuer } from "./acme/issuer.ts";
 import { handleRequest } from "./api/api.ts";
+import { AllowedClients } from "./dns/allowed-clients.ts";
 import type { AnswerPage } from "./dns/answer-log.ts";
 import { resolve, type Zones } from "./dns/answers.ts";
 import { Discovery } from "./dns/discovery.ts";
 import { serveDns } from "./dns/server.ts";
 import { type NameEntry, ServiceNames } from "./dns/service-names.ts";
+import { HostAccessFollower } from "./host-access.ts";
+import { liveIngresses } from "./machine/routing/ingresses.ts";
 import { measureServices } from "./metrics.ts";
 import { Services, servicesInfo } from "./services.ts";
 
@@ -21,12 +24,17 @@ export interface ServicesHostOptions {
   readonly volumeRetentionMs: number;
 }
 
+interface CurrentTerm {
+  /** Set while this instance is the active one. */
+  services: Services | undefined;
+}
+
 /** Resolvers give up after a few seconds. */
 const LOOKUP_TIMEOUT_MS = 3_000;
 
 export async function hostServices(options: HostOptions, { port, domains, volumeRetentionMs }: ServicesHostOptions): Promise<void> {
-  const { masters, identity, ip } = options;
-  using operator = new OperatorClient({ masters, identity });
+  const { masters, mastersFile, identity, ip } = options;
+  using operator = new OperatorClient({ masters, mastersFile, identity });
   const active = new ApiClient({ name: servicesInfo.name, operator, identity, timeoutMs: LOOKUP_TIMEOUT_MS });
   const discovery = new Discovery(async (name) => {
     const { body } = await active.call({ path: `/mesarch/v1/discovery/${name}` });
@@ -38,14 +46,25 @@ export async function hostServices(options: HostOptions, { port, domains, volume
   };
   using _copying = port === 0 ? undefined : discovery.copyAnswers(fetchAnswers);
   const zones: Zones = { domains, server: options.advertiseHost, lookUp: (name) => discovery.lookUp(name) };
-  using _dns = port === 0 ? undefined : await serveDns({ ip, port, resolve: (question) => resolve(question, zones) });
-  const framework = servicesFramework(discovery, operator, { port, domains, volumeRetentionMs });
+  const clients = new AllowedClients();
+  const allows = (client: string): boolean => clients.allows(client);
+  using _dns = port === 0 ? undefined : await serveDns({ ip, port, allows, resolve: (question) => resolve(question, zones) });
+  const current: CurrentTerm = { services: undefined };
+  using _access = new HostAccessFollower({
+    operator,
+    clock: systemClock,
+    knownHosts: () => [options.advertiseHost, ...(current.services?.routing.machine.read(liveIngresses) ?? []).map(({ host }) => host)],
+    setSources: (sources) => clients.set(sources),
+    onError: (error) => options.reporting.log.warn("cannot update the list of the cluster's hosts; the last one stays in effect", { error }),
+  });
+  const framework = servicesFramework(discovery, current, operator, { port, domains, volumeRetentionMs });
   const announcement = port === 0 ? undefined : { [DNS_SERVER_LABEL]: [hostPort(options.advertiseHost, port), ...domains].join(" ") };
   await hostFramework({ ...framework, labels: { ...framework.labels, ...announcement } }, options);
 }
 
 function servicesFramework(
   discovery: Discovery,
+  current: CurrentTerm,
   operator: OperatorClient,
   { port: dnsPort, domains, volumeRetentionMs }: ServicesHostOptions,
 ): Framework {
@@ -58,6 +77,8 @@ function servicesFramework(
       const services = await Services.start(term, { log, count, principal, settings: { dnsServer, dnsDomain, volumeRetentionMs } });
       const names = new ServiceNames(services);
       if (!signal.aborted) discovery.names = names;
+      if (!signal.aborted) current.services = services;
+      signal.addEventListener("abort", () => (current.services = undefined), { once: true });
       services.subscribe(({ change }) => {
         if (change === "silence") discovery.invalidate();
       });

@@ -67,7 +67,7 @@ export function otherAddresses(chosen: string): string[] {
     .map(({ address, device }) => `${address} (${device})`);
 }
 
-function interfaceAddresses(): (NetworkInterfaceInfo & { readonly device: string })[] {
+export function interfaceAddresses(): (NetworkInterfaceInfo & { readonly device: string })[] {
   return Object.entries(networkInterfaces()).flatMap(([device, addresses = []]) => addresses.map((each) => ({ ...each, device })));
 }
 

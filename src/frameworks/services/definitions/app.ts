@@ -142,6 +142,8 @@ export interface Port {
   readonly containerPort?: number | undefined;
   /** The port on which load balancers offer the service. 0 is replaced when the definition is applied. */
   readonly servicePort: number;
+  /** The host port accepts every source, also while access is restricted. It is never false, so that older definitions stay equal. */
+  readonly public?: true;
 }
 
 export const HEALTH_PROTOCOLS = ["HTTP", "HTTPS", "TCP", "COMMAND", "MESOS_HTTP", "MESOS_HTTPS", "MESOS_TCP"] as const;

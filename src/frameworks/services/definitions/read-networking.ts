@@ -98,7 +98,9 @@ export function readMappings(field: Field | undefined, isBridge: boolean): Port[
     const hostPort = fields.get("hostPort")?.integer(PORT_RANGE) ?? (isBridge ? 0 : undefined);
     const containerPort = fields.get("containerPort")?.integer(PORT_RANGE) ?? 0;
     if (hostPort === undefined && containerPort === 0) fields.self.refuse("needs a containerPort or a hostPort", "Add one of them.");
-    return { ...readCommon(fields), hostPort, containerPort, servicePort: fields.get("servicePort")?.integer(PORT_RANGE) ?? 0 };
+    const common = readCommon(fields);
+    if (hostPort === undefined && common.public) fields.self.refuse("is public, but has no hostPort", "Add hostPort, or give the port a route.");
+    return { ...common, hostPort, containerPort, servicePort: fields.get("servicePort")?.integer(PORT_RANGE) ?? 0 };
   };
   return checked(
     field,
@@ -106,11 +108,16 @@ export function readMappings(field: Field | undefined, isBridge: boolean): Port[
   );
 }
 
-function readCommon(fields: Fields): Pick<Port, "name" | "protocol" | "labels"> {
+function readCommon(fields: Fields): Pick<Port, "name" | "protocol" | "labels" | "public"> {
   const name = fields.nonEmpty("name");
   if (name && !/^[\w-]{1,63}$/.test(name.string())) name.refuse("is not a valid port name", "Use up to 63 letters, digits, dashes and underscores.");
   const protocol = fields.nonEmpty("protocol")?.oneOf(["tcp", "udp", "udp,tcp", "tcp,udp"]) ?? "tcp";
-  return { name: name?.string(), protocol: protocol === "tcp,udp" ? "udp,tcp" : protocol, labels: readLabels(fields.get("labels")) };
+  return {
+    name: name?.string(),
+    protocol: protocol === "tcp,udp" ? "udp,tcp" : protocol,
+    labels: readLabels(fields.get("labels")),
+    ...(fields.get("public")?.boolean() === true && { public: true }),
+  };
 }
 
 function checked(field: Field, ports: Port[]): Port[] {

@@ -28,11 +28,12 @@ export function writeApp(app: App): Json {
   const { ports, container, ...rest } = { ...app, constraints };
   if (!usesHostNetwork(app)) return { ...rest, container: { ...container, portMappings: ports }, requirePorts: false };
   const requirePorts = ports.some(({ hostPort }) => hostPort !== 0);
-  const definition = ({ name, protocol, labels, hostPort, servicePort }: Port): Json => ({
+  const definition = ({ name, protocol, labels, hostPort, servicePort, public: isPublic }: Port): Json => ({
     port: requirePorts ? hostPort : servicePort,
     name,
     protocol,
     labels,
+    ...(isPublic && { public: true }),
   });
   return { ...rest, container, portDefinitions: ports.map(definition), requirePorts };
 }

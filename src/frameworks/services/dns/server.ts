@@ -10,6 +10,8 @@ export interface DnsServerOptions {
   readonly ip: string;
   readonly port: number;
   readonly resolve: Resolve;
+  /** Other clients get no response. Default: all are allowed. */
+  readonly allows?: (client: string) => boolean;
 }
 
 /** Queries that wait for their answer. Further ones are dropped, and their clients repeat them. */
@@ -20,7 +22,7 @@ const MAX_CONNECTIONS_PER_ADDRESS = 32;
 const CONNECTION_MS = 10_000;
 
 /** Rejects with "conflict" if the port cannot be used. */
-export async function serveDns({ ip, port, resolve }: DnsServerOptions): Promise<Disposable> {
+export async function serveDns({ ip, port, resolve, allows = () => true }: DnsServerOptions): Promise<Disposable> {
   let pending = 0;
   const answer = async (message: Buffer, isTcp: boolean): Promise<Buffer | undefined> => {
     if (pending >= MAX_PENDING || message.length > UDP_BYTES.extended) return undefined;
@@ -33,6 +35,7 @@ export async function serveDns({ ip, port, resolve }: DnsServerOptions): Promise
   const connections = new Set<Socket>();
   // A client may close its side as soon as it has sent its query.
   const tcp = createServer({ allowHalfOpen: true }, (socket) => {
+    if (socket.remoteAddress === undefined || !allows(socket.remoteAddress)) return void socket.destroy();
     const others = connections.values().filter(({ remoteAddress }) => remoteAddress === socket.remoteAddress);
     if (others.toArray().length >= MAX_CONNECTIONS_PER_ADDRESS) return void socket.destroy();
     const timer = setTimeout(() => socket.destroy(), CONNECTION_MS);
@@ -54,7 +57,7 @@ export async function serveDns({ ip, port, resolve }: DnsServerOptions): Promise
     udp = await serveUdp(
       () => addressesOf(ip),
       port,
-      (message) => answer(message, false),
+      async (message, client) => (allows(client) ? answer(message, false) : undefined),
     );
   } catch (cause) {
     close();

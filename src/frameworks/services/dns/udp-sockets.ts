@@ -8,7 +8,7 @@ import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 
 /** Never rejects. Undefined sends no response. */
-export type Respond = (message: Buffer) => Promise<Buffer | undefined>;
+export type Respond = (message: Buffer, client: string) => Promise<Buffer | undefined>;
 
 /** A bridge gets its address when the first container starts. */
 const RESCAN_MS = 2_000;
@@ -29,7 +29,7 @@ export async function serveUdp(addresses: () => readonly string[], port: number,
   };
   const open = async (address: string): Promise<void> => {
     const socket = createSocket(isIP(address) === 6 ? "udp6" : "udp4", (message, from) => {
-      void respond(message).then((response) => {
+      void respond(message, from.address).then((response) => {
         if (response !== undefined && from.port !== 0 && sockets.get(address) === socket) socket.send(response, from.port, from.address, () => {});
       });
     });

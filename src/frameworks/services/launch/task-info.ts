@@ -84,8 +84,14 @@ function limitsOf({ resourceLimits = {} }: App): TaskInfo["limits"] {
 }
 
 function discoveryOf({ app, hostPorts }: Launch): TaskInfo["discovery"] {
-  const ports = app.ports.flatMap(({ name, protocol, labels, containerPort }, index) =>
-    protocol.split(",").map((each) => ({ number: hostPorts[index] ?? containerPort, name, protocol: each, labels: labelsOf(labels) })),
+  const ports = app.ports.flatMap(({ name, protocol, labels, containerPort, public: isPublic }, index) =>
+    protocol.split(",").map((each) => ({
+      number: hostPorts[index] ?? containerPort,
+      name,
+      protocol: each,
+      labels: labelsOf(labels),
+      ...(isPublic && { visibility: DiscoveryInfo_Visibility.EXTERNAL }),
+    })),
   );
   return { visibility: DiscoveryInfo_Visibility.FRAMEWORK, name: taskName(app.id), ports: { ports } };
 }

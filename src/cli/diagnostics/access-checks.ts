@@ -1,0 +1,30 @@
+/** Checks that only the cluster's hosts can reach the private ports of tasks and the DNS of services. */
+import { hostOf, isLoopback } from "../../core/model/host-port.ts";
+import type { HostAccessView } from "../../sdk/index.ts";
+import type { OperatorClient } from "../../sdk/operator/operator.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
+import { failure, type Finding, ok, skipped, warning } from "./finding.ts";
+
+export async function examineAccess(operator: OperatorClient, facts: ClusterFacts | undefined): Promise<Finding[]> {
+  // A cluster on loopback is for development.
+  if (facts === undefined || facts.masters.every(({ address }) => isLoopback(hostOf(address)))) return [];
+  const view = await operator.hostAccess({ allowStale: facts.isStale }).catch((error: Error) => error);
+  return [view instanceof Error ? skipped("private-ports", view.message, "Run this command again.") : checkAccess(view)];
+}
+
+/** `view` is undefined if the leader is of a release without this setting. */
+export function checkAccess(view: HostAccessView | undefined): Finding {
+  if (view?.isRestricted !== true) {
+    const first = view === undefined ? "Upgrade all hosts, then run" : "Run";
+    return warning(
+      "private-ports",
+      "anyone who can reach a host can look up all services and connect to the ports of their tasks",
+      `${first} mesarch network restrict, with --allow for load balancers and other clients outside the cluster. See docs/private-ports.md.`,
+    );
+  }
+  if (view.omittedHosts > 0) {
+    const message = `${view.omittedHosts} hosts cannot reach private ports, because the cluster has too many to list each one`;
+    return failure("private-ports", message, "Allow the IPv4 ranges of the hosts: mesarch network restrict --allow CIDR");
+  }
+  return ok("private-ports", `access is restricted to ${["the cluster's hosts", ...view.allowed].join(", ")}`);
+}

@@ -1,0 +1,43 @@
+/** Prefers a private address for a new cluster, and explains what a public one exposes. */
+import { contains, parseAddress, parseRange } from "../../core/model/cluster-network.ts";
+import { ipVersion } from "../../core/model/ip-address.ts";
+
+export interface DeviceAddress {
+  readonly device: string;
+  readonly address: string;
+}
+
+const PRIVATE_RANGES = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10"];
+const LOCAL_RANGES = ["127.0.0.0/8", "169.254.0.0/16"];
+/** The networks of containers and virtual machines, which other hosts cannot reach, and VPNs, which may be down when the host boots. */
+const UNSUITABLE_DEVICE =
+  /^(?:lo$|mesarch|docker|br-|veth|virbr|lx[cd]|incus|podman|cni|flannel|cali|cilium|kube|vbox|vmnet|dummy|tun|tap|tailscale|zt)/;
+
+function isIn(ranges: readonly string[], address: string): boolean {
+  const number = parseAddress(address);
+  return number !== undefined && ranges.some((range) => contains(parseRange(range)!, number));
+}
+
+function isPublic(address: string): boolean {
+  // Public IPv6 addresses are in 2000::/3.
+  if (ipVersion(address) === 6) return /^[23][\da-f]{3}:/i.test(address);
+  return ipVersion(address) === 4 && !isIn([...PRIVATE_RANGES, ...LOCAL_RANGES], address);
+}
+
+/** Returns `primary` unless it is public and the host has a private IPv4 address. */
+export function preferPrivate(primary: string, all: readonly DeviceAddress[]): string {
+  if (!isPublic(primary)) return primary;
+  const candidates = all.filter(({ device, address }) => isIn(PRIVATE_RANGES, address) && !UNSUITABLE_DEVICE.test(device));
+  // A second address on the public device may serve only the provider's floating IPs.
+  const publicDevice = all.find(({ address }) => address === primary)?.device;
+  return (candidates.find(({ device }) => device !== publicDevice) ?? candidates[0])?.address ?? primary;
+}
+
+export function publicAddressNote(address: string): string | undefined {
+  if (!isPublic(address)) return undefined;
+  return `warning: ${address} is a public address. Unless a firewall blocks them, anyone can reach:
+  - the ports of this host's daemons, which require credentials, and those of its ingress
+  - public ports of tasks, and any port that a task on the host's network opens without declaring it
+  - all ports of tasks (31000-32000) and the DNS of services (8053), if the cluster does not restrict access
+  Traffic between containers on different hosts is not encrypted. Prefer a private network, with --address. See docs/private-ports.md.`;
+}
