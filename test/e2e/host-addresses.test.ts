@@ -45,13 +45,16 @@ test.before(async () => {
 
 test.after.always(() => end?.());
 
-step("setup takes the address of the default route, or that in the cloud's metadata, and names the others", async (t) => {
+step("setup takes a private address, preferably that of the default route, or that in the cloud's metadata, and names the others", async (t) => {
   await h1.provide("ip");
   await h1.sh("ip link add name v0 up type veth peer name v1; ip link set v1 up; ip address add 192.0.2.1/24 dev v0");
   await h1.sh("ip route add default via 192.0.2.254");
+  t.regex(await h1.sh("mesarch setup --dry-run"), new RegExp(`as h1 at ${h1.address} `));
+  t.regex((await h1.run("mesarch setup --dry-run --address 192.0.2.1")).err, /192.0.2.1 is a public address/);
+  await h1.sh("ip address add 192.168.9.1/24 dev v0; ip route replace default via 192.168.9.254");
   const { out, err } = await h1.run("mesarch setup --dry-run");
-  t.regex(out, /as h1 at 192.0.2.1 /);
-  t.true(err.includes(`also has ${h1.address} (net0)`), err);
+  t.regex(out, /as h1 at 192.168.9.1 /);
+  t.true(err.includes(`${h1.address} (net0)`), err);
 
   const url = await h1.load(import.meta.resolve("../support/cloud-metadata.ts")).serveMetadata("aws", { "local-ipv4": h1.address });
   const plan = await h1.sh(`mesarch setup --dry-run --cloud aws --cloud-metadata-url ${url}`);
@@ -59,8 +62,21 @@ step("setup takes the address of the default route, or that in the cloud's metad
   await h1.sh("ip link delete v0");
 });
 
+step("19.6 after setup, DNS answers another host only while it is allowed", async (t) => {
+  token = (await h1.sh("mesarch setup --without cron,ingress")).split(" ").at(-1)!;
+  const script = `const resolver = new dns.Resolver({ timeout: 1000, tries: 1 }); resolver.setServers(["${h1.address}:8053"]);
+    resolver.resolve4("none.marathon.mesos", (error) => console.log(error.code))`;
+  const ask = (host: IsolatedHost): Promise<string> => host.sh(`node -e '${script}'`);
+  await eventually("the local response", async () => (await ask(h1)) === "ENOTFOUND");
+  t.is(await ask(h2), "ETIMEOUT");
+  await h1.sh(`mesarch network restrict --allow ${h2.address}`);
+  await eventually("the response", async () => (await ask(h2)) === "ENOTFOUND");
+  await h1.sh("mesarch network restrict --allow none");
+  await eventually("the restriction", async () => (await ask(h2)) === "ETIMEOUT");
+});
+
 step("join waits for the master until its timeout", async (t) => {
-  token = (await h1.sh("mesarch setup --without cron,ingress; mesarch host stop master")).split(" ").at(-1)!;
+  await h1.sh("mesarch host stop master");
   t.like(await h2.run(`mesarch join ${h1.address} --token ${token} --timeout 1s`), { code: 2 });
   const joining = h2.run(`mesarch join ${h1.address} --token ${token} 2> progress`);
   await eventually("the wait", () => read(h2, "root/progress").includes("for a master"));
