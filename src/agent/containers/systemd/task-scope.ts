@@ -31,7 +31,7 @@ import { hasSystemd, type ShutdownOptions, stopRunsSource } from "./shutdown.ts"
 const KEEPER = readFileSync(new URL("./keeper.sh", import.meta.url), "utf8");
 const SLICE = "mesarch.slice";
 /** Version 2, then the hierarchies of version 1 that systemd manages. */
-const MOUNTS = ["", "systemd", "unified", "cpu", "cpuacct", "memory", "pids", "devices", "blkio"].map((name) => join("/sys/fs/cgroup", name));
+const HIERARCHIES = ["", "systemd", "unified", "cpu", "cpuacct", "memory", "pids", "devices", "blkio"];
 /** At boot the scope waits for the units that it is ordered after, which have 90 s each by default. */
 const START_TIMEOUT_MS = 120_000;
 const CHECK_MS = 10_000;
@@ -50,13 +50,16 @@ export class TaskScope implements DelegatedUnit {
   readonly path: string;
   readonly #unit: string;
   readonly #options: TaskScopeOptions;
+  /** The scope's directory in each hierarchy. Only some of them exist. */
+  readonly #groups: readonly string[];
   #starting: Promise<void> | undefined;
   #hasShare = false;
 
-  constructor(options: TaskScopeOptions) {
+  constructor(options: TaskScopeOptions, root = "/sys/fs/cgroup") {
     this.#options = options;
     this.#unit = unitName(options.workDirectory);
     this.path = join(SLICE, this.#unit);
+    this.#groups = HIERARCHIES.map((name) => join(root, name, this.path));
   }
 
   /** Only root may create units and move processes between them. */
@@ -69,8 +72,9 @@ export class TaskScope implements DelegatedUnit {
     await systemctl("kill", "--signal=KILL", unitName(workDirectory)).catch(() => {});
   }
 
+  /** In version 1, a container runtime also creates the scope's directory in hierarchies that the keeper has not prepared. */
   get monitorGroups(): string[] {
-    return this.#directories().map((directory) => join(directory, "monitors"));
+    return this.#groups.map((group) => join(group, "monitors")).filter((directory) => existsSync(directory));
   }
 
   /** Starts the scope, or only its keeper, unless they are running. Rejects with `unavailable` or a system error. */
@@ -124,7 +128,7 @@ export class TaskScope implements DelegatedUnit {
   }
 
   async #spawnKeeper([program, ...words]: readonly string[]): Promise<void> {
-    const groups = MOUNTS.map((mount) => join(mount, this.path)).join(" ");
+    const groups = this.#groups.join(" ");
     const keeper = spawn(program!, words, { cwd: "/", detached: true, env: ENVIRONMENT });
     await once(keeper, "spawn");
     keeper.unref();
@@ -163,7 +167,7 @@ export class TaskScope implements DelegatedUnit {
   }
 
   #directories(): string[] {
-    return MOUNTS.map((mount) => join(mount, this.path)).filter((directory) => existsSync(directory));
+    return this.#groups.filter((directory) => existsSync(directory));
   }
 }
 
