@@ -1,7 +1,7 @@
 /** The contract of the scheduler API, which every transport must satisfy. */
 import { userInfo } from "node:os";
 import type { ExecutionContext, TestFn } from "ava";
-import { type FrameworkInfo, TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
+import { type FrameworkInfo, MasterInfo_Capability_Type, TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { RawAgent, Rig, task, until } from "../hostile/rig.ts";
 import { ended, next, subscribe, subscription } from "../support/api-framework.ts";
@@ -28,6 +28,7 @@ export function schedulerContract(test: TestFn, name: string, open: (rig: Rig) =
     const { ip, port, hostname, address, pid, version } = masterInfo!;
     t.deepEqual([ip, port, hostname, pid, version], [127 + 2 ** 24, http, "127.0.0.1", `master@127.0.0.1:${http}`, "1.11.0"]);
     t.deepEqual([address!.hostname, address!.ip, address!.port], ["127.0.0.1", "127.0.0.1", http]);
+    t.deepEqual(masterInfo!.capabilities, [{ type: MasterInfo_Capability_Type.AGENT_UPDATE }]);
   });
 
   suite("a task is launched on an offer, and its updates are delivered and acknowledged", async (t, transport, rig) => {

@@ -18,6 +18,9 @@ export const LOOPBACK_ONLY_LABEL = "mesarch.loopback_only";
 /** On a framework, with any value: it moves its tasks off draining agents itself, so a safe drain never kills them (17.8). */
 export const MOVES_TASKS_LABEL = "mesarch.moves_tasks";
 
+/** On a framework that subscribes in JSON, with any value: it can parse status reasons that Mesos 1.8 lacks. */
+export const ALL_REASONS_LABEL = "mesarch.all_reasons";
+
 /** A task label with any value. It asks the agent for the next three status labels, each of which is emptied when its problem is gone. */
 export const DIAGNOSE_LABEL = "mesarch.diagnose";
 

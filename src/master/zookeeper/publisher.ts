@@ -9,6 +9,7 @@ import { Wakeup } from "../../util/async/wakeup.ts";
 import { NO_EPOCH } from "../../util/base/epoch.ts";
 import type { Random } from "../../util/base/random.ts";
 import { masterInfo } from "../../core/model/master-info.ts";
+import { masterInfoForSchedulers } from "../../core/model/older-clients.ts";
 import type { ZooKeeperAccess } from "../../core/model/zookeeper-url.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { type Address, MasterInfo } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -156,6 +157,6 @@ export class Publisher {
     const [epoch, http] = kind === "leader" ? [leader!.epoch, leader!.http] : [NO_EPOCH, this.#options.self];
     const info = masterInfo(memberId(clusterId, epoch), { address: "", http });
     if (kind === "leader") this.#options.log.info("publishing the leader in ZooKeeper", { leader: info.pid });
-    return encodeJson(MasterInfo, info);
+    return encodeJson(MasterInfo, masterInfoForSchedulers(info));
   }
 }

@@ -2,6 +2,7 @@
 import type { Answer, OpenSubscription } from "../../scheduler-sessions.ts";
 import { callError } from "../../../core/validation/call.ts";
 import { limits } from "../../../core/model/limits.ts";
+import { acceptsAllReasons, withoutNewerReason } from "../../../core/model/older-clients.ts";
 import { CALL_HEADER, REPLY_HEADER } from "../../../core/model/sdk-http.ts";
 import { NumberedCall, Reply } from "../../../wire/gen/mesarch/v1/scheduler.ts";
 import { Call, Call_Type, Event } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
@@ -87,6 +88,7 @@ function subscribe(exchange: Exchange, call: Call, bytes: number, { schedulers, 
   exchange.claimStream();
   // The closures below live as long as the stream, so none of them refers to the call, which may be large.
   const framework = call.frameworkId?.value;
+  const hidesReasons = form === JSON_TYPE && !acceptsAllReasons(call.subscribe?.frameworkInfo);
   const { promise, resolve: onStarted, reject: onRejected } = Promise.withResolvers<void>();
   let stream: EventStream<Event> | undefined;
   const begin = (): EventStream<Event> => {
@@ -100,7 +102,7 @@ function subscribe(exchange: Exchange, call: Call, bytes: number, { schedulers, 
     { call, epoch, told },
     exchange.caller,
     {
-      event: (event) => (stream ??= begin()).send(event),
+      event: (event) => (stream ??= begin()).send(hidesReasons ? withoutNewerReason(event) : event),
       notLeading: () => {},
       // If no event was sent, this master did not accept the subscription.
       close: () => (stream === undefined ? onRejected(new NotLeading()) : stream.close()),

@@ -13,6 +13,7 @@ import * as offers from "../offers/offers.ts";
 import * as feedback from "../operations/feedback.ts";
 import * as reconcile from "../tasks/reconcile.ts";
 import * as setBack from "../state/set-back.ts";
+import { masterInfoForSchedulers } from "../../model/older-clients.ts";
 import { type Subscription, type MasterState, leaderInfo } from "../state/state.ts";
 import { type Admission, admit } from "./admission.ts";
 import { asFramework } from "../../authorization/policy.ts";
@@ -81,7 +82,7 @@ export function establish(
     subscribed: {
       frameworkId: { value: frameworkId },
       heartbeatIntervalSeconds: state.settings.schedulerHeartbeatMs / 1000,
-      masterInfo: leaderInfo(state),
+      masterInfo: masterInfoForSchedulers(leaderInfo(state)),
     },
   });
   say(tx, id, { type: EventType.HEARTBEAT });
