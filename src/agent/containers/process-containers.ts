@@ -29,7 +29,7 @@ import { InnerProcesses } from "./inner-processes.ts";
 import { inspectRun, isFinal, type Finding } from "./monitor/inspect-run.ts";
 import { KillEnforcer } from "./monitor/kill-enforcer.ts";
 import { type ContainerRuntime, isUnderRuntime, removeContainer } from "./oci/runtime.ts";
-import { findLaunchFailure } from "./oci/launch-failure.ts";
+import { findLaunchFailure, findMonitorFailure } from "./oci/launch-failure.ts";
 import { Visitors } from "./oci/visitors.ts";
 import { effectiveLimits } from "./oci/resource-overrides.ts";
 import { OpenProcessRuns } from "./io/open-process-runs.ts";
@@ -288,7 +288,7 @@ export class ProcessContainers implements Containers, InnerCommands {
       clock: this.#clock,
       listener,
       onProblem: (runId, problem) => this.#report(`run ${runId}`, problem),
-      inspect: (runId) => this.#look(runId),
+      inspect: (runId, hasMonitorEnded) => this.#look(runId, hasMonitorEnded),
       ledgerPath: (runId) => ledgerPath(this.#directoryOf(runId)),
       onFinding: (runId, finding) => this.#attend(runId, finding),
     });
@@ -359,8 +359,11 @@ export class ProcessContainers implements Containers, InnerCommands {
   }
 
   /** What the run's ledger says, and of one that ended what only its control group knows. */
-  async #look(runId: string): Promise<Finding> {
+  async #look(runId: string, hasMonitorEnded = false): Promise<Finding> {
     const finding = await inspectRun(this.#directoryOf(runId), this.#boot);
+    if (finding.state.kind === "absent" && hasMonitorEnded) {
+      return { ...finding, state: { kind: "absent", launchError: await findMonitorFailure(this.#directoryOf(runId)) } };
+    }
     if (finding.state.kind !== "exited") return finding;
     const memoryLimit = exceededMemoryLimit(this.#options.controlGroups, runId, finding.ledger);
     const { returned, ...state } = finding.state;

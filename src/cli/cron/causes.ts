@@ -11,7 +11,15 @@ export async function causeLines({ operator }: Client, rows: readonly RunRow[]):
   const ended = rows.find(({ outcome, taskId }) => outcome !== undefined && taskId !== undefined);
   const hasFailed = ended?.outcome === "failed" || ended?.outcome === "timed_out";
   const output = hasFailed ? outputLines(await lastOutput(operator, ended.taskId!)) : [];
-  return [...(waiting ? [waitText(waiting)] : []), ...(output.length > 0 ? [`last output of run ${ended!.run}:`, ...output] : [])];
+  return [
+    ...rows.flatMap(launchFailureLines).slice(0, 1),
+    ...(waiting ? [waitText(waiting)] : []),
+    ...(output.length > 0 ? [`last output of run ${ended!.run}:`, ...output] : []),
+  ];
+}
+
+export function launchFailureLines({ run, launchFailure }: RunRow): string[] {
+  return launchFailure === undefined ? [] : [printable(`run ${run} is launched again, because ${launchFailure}`)];
 }
 
 export function waitText(row: RunRow): string {

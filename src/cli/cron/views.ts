@@ -33,7 +33,7 @@ export const runs: Kind<RunRow> = {
     { header: "TOOK", value: ({ startedAt, endedAt = Date.now() }) => startedAt && age(endedAt - startedAt), align: "right" },
     { header: "HOST", value: ({ host }) => host, wide: true },
     { header: "TASK", value: ({ taskId }) => taskId, wide: true },
-    { header: "MESSAGE", value: ({ message }) => message },
+    { header: "MESSAGE", value: ({ launchFailure, message }) => launchFailure ?? message },
   ],
 };
 

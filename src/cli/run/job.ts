@@ -1,6 +1,7 @@
 /** The framework behind `mesarch run`: so many instances of one command, each run once. */
 import { checkResultText } from "../../core/model/check-result.ts";
 import { HEALTH_FAILURE_LABEL, labelOf } from "../../core/model/labels.ts";
+import { wasDroppedByAgent } from "../../core/model/task-state.ts";
 import { attributesFromMesos } from "../../core/model/attributes.ts";
 import { networkRefusal } from "../../frameworks/common/cluster-network.ts";
 import { satisfies, type Constraint } from "./constraints.ts";
@@ -168,13 +169,19 @@ export class Job {
       case "relaunching":
         instance.state = undefined;
         this.#unplaced.add(instance);
-        return this.#options.note(`${taskId}: not started (${change.status.message ?? "dropped"}); trying again`);
+        return this.#showRelaunch(taskId, change.status);
       case "updated":
         return this.#show(instance, change.status);
       case "ended":
         if (change.status !== undefined) void this.#end(instance, change.status).catch((error: unknown) => this.giveUp(error));
         else if (change.error !== undefined) this.giveUp(change.error);
     }
+  }
+
+  /** A failure of the agent is shown even with --quiet. */
+  #showRelaunch(taskId: string, status: TaskStatus): void {
+    const { note, tell } = this.#options;
+    (wasDroppedByAgent(status) ? tell : note)(`${taskId}: not started (${status.message ?? "dropped"}); trying again`);
   }
 
   #show(instance: Instance, status: TaskStatus): void {

@@ -8,7 +8,7 @@ import { awaitSubscriptionIfNeeded } from "./executor/session.ts";
 import { actOnKill, armStart, cancel, deciding } from "./run-control.ts";
 import { type AgentState, type AgentTask, type Run, hasProcess, isMember, latestUpdate, livingIn } from "./state.ts";
 import { forget, makeUpdate } from "./status-stream.ts";
-import { completionMsOf, HOST_RESTARTED, RUNNING, type Verdict, endOf, notStarted } from "./statuses.ts";
+import { completionMsOf, HOST_RESTARTED, RUNNING, type Verdict, endOf, monitorFailureOf, notStarted } from "./statuses.ts";
 import type { Step } from "./step.ts";
 
 /** In these states its process will never run again. */
@@ -112,6 +112,9 @@ function observe(state: AgentState, step: Step, run: Run, is: RunState): void {
   const living = membersFirst(run);
   if (living.length === 0) return;
   if (is.kind === "running") return running(state, step, run, deciding(run), is);
+  const failure = run.phase === "starting" ? monitorFailureOf(is) : undefined;
+  // A second monitor may be on its way, so the start mark decides.
+  if (failure !== undefined) return cancel(step, run, failure);
   const ends = living.map((task) => ({ task, end: endOf(task, is, state.settings.bootId) }));
   for (const { task, end } of ends) {
     // Ended before anyone saw it run: frameworks still want to hear that it did.

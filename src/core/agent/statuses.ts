@@ -106,6 +106,12 @@ export const dropped = (reason: Reason, message: string): Verdict => ({ state: T
 /** By the host's fault: elsewhere, or later, it may well start. */
 export const notStarted = (message: string): Verdict => dropped(Reason.REASON_CONTAINER_LAUNCH_FAILED, message);
 
+/** Returns undefined unless the run's monitor is known to have given up before the command. */
+export function monitorFailureOf(run: RunState): Verdict | undefined {
+  const cause = run.kind === "absent" || run.kind === "neverRan" ? run.launchError : undefined;
+  return cause === undefined ? undefined : notStarted(`Could not be started: ${cause}`);
+}
+
 /** In the words of Mesos, which frameworks look for. */
 export const notProvided = (why: string): Verdict => ({
   state: TaskState.TASK_FAILED,
@@ -170,7 +176,9 @@ export function endOf(task: AgentTask, run: RunState, bootId: string): Verdict |
     case "neverRan":
       // Also when it took too long to start meanwhile.
       if (task.killGraceMs !== undefined) return KILLED_DURING_LAUNCH;
-      return task.run.failure ?? dropped(Reason.REASON_EXECUTOR_TERMINATED, "The monitor ended before the command was started");
+      return (
+        task.run.failure ?? monitorFailureOf(run) ?? dropped(Reason.REASON_EXECUTOR_TERMINATED, "The monitor ended before the command was started")
+      );
     default:
       return undefined;
   }
@@ -181,7 +189,7 @@ function endWithExecutor({ accepted, killGraceMs, run: { failure } }: AgentTask,
   if (run.kind !== "exited" && run.kind !== "lost") {
     if (run.kind !== "cancelled" && run.kind !== "neverRan") return undefined;
     if (killGraceMs !== undefined) return KILLED_DURING_LAUNCH;
-    return failure ?? dropped(Reason.REASON_EXECUTOR_TERMINATED, "Its executor was never started");
+    return failure ?? monitorFailureOf(run) ?? dropped(Reason.REASON_EXECUTOR_TERMINATED, "Its executor was never started");
   }
   if (accepted.bootId !== bootId) return HOST_RESTARTED;
   if (failure !== undefined) return failure;

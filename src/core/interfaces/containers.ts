@@ -87,8 +87,11 @@ export interface InnerCommands {
 }
 
 export type RunState =
-  /** Nobody took the start mark: nothing runs, and `start` or `cancel` may still decide. */
-  | { readonly kind: "absent" }
+  /**
+   * Nobody took the start mark: nothing runs, and `start` or `cancel` may still decide. The listener gets `launchError` if the monitor
+   * that `start` spawned has ended.
+   */
+  | { readonly kind: "absent"; readonly launchError?: string }
   /** `cancel` took the start mark: nothing ever ran or will. Final. */
   | { readonly kind: "cancelled" }
   /** A monitor holds the start mark; its child is not there yet. */
@@ -116,7 +119,7 @@ export type RunState =
       readonly launchError?: string;
     }
   /** The monitor died, or gave up, before its child; the adapter made sure that it stays so. Final. */
-  | { readonly kind: "neverRan" }
+  | { readonly kind: "neverRan"; readonly launchError?: string }
   /**
    * Monitor and command are dead, or the host restarted, and no exit status was kept. `byShutdown`: it was stopped because its host
    * shut down, so its status says nothing about its work. Final.

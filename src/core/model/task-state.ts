@@ -1,5 +1,5 @@
 /** Task states: names, which are final, what old frameworks see, and which may follow which (rule 7.4). */
-import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
+import { TaskState, type TaskStatus, TaskStatus_Reason, TaskStatus_Source } from "../../wire/gen/mesos/v1/mesos.ts";
 
 /** Whose word a state is: the agent's (its executors included), or the master's own conclusion. */
 export type StateSource = "agent" | "master";
@@ -33,6 +33,12 @@ export function stateNamed(name: string): TaskState | undefined {
 /** True for a state that a task does not leave. UNREACHABLE and UNKNOWN are none: the task may come back. */
 export function isTerminal(state: number | undefined): boolean {
   return state !== undefined && TERMINAL.has(state);
+}
+
+/** Whether an agent failed to start the task. Users need to see this, unlike a launch that a failover or a race for resources drops. */
+export function wasDroppedByAgent({ state, source, reason }: TaskStatus): boolean {
+  const hasFailed = reason === TaskStatus_Reason.REASON_CONTAINER_LAUNCH_FAILED || reason === TaskStatus_Reason.REASON_EXECUTOR_TERMINATED;
+  return state === TaskState.TASK_DROPPED && source === TaskStatus_Source.SOURCE_AGENT && hasFailed;
 }
 
 /**

@@ -22,6 +22,8 @@ export function withHealth<View extends Facts>(view: View): View & { readonly he
 function blocked({ isPaused, removedParents = [], runs }: Facts): Health | undefined {
   if (isPaused) return { state: "suspended", reason: "it is paused" };
   if (removedParents.length > 0) return { state: "down", reason: `it cannot run, because its parent ${removedParents[0]} was removed` };
+  const failed = runs.find(({ launchFailure }) => launchFailure !== undefined);
+  if (failed !== undefined) return { state: "waiting", reason: `run ${failed.run} has not started: ${failed.launchFailure}` };
   const late = runs.find(({ isLate }) => isLate === true);
   return late && { state: "waiting", reason: `run ${late.run} has not started: ${late.message}` };
 }

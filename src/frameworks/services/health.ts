@@ -9,6 +9,7 @@ export function withHealth<View extends Facts>(view: View): View & { readonly he
   const health =
     removing(view) ??
     failedRollout(view) ??
+    failedStepLaunch(view) ??
     duringStep(view) ??
     withoutInstances(view) ??
     crashLoop(view) ??
@@ -26,6 +27,14 @@ function failedRollout({ rollout, waiting }: Facts): Health | undefined {
   if (rollout.state === "rolling_back") return { state: "failing", reason: `${message}; it is being rolled back` };
   const wait = code === "deadline" ? waiting.find((each) => each.code === "offers" && !message.includes(each.message)) : undefined;
   return { state: "failing", reason: wait === undefined ? message : `${message}; ${wait.message}` };
+}
+
+/** There is no step during the pause between two launches. */
+function failedStepLaunch({ rollout, releaseStep, lastFailure, runVersion }: Facts): Health | undefined {
+  if (lastFailure?.isStep !== true || lastFailure.version !== runVersion || (rollout?.state !== "step" && rollout?.state !== "blocked"))
+    return undefined;
+  if (releaseStep !== undefined && releaseStep.state !== "waiting" && releaseStep.state !== "starting") return undefined;
+  return { state: "waiting", reason: `the release step did not start on ${lastFailure.host}: ${causeOf(lastFailure)}` };
 }
 
 function duringStep({ rollout, releaseStep, waiting }: Facts): Health | undefined {
@@ -58,15 +67,16 @@ function duringRollout(view: Facts): Health {
   const { slow } = view.unstable;
   const lost = lostHosts(view);
   if (lost !== undefined && counts.ready < desired) return shortage(view, lost);
-  const held = slow.length > 0 ? (failingCheck(view) ?? `instance #${slow[0]} is still starting`) : undefined;
+  const held = slow.length > 0 ? (failingCheck(view) ?? restarting(view) ?? `instance #${slow[0]} is still starting`) : undefined;
   const obstacle = waiting[0]?.message ?? noticeOf(view, "loopback_holds_rollout", "every_host") ?? held;
   if (obstacle !== undefined) return { state: "waiting", reason: obstacle };
-  return { state: "deploying", reason: `${counts.updated} of ${desired} instances are ready at the current version` };
+  return { state: "deploying", reason: restarting(view) ?? `${counts.updated} of ${desired} instances are ready at the current version` };
 }
 
 function outsideRollout(view: Facts): Health {
   const { counts, desired, waiting, rollout, routes = [] } = view;
-  if (counts.ready < desired) return shortage(view, waiting[0]?.message ?? lostHosts(view) ?? failingCheck(view) ?? restarting(view));
+  if (counts.ready < desired)
+    return shortage(view, waiting[0]?.message ?? lostHosts(view) ?? failingCheck(view) ?? restarting(view) ?? "an instance is not ready");
   if (rollout?.failure !== undefined) return { state: "degraded", reason: `the last change was rolled back: ${rollout.failure.message}` };
   const broken = routes.find(({ problem }) => problem !== undefined && problem.code !== "certificate_pending");
   if (broken !== undefined) return { state: "degraded", reason: `${broken.url}: ${broken.problem!.message}` };
@@ -90,8 +100,8 @@ function failingCheck(view: Facts): string | undefined {
   return noticeOf(view, "wrong_port", "check_failing", "restart_delayed") ?? (view.counts.unhealthy > 0 ? "a health check fails" : undefined);
 }
 
-function restarting({ lastFailure, unstable }: Facts): string {
-  if (lastFailure === undefined || !unstable.restarting.includes(lastFailure.index)) return "an instance is not ready";
+function restarting({ lastFailure, unstable }: Facts): string | undefined {
+  if (lastFailure === undefined || !unstable.restarting.includes(lastFailure.index)) return undefined;
   return `instance #${lastFailure.index} is restarting: ${causeOf(lastFailure)}`;
 }
 

@@ -175,6 +175,8 @@ export interface CheckResult {
 export interface Failure {
   readonly taskId: string;
   readonly index: number;
+  /** An agent could not start the release step, which is launched again. `index` is then 0. */
+  readonly isStep?: true | undefined;
   readonly state: TaskStateName;
   readonly message: string;
   readonly remedy?: string | undefined;

@@ -246,6 +246,22 @@ test("6.1: a start that fails was none: DROPPED if the host was at fault, ERROR 
   }
 });
 
+test("a monitor that ends before the command drops its task with the cause, without waiting for the start timeout", (t) => {
+  const world = AgentWorld.started();
+  const link = world.confirmed();
+  const dropped = { state: TaskState.TASK_DROPPED, reason: Reason.REASON_CONTAINER_LAUNCH_FAILED, message: "Could not be started: no group" };
+  link.launch(1);
+  world.run(1, { kind: "absent", launchError: "no group" });
+  t.deepEqual(world.take(), ["start 1", "cancel 1"]);
+  world.step({ kind: "cancelled", runId: launchId(1), won: true });
+  t.like(world.update().status, dropped);
+  world.take();
+
+  link.launch(2);
+  world.run(2, { kind: "neverRan", launchError: "no group" });
+  t.like(world.update(), { launchId: launchId(2), status: dropped });
+});
+
 test("what cannot be fetched fails its task, in words that frameworks of Mesos look for", (t) => {
   const world = AgentWorld.started();
   world.confirmed().launch(1);

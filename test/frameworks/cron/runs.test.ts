@@ -4,7 +4,7 @@ import { markSucceeded, remove, runNow, setPaused } from "../../../src/framework
 import { LaunchQueue } from "../../../src/frameworks/cron/machine/launch-queue.ts";
 import { stopRuns } from "../../../src/frameworks/cron/machine/runs.ts";
 import { defaultSettings } from "../../../src/frameworks/cron/machine/settings.ts";
-import { TaskState, TaskStatus_Reason as Reason } from "../../../src/sdk/index.ts";
+import { TaskState, TaskStatus_Reason as Reason, TaskStatus_Source as Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { MINUTE, SimulatedCluster, START } from "./driver.ts";
 
 const { TASK_FINISHED, TASK_FAILED, TASK_KILLED, TASK_GONE, TASK_DROPPED } = TaskState;
@@ -174,4 +174,29 @@ test("the launch queue serves principals in turn and high priority first, and en
   queue.delete("a2");
   queue.pauseUntil("c", 500);
   t.deepEqual([queue.wakeAt(), queue.next(499), queue.next(500)], [500, undefined, "c1"]);
+});
+
+test("a launch that fails on its agent shows its cause from the first attempt until the run starts", (t) => {
+  const { cluster, view, run } = withJob();
+  const start = cluster.onLaunch;
+  const launches = [];
+  cluster.onLaunch = (task) => void launches.push(task);
+  run();
+  const drop = () =>
+    cluster.report(launches.at(-1), {
+      state: TASK_DROPPED,
+      source: Source.SOURCE_AGENT,
+      reason: Reason.REASON_CONTAINER_LAUNCH_FAILED,
+      message: "no group",
+    });
+  drop();
+  cluster.settle();
+  t.is(launches.length, 2);
+  t.regex(view().runs[0].launchFailure, /^its launch failed on .*: no group$/);
+  t.regex(view().health.reason, /^run 1 has not started: .*no group$/);
+
+  cluster.onLaunch = start;
+  drop();
+  cluster.pass(1_000);
+  t.like(view(), { health: { state: "healthy" }, runs: [{ attempt: 1, state: "running", launchFailure: undefined }] });
 });

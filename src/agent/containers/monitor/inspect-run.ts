@@ -36,7 +36,7 @@ export function isFinal({ kind }: RunState): boolean {
 
 async function recordedState(
   runDirectory: string,
-  { start, child, signalled, returned, exit, shutdown, diskLimit }: Ledger,
+  { start, child, failure, signalled, returned, exit, shutdown, diskLimit }: Ledger,
 ): Promise<RunState | undefined> {
   if (exit && shutdown) return { kind: "lost", byShutdown: true };
   // The exit is the last entry of all but a late kill.
@@ -47,7 +47,7 @@ async function recordedState(
     return { kind: "exited", ...exit, status, endedAtMs, ...(returned && { returned }), ...exceeded };
   }
   if (start === "cancelled") return { kind: "cancelled" };
-  if (child === "void") return { kind: "neverRan" };
+  if (child === "void") return { kind: "neverRan", ...(failure !== undefined && { launchError: failure }) };
   return undefined;
 }
 

@@ -10,6 +10,7 @@ import { readText, withLocalFile, writeOnce } from "./local-file.ts";
  *     fetched                          all that its URIs name is in the sandbox
  *     start <boot> <pid> <start time>  a monitor took the run       | start cancelled
  *     child <pid> <start time>         about to become the command  | child void
+ *     failed <cause>                   why there will be no child
  *     exceeded disk <bytes>            the kill that follows is for taking more than that
  *     exceeded memory <bytes>          the same, after the kernel has killed one of its processes for that
  *     survived oom <count>             OOM kills from before an upgrade, which do not count
@@ -27,6 +28,7 @@ export interface Ledger {
   readonly fetched?: true;
   readonly start?: MonitorMark | "cancelled";
   readonly child?: ProcessIdentity | "void";
+  readonly failure?: string;
   /** In bytes; the run was ended for taking more. */
   readonly diskLimit?: number;
   /** In bytes; the kernel killed one of its processes for using more. */
@@ -71,6 +73,7 @@ export function parseLedger(text: string): Ledger {
     if (kind === "fetched") ledger.fetched = true;
     else if (kind === "start") ledger.start ??= parseStart(words);
     else if (kind === "child") ledger.child ??= parseChild(words);
+    else if (kind === "failed") ledger.failure ??= words.join(" ");
     else if (kind === "exceeded" && words[0] === "disk" && Number.isSafeInteger(Number(words[1]))) ledger.diskLimit = Number(words[1]);
     else if (/^exceeded memory \d+$/.test(line)) ledger.memoryLimit = Number(words[1]);
     else if (/^survived oom \d+$/.test(line)) ledger.survivedOomKills ??= Number(words[1]);

@@ -161,7 +161,7 @@ become_task() {
   # A request made from here on is followed by a signal that no longer is ignored.
   find_last kill && exit
   for cgroup in $cgroups; do
-    echo 0 > "$cgroup/cgroup.procs" || exit
+    echo 0 > "$cgroup/cgroup.procs" || { echo "failed it cannot join the control group $cgroup" >> "$ledger"; exit 1; }
   done
   identify
   claim child "$pid" "$born" && exec "$@" < "$run/launch" 2>&3 3>&- 5>&- 6>&- 7>&- 8>&-

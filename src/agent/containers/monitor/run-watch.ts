@@ -6,7 +6,7 @@ import { exists } from "../host/process-table.ts";
 
 export interface RunWatchOptions {
   readonly clock: Clock;
-  inspect(runId: string): Promise<Finding>;
+  inspect(runId: string, hasMonitorEnded: boolean): Promise<Finding>;
   ledgerPath(runId: string): string;
   /** Every finding, also those that are no news; before the listener is told. */
   onFinding(runId: string, finding: Finding): void;
@@ -21,11 +21,11 @@ interface WatchedRun {
   told: string | undefined;
   /** Whose end is the next change that no file shows. */
   pid: number | undefined;
+  hasMonitorEnded?: true;
   looking: boolean;
   lookAgain: boolean;
 }
 
-const NOT_STARTED = JSON.stringify({ kind: "absent" } satisfies RunState);
 /** Dead processes are noticed this fast if nothing else tells. */
 const PROBE_MS = 1_000;
 /** Every run is looked at once in so many probes, in case an event was lost or a pid was given away again. */
@@ -77,7 +77,7 @@ export class RunWatch {
     run.looking = true;
     while (run.lookAgain && this.#live.get(runId) === run) {
       run.lookAgain = false;
-      const finding = await this.#inspect(runId);
+      const finding = await this.#inspect(runId, run);
       if (finding && this.#live.get(runId) === run) this.#tell(runId, run, finding);
     }
     run.looking = false;
@@ -86,7 +86,7 @@ export class RunWatch {
   /** The monitor of a run is gone: if nobody took the start mark, that is news now. */
   async lookAfterMonitor(runId: string): Promise<void> {
     const run = this.#live.get(runId);
-    if (run?.told === NOT_STARTED) run.told = undefined;
+    if (run) run.hasMonitorEnded = true;
     await this.look(runId);
   }
 
@@ -118,9 +118,9 @@ export class RunWatch {
     this.#options.listener(runId, state);
   }
 
-  async #inspect(runId: string): Promise<Finding | undefined> {
+  async #inspect(runId: string, run: WatchedRun): Promise<Finding | undefined> {
     try {
-      return await this.#options.inspect(runId);
+      return await this.#options.inspect(runId, run.hasMonitorEnded === true);
     } catch (problem) {
       this.#options.onProblem(runId, problem);
       return undefined;

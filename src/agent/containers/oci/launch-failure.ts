@@ -32,6 +32,12 @@ export async function findLaunchFailure(runDirectory: string, status: number): P
   return parseExecFailure(line, program, status);
 }
 
+/** For a monitor that ended before it took the start mark. It shares the task's error log. Never rejects. */
+export async function findMonitorFailure(runDirectory: string): Promise<string> {
+  const line = await lastLine(join(runDirectory, "sandbox"), "stderr").catch(() => "");
+  return line === "" ? "its monitor ended early" : `its monitor ended early: ${bounded(line)}`;
+}
+
 /** Returns the reason why the runtime, which has exited, started no process. Rejects with a system error. */
 export async function findRuntimeFailure(files: RuntimeFiles): Promise<LaunchFailure | undefined> {
   if ((await readFirstPid(files)) !== undefined) return undefined;

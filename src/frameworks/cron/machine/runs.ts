@@ -67,7 +67,8 @@ export function reviewRun(state: State, active: ActiveRun): void {
   const hasDeadline = run.attempt === 1 && run.trigger !== "manual";
   const remainingMs = hasDeadline ? run.dueAt + epsilonMsOf(job.definition.spec) - wall : Infinity;
   if (remainingMs < 0) {
-    const reason = holdReason(state, active) ?? active.lookupProblem ?? briefReason(state.tracker, key)?.message ?? active.lastWaitReason;
+    const wait = active.lookupProblem ?? briefReason(state.tracker, key)?.message ?? active.lastWaitReason;
+    const reason = active.launchFailure ?? holdReason(state, active) ?? wait;
     return endAttempt(state, active, {
       outcome: "missed",
       message: `it was not launched within epsilon${reason === undefined ? "" : `: ${reason}`}`,
@@ -134,6 +135,7 @@ export function endAttempt(state: State, active: ActiveRun, result: AttemptResul
   const task = launch && { taskId: launch.taskId, host: launch.host, startedAt: launch.startedAt };
   record(state, job, { run: number, attempt, trigger, dueAt, ...task, ...result, willRetry: willRetry || undefined });
   clearLaunch(state, active);
+  active.launchFailure = undefined;
   if (willRetry) {
     Object.assign(run, { attempt: attempt + 1, drops: undefined, notBefore: state.now.wall + retryDelay * 1_000 });
     active.readyAt = state.now.monotonic + retryDelay * 1_000;

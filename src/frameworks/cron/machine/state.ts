@@ -46,6 +46,8 @@ export interface ActiveRun {
   unreachableSince?: number | undefined;
   /** Why it fitted no offer in its previous turn. */
   lastWaitReason?: string | undefined;
+  /** Why an agent could not start its latest launch, until the attempt starts or ends. */
+  launchFailure?: string | undefined;
   /** Its latest request to the services framework, until it is launched or withdrawn. */
   lookup?: Lookup | undefined;
   /** Why it has no response from the services framework yet. */

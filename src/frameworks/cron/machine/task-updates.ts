@@ -1,11 +1,14 @@
 /** Applies the status updates of tasks to their runs. */
 import { repeatsStoredState } from "../../../core/model/reconciliation.ts";
+import { wasDroppedByAgent } from "../../../core/model/task-state.ts";
 import { exitStatus, type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason as Reason, taskStateName } from "../../../sdk/index.ts";
 import { parseTaskId } from "./launches.ts";
 import { addRun, type AttemptResult, endAttempt, relaunch, reviewRun } from "./runs.ts";
 import type { ActiveRun, State } from "./state.ts";
 
 type Ended = Extract<TaskChange, { type: "ended" }>;
+
+const MAX_CAUSE_LENGTH = 1_000;
 
 /** Returns whether to pass the status to the tracker. If it is held back, the tracker reconciles the task again later. */
 export function screenUpdate(state: State, status: TaskStatus): boolean {
@@ -41,7 +44,7 @@ export function applyChange(state: State, change: TaskChange): void {
     active.unreachableSince = change.status.state === TaskState.TASK_UNREACHABLE ? (active.unreachableSince ?? state.now.monotonic) : undefined;
     if (change.task.hasStarted && launch.startedAt === undefined) {
       launch.startedAt = timeOf(change.status) ?? state.now.wall;
-      launch.offerId = undefined;
+      launch.offerId = active.launchFailure = undefined;
       state.save(active.job);
     }
   }
@@ -61,6 +64,7 @@ function onEnded(state: State, active: ActiveRun, change: Ended): void {
     return endAttempt(state, active, { ...result, outcome: isUncertain ? "unknown" : result.outcome, message, mayHaveRetried }, "none");
   }
   if (outcome === "never_started" && status?.state === TaskState.TASK_DROPPED) {
+    if (wasDroppedByAgent(status)) active.launchFailure = `its launch failed on ${run.launch.host}: ${status.message?.slice(0, MAX_CAUSE_LENGTH)}`;
     if (run.stopReason === undefined) return relaunch(state, active);
     return endAttempt(state, active, { outcome: "skipped", message: run.stopReason });
   }

@@ -26,6 +26,8 @@ export interface RunView {
   readonly isLate?: true | undefined;
   /** Why it is waiting or being killed. */
   readonly message?: string | undefined;
+  /** Why an agent could not start it. It is launched again, which uses up no attempt. */
+  readonly launchFailure?: string | undefined;
   /** Nothing but the lack of an agent keeps it waiting. */
   readonly needsAgent?: true | undefined;
   /** Set if the state of the cluster explains the wait. */
@@ -88,6 +90,7 @@ function warningOf({ spec: { schedule, scheduleTimeZone }, dialect }: Definition
 
 function runView(state: State, active: ActiveRun, wall: number): RunView {
   const { number: run, attempt, trigger, dueAt, launch, stopReason } = active.run;
+  const { launchFailure } = active;
   if (launch === undefined)
     return {
       run,
@@ -95,13 +98,14 @@ function runView(state: State, active: ActiveRun, wall: number): RunView {
       trigger,
       dueAt,
       state: "waiting",
+      launchFailure,
       ...(isLate(state, active, wall) && { isLate: true }),
       ...whyWaiting(state, active),
     };
   const { taskId, host, startedAt } = launch;
   const progress = startedAt === undefined ? "starting" : "running";
   const shown = active.unreachableSince === undefined ? (stopReason === undefined ? progress : "killing") : "unreachable";
-  return { run, attempt, trigger, dueAt, state: shown, startedAt, taskId, host, message: stopReason };
+  return { run, attempt, trigger, dueAt, state: shown, startedAt, taskId, host, launchFailure, message: stopReason };
 }
 
 function isLate(state: State, active: ActiveRun, wall: number): boolean {

@@ -2,7 +2,7 @@
  * A service's events and restart counts. No decision depends on them, so they are stored with a delay, in one record for each service.
  * A crash of the framework can lose the last seconds.
  */
-import type { CheckResult, HistoryEvent } from "../views.ts";
+import type { CheckResult, Failure, HistoryEvent } from "../views.ts";
 import { checkResultsOf } from "./check-results.ts";
 import { type HistoryRecord, keys } from "./records.ts";
 import type { Instance, Service, State } from "./state.ts";
@@ -33,6 +33,11 @@ export function recordEvent(state: State, service: Service, given: Omit<HistoryE
 
 export function recordInstanceEvent(state: State, { service, record }: Instance, kind: HistoryEvent["kind"], message: string): void {
   recordEvent(state, service, { kind, message, indexes: [record.index], taskId: record.launch && record.taskId });
+}
+
+export function recordFailure(state: State, service: Service, failure: Failure): void {
+  service.lastFailure = failure;
+  state.put(service.record.owner.principal, keys.failure(service.record.id), failure, { secret: true });
 }
 
 export function recordRestart(state: State, instance: Instance, cause: string): void {

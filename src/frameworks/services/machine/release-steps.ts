@@ -6,9 +6,10 @@
  * applies the definition again begins a new attempt.
  */
 import { repeatsStoredState } from "../../../core/model/reconciliation.ts";
-import { type TaskChange, TaskState, TaskStatus_Reason as Reason, taskStateName } from "../../../sdk/index.ts";
+import { wasDroppedByAgent } from "../../../core/model/task-state.ts";
+import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason as Reason, taskStateName } from "../../../sdk/index.ts";
 import { isStep } from "../definitions/app.ts";
-import { recordEvent } from "./history.ts";
+import { recordEvent, recordFailure } from "./history.ts";
 import type { StepRecord } from "./records.ts";
 import { failRollout } from "./rollout-failures.ts";
 import { attemptOf, liveStep } from "./rollout-view.ts";
@@ -89,11 +90,19 @@ function followStep(state: State, service: Service, change: Exclude<TaskChange, 
   if (change.type === "ended") {
     const isDropped = change.outcome === "never_started" && change.status?.state === TaskState.TASK_DROPPED;
     if (!isDropped) return endStep(state, service, step, resultOf(change));
+    if (wasDroppedByAgent(change.status)) recordFailedLaunch(state, service, step, change.status);
     service.stepRetryAt = state.now + RELAUNCH_DELAY_MS;
     updateService(state, service, { step: undefined });
   } else if (change.task.status?.state === TaskState.TASK_UNREACHABLE) giveUpStep(state, service, `its host ${step.host} is unreachable`);
   else if (change.task.hasStarted && step.state === "starting")
     updateService(state, service, { step: { ...step, state: "running", origin: undefined } });
+}
+
+function recordFailedLaunch(state: State, service: Service, step: StepRecord, status: TaskStatus): void {
+  const { taskId, agentId = "", host = "", runVersion: version } = step;
+  const message = status.message?.slice(0, MAX_MESSAGE_LENGTH) ?? "";
+  recordFailure(state, service, { taskId, index: 0, isStep: true, state: "TASK_DROPPED", message, agentId, host, version, at: state.now });
+  recordEvent(state, service, { kind: "rollout", message: `the release step did not start: ${message}`, taskId });
 }
 
 function resultOf({ outcome, status, error }: Ended): Result {

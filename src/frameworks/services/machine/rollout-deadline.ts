@@ -85,11 +85,14 @@ function expire(state: State, service: Service, seconds: number): void {
 
 /** The cause is stored, because stopping the rollout removes the instances that show it. */
 function causeOf(state: State, service: Service): string {
-  if (needsStep(service)) return `the release step cannot start: ${stepView(state, service)?.message || "an earlier one has not ended"}`;
   const { runVersion } = currentVersion(service);
   const { lastFailure, record } = service;
-  if (lastFailure !== undefined && lastFailure.at >= Date.parse(record.deployment!.version) && lastFailure.version >= runVersion)
-    return lastFailure.message || lastFailure.state;
+  const isCurrent = lastFailure !== undefined && lastFailure.at >= Date.parse(record.deployment!.version) && lastFailure.version >= runVersion;
+  if (needsStep(service)) {
+    const cause = isCurrent && lastFailure.isStep === true ? lastFailure.message : stepView(state, service)?.message;
+    return `the release step cannot start: ${cause || "an earlier one has not ended"}`;
+  }
+  if (isCurrent && lastFailure.isStep !== true) return lastFailure.message || lastFailure.state;
   const late = service.instances.values().find((each) => each.record.runVersion === runVersion && !each.isAvailable);
   if (late === undefined) return "an old instance has not stopped";
   const { index, taskId } = late.record;

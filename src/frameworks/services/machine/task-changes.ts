@@ -1,6 +1,7 @@
 /** Applies what the task tracker reports to the instances. */
 import { HOST_ADDRESS_LABEL, labelOf } from "../../../core/model/labels.ts";
 import { showsNoRecord } from "../../../core/model/reconciliation.ts";
+import { wasDroppedByAgent } from "../../../core/model/task-state.ts";
 import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason } from "../../../sdk/index.ts";
 import { backoffMs } from "../../../util/base/backoff.ts";
 import { causeOf } from "../health.ts";
@@ -9,13 +10,12 @@ import { diagnosisOf } from "../launch/diagnosis.ts";
 import { isLoopbackOnly } from "../launch/loopback.ts";
 import { failureRemedy } from "./failure-remedy.ts";
 import { checkResultsOf } from "./check-results.ts";
-import { recordFailedChecks, recordInstanceEvent, recordRestart } from "./history.ts";
+import { recordFailedChecks, recordFailure, recordInstanceEvent, recordRestart } from "./history.ts";
 import { healthOf, stateName } from "./instance-view.ts";
 import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
 import { applyOneOffChange } from "./one-offs.ts";
 import { addOrphan, forgetOrphan } from "./orphans.ts";
 import { millisecondsOf } from "./placement.ts";
-import { keys } from "./records.ts";
 import { applyStepChange } from "./release-steps.ts";
 import { backendsChanged } from "./routing/claims.ts";
 import { countFailure } from "./stability.ts";
@@ -126,9 +126,7 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   const hasFailed =
     record.stopReason === "reserving" ? service.volumes.get(record.index)?.isConfirmed !== true : (record.stopReason ?? "unhealthy") === "unhealthy";
   const wasIntended = !hasFailed || EVICTIONS.has(status?.reason);
-  const isForgotten = status !== undefined && showsNoRecord(status);
-  if (!wasIntended)
-    fail(state, instance, taskState, isForgotten, record.stopReason === undefined ? failureRemedy(instance.app, status, error) : undefined);
+  if (!wasIntended) fail(state, instance, status, record.stopReason === undefined ? failureRemedy(instance.app, status, error) : undefined);
   else if (record.stopReason === "requested") recordInstanceEvent(state, instance, "restart", "stopped at a user's request");
   else if (hasFailed || record.stopReason === "drained")
     recordInstanceEvent(state, instance, "move", `left ${record.launch?.host} for a drain or maintenance`);
@@ -143,7 +141,9 @@ function healthFailureOf(instance: Instance): string {
 }
 
 /** The first failure of an index is retried immediately. */
-function fail(state: State, instance: Instance, taskState: TaskState, isForgotten: boolean, remedy: string | undefined): void {
+function fail(state: State, instance: Instance, final: TaskStatus | undefined, remedy: string | undefined): void {
+  const taskState = final?.state ?? TaskState.TASK_ERROR;
+  const isForgotten = final !== undefined && showsNoRecord(final);
   const { service, record, status, wasReady } = instance;
   const { taskId, index, version, runVersion, launch, startedAt } = record;
   const key = backoffKey(index, runVersion);
@@ -155,10 +155,10 @@ function fail(state: State, instance: Instance, taskState: TaskState, isForgotte
   const grownMs = backoffMs(failures - 2, backoffSeconds * 1_000, maxLaunchDelaySeconds * 1_000, backoffFactor);
   const delayMs = isImmediate ? 0 : Math.max(MIN_DELAY_MS, grownMs);
   service.backoffs.set(key, { failures, until: state.now + delayMs });
-  if (isDropped && isImmediate) return;
+  if (isDropped && isImmediate && !wasDroppedByAgent(final!)) return;
   const [agentId, host, message] = [launch?.agentId ?? "", launch?.host ?? "", status?.message ?? ""];
-  service.lastFailure = { taskId, index, state: stateName(taskState), message, ...(remedy && { remedy }), agentId, host, version, at: state.now };
-  state.put(service.record.owner.principal, keys.failure(record.serviceId), service.lastFailure, { secret: true });
+  const failure = { taskId, index, state: stateName(taskState), message, ...(remedy && { remedy }), agentId, host, version, at: state.now };
+  recordFailure(state, service, failure);
   countFailure(state, instance);
-  recordRestart(state, instance, causeOf(service.lastFailure));
+  recordRestart(state, instance, causeOf(failure));
 }

@@ -40,6 +40,7 @@ function columnsWith<Row extends Run>(
         <>
           {state(row)}
           {row.message && <small class="reason">{row.message}</small>}
+          {"launchFailure" in row && <small class="reason">{row.launchFailure}</small>}
         </>
       ),
     },

@@ -74,12 +74,13 @@ function isFailureCurrent({
 }
 
 function LastFailure({ service: { id, lastFailure, waiting } }: Props): JSX.Element {
-  const { index, host, message, remedy, at, taskId } = lastFailure!;
+  const { index, isStep, host, message, remedy, at, taskId } = lastFailure!;
+  const subject = isStep === true ? "The release step" : instanceName(id, index);
   const until = waiting.find(({ code }) => code === "backoff")?.until;
   return (
     <Notice
       tone="bad"
-      title={`${instanceName(id, index)} ${host === "" ? "could not be launched" : `failed on ${host}`}`}
+      title={`${subject} ${host === "" ? "could not be launched" : `failed on ${host}`}`}
     >
       <p>{message}</p>
       {remedy !== undefined && <p>{remedy}</p>}
