@@ -1,4 +1,4 @@
-/** What the masters know about the host of an ingress. It is stored, so that it also holds after a reboot without masters. */
+/** The agent and the network of the host of an ingress, as the masters list them. They are stored for a reboot without masters. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { hostOf } from "../core/model/host-port.ts";
