@@ -23,6 +23,8 @@ export class ThreeHosts extends HostCluster {
     await using onFailure = new AsyncDisposableStack();
     const cluster = onFailure.use(new ThreeHosts(await isolatedHosts(4)));
     await cluster.setUp({ agent: "cgroups: off\nresources: cpus:4;mem:4096\n", ...configs });
+    // The client looks up the instances and connects to them directly.
+    await cluster.hosts[0]!.sh(`mesarch network restrict --allow ${cluster.outside.address}`);
     onFailure.move();
     return cluster;
   }
