@@ -8,7 +8,7 @@ import type { Clock } from "../../util/async/clock.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { socketsOf } from "../containers/statistics/listeners.ts";
 import { type BoundSocket, type DaemonPort, isTenant, occupies } from "./decisions.ts";
-import { socketsOn } from "./sockets.ts";
+import { socketCounts, socketsOn } from "./sockets.ts";
 
 export interface GuardedRuns {
   /** Returns no process for a run that has ended. */
@@ -29,6 +29,8 @@ export type OnEviction = (runId: string, port: DaemonPort) => void;
 
 /** A supervisor restarts a daemon that could not listen after the same time. */
 const CHECK_MS = 1_000;
+/** While no socket is suspect and the number of sockets stays the same, this many checks in a row are skipped. */
+const MAX_SKIPPED_CHECKS = 9;
 const RELEASE_POLL_MS = 100;
 const MAX_RELEASE_POLLS = 50;
 
@@ -39,6 +41,7 @@ export class PortGuard {
   #knownRuns = new Set<string>();
   /** The inodes of sockets that belong to no task. Processes are searched only for other sockets. */
   #foreign = new Set<string>();
+  #hasSuspects = false;
   #lastWarning = "";
 
   constructor(options: PortGuardOptions) {
@@ -54,9 +57,17 @@ export class PortGuard {
 
   /** Rejects when the signal fires. */
   async watch(runIds: () => readonly string[], onEviction: OnEviction, signal: AbortSignal): Promise<never> {
+    let checkedCounts = "";
+    let skipped = 0;
     for (;;) {
       await delay(CHECK_MS, signal, this.#options.clock);
-      await this.#check(runIds(), onEviction);
+      const counts = await socketCounts();
+      skipped += 1;
+      if (counts === checkedCounts && !this.#hasSuspects && skipped <= MAX_SKIPPED_CHECKS) continue;
+      const running = runIds();
+      await this.#check(running, onEviction);
+      checkedCounts = running.length === 0 ? "" : counts;
+      skipped = 0;
     }
   }
 
@@ -101,6 +112,7 @@ export class PortGuard {
     // A search can miss a task that has only just started, so the sockets of tasks' users are searched for again.
     const mayBeOfTask = ({ uid }: BoundSocket): boolean => uid !== process.geteuid?.() && (this.#users.has(uid) || isTenant(uid));
     this.#foreign = new Set(sockets.filter((socket) => !held.has(socket.inode) && !mayBeOfTask(socket)).map(({ inode }) => inode));
+    this.#hasSuspects = sockets.some(({ inode }) => !this.#foreign.has(inode));
     return holders;
   }
 

@@ -1,5 +1,5 @@
 /** Finds the sockets that occupy daemons' ports in the host's network namespace. */
-import { open } from "node:fs/promises";
+import { open, readFile } from "node:fs/promises";
 import { searchPath } from "../../util/programs/environment.ts";
 import { runProgram } from "../../util/programs/run-program.ts";
 import { parseTableAddress } from "../health-checks/socket-tables.ts";
@@ -14,6 +14,12 @@ export async function socketsOn(ports: readonly DaemonPort[]): Promise<BoundSock
   const sockets = [...(await readTables("tcp", tcp)), ...(await readTables("udp", udp))];
   const vacant = tcp.filter((port) => !sockets.some((socket) => occupies(socket, port)));
   return [...sockets, ...(await socketsWithoutListener(vacant))];
+}
+
+/** Returns a text that changes with the number of sockets. It is far cheaper to read than their tables. */
+export async function socketCounts(): Promise<string> {
+  const texts = await Promise.all(["sockstat", "sockstat6"].map((name) => readFile(`/proc/self/net/${name}`, "latin1").catch(() => "")));
+  return String(texts.join("").match(/inuse \d+/g));
 }
 
 async function readTables(protocol: Protocol, ports: readonly DaemonPort[]): Promise<BoundSocket[]> {
