@@ -300,3 +300,15 @@ test("an agent gets the DNS servers of services before its next launch or ping, 
   send("ping");
   t.deepEqual(said.map(({ body }) => body!.$case), ["serviceDns", "launch", "ping", "serviceDns", "ping"]);
 });
+
+test("19.6 an agent gets the sources before its confirmation, and again after a change", (t) => {
+  const { agents, said, say } = agentStream();
+  let access = { isRestricted: false, sources: "" };
+  agents.begin({ ...leadership(), hostAccess: () => access });
+  say(greeting);
+  agents.say({ kind: "agent", session: 1, message: { body: { $case: "confirm", value: {} } } } as never);
+  access = { isRestricted: true, sources: "10.0.0.1" };
+  agents.refreshHostAccess();
+  t.like(said, [{ body: { $case: "hostAccess", value: { isRestricted: false } } }, { body: { $case: "confirm" } }, { body: { value: access } }]);
+  agents.end();
+});

@@ -45,3 +45,14 @@ test("19.6 an allowed range replaces the entries of a cluster that is too large 
   t.is(list.current(meta()).omittedHosts, 408);
   t.like(list.current(meta("10.0.3.3/16")), { access: { sources: "10.0.3.3/16" }, omittedHosts: 0 });
 });
+
+test("19.6 only the trusted framework services may report hosts, and they survive a failover", (t) => {
+  const trustedFrameworks = new Map(["services", "cron"].map((name) => [name, name]));
+  const s = new Scenario({ settings: { policy: { trustedFrameworks } } });
+  restrict(s);
+  for (const principal of ["tenant", "cron", "services"]) {
+    s.operator({ $case: "reportClusterHosts", value: { hosts: [`${principal}.example`] } }, { kind: "framework", principal });
+  }
+  s.failover();
+  t.like(view(s), { isRestricted: true, sources: "services.example" });
+});
