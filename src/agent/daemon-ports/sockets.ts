@@ -16,7 +16,7 @@ export async function socketsOn(ports: readonly DaemonPort[]): Promise<BoundSock
   return [...sockets, ...(await socketsWithoutListener(vacant))];
 }
 
-/** Returns a text that changes with the number of sockets. It is far cheaper to read than their tables. */
+/** Returns the socket counters as a string. Reading them takes much less CPU time than reading the tables. */
 export async function socketCounts(): Promise<string> {
   const texts = await Promise.all(["sockstat", "sockstat6"].map((name) => readFile(`/proc/self/net/${name}`, "latin1").catch(() => "")));
   return String(texts.join("").match(/inuse \d+/g));
