@@ -88,7 +88,7 @@ export interface InnerCommands {
 
 export type RunState =
   /**
-   * Nobody took the start mark: nothing runs, and `start` or `cancel` may still decide. The listener gets `launchError` if the monitor
+   * The start mark is free: nothing runs, and `start` or `cancel` may still decide. The listener gets `launchError` if the monitor
    * that `start` spawned has ended.
    */
   | { readonly kind: "absent"; readonly launchError?: string }
