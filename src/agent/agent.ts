@@ -89,6 +89,8 @@ export interface AgentPorts {
   readonly mesos?: AgentProcessInfo | undefined;
   /** Hears what became of each run, before its tasks do. */
   readonly onRun?: ((runId: string, state: RunState) => void) | undefined;
+  /** Closes a run's private ports to outsiders before it starts. */
+  readonly protectPorts?: ((state: Readonly<AgentState>, runId: string) => Promise<void> | undefined) | undefined;
 }
 
 /** How an agent that was not stopped came to its end. */
@@ -173,6 +175,7 @@ export class Agent implements Component {
       containers,
       fetcher,
       provisioner: this.#provisioner,
+      protectPorts: (runId) => ports.protectPorts?.(this.state, runId),
       limitDisk: ports.sandboxes.limit && ((runId) => this.#limitDisk(runId)),
       clock,
       random,

@@ -6,6 +6,7 @@ import { bridgeNetwork } from "../networks/bridge.ts";
 import { VxlanHost } from "../networks/cluster/vxlan-host.ts";
 import type { NetworkConfiguration } from "../networks/configurations.ts";
 import type { Assembly } from "./assembly.ts";
+import type { HostFirewall } from "./open-firewall.ts";
 import type { TaskHost } from "./open-task-host.ts";
 
 export interface ClusterNetwork {
@@ -15,9 +16,21 @@ export interface ClusterNetwork {
   readonly testPaths: () => Promise<PathResult[]>;
 }
 
-export async function openClusterNetwork({ options, paths, scope, clock, log, agent }: Assembly, { runtime }: TaskHost): Promise<ClusterNetwork> {
+export async function openClusterNetwork(
+  { options, paths, scope, clock, log, agent }: Assembly,
+  { runtime }: TaskHost,
+  { rules, forwarding }: HostFirewall,
+): Promise<ClusterNetwork> {
   const { ip, networks } = options;
-  const host = await VxlanHost.open({ file: paths.clusterNetwork, ip, plugins: networks.plugins, runsContainers: runtime !== undefined, clock });
+  const host = await VxlanHost.open({
+    file: paths.clusterNetwork,
+    ip,
+    plugins: networks.plugins,
+    runsContainers: runtime !== undefined,
+    firewall: rules,
+    forwarding,
+    clock,
+  });
   const member = new NetworkMember(host, clock, log);
   scope.defer(async () => {
     if (agent.agent?.left?.reason !== "gone") return;

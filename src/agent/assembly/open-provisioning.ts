@@ -11,6 +11,7 @@ import { openNameFiles } from "../networks/name-files.ts";
 import { openNetworks } from "../networks/networks.ts";
 import type { Images } from "../../core/interfaces/images.ts";
 import type { Assembly } from "./assembly.ts";
+import type { HostFirewall } from "./open-firewall.ts";
 import type { TaskHost } from "./open-task-host.ts";
 import type { ClusterNetwork } from "./open-cluster-network.ts";
 
@@ -29,6 +30,7 @@ export async function openProvisioning(
   activity: HostActivity,
   forwarder: Forwarder,
   cluster: ClusterNetwork,
+  { forwarding }: HostFirewall,
 ): Promise<Provisioning> {
   const images =
     runtime &&
@@ -42,7 +44,7 @@ export async function openProvisioning(
         onPruneError: (error) => log.warn("cannot remove unused images", { error }),
       }),
     ));
-  const networks = openNetworks({ ...options.networks, directory: paths.networks, cluster: cluster.configuration });
+  const networks = openNetworks({ ...options.networks, directory: paths.networks, cluster: cluster.configuration, forwarding });
   const nameFiles = openNameFiles({
     defaults: options.dnsDefaults,
     hostIp: options.ip,

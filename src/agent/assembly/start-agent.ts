@@ -26,6 +26,9 @@ import type { AgentProcessInfo } from "../reporting/mesos-report.ts";
 import { AgentReference } from "./agent-reference.ts";
 import { type AgentOptions, compileAgentOptions, type CompiledAgentOptions } from "./agent-start-options.ts";
 import type { Assembly } from "./assembly.ts";
+import { withHostAccess } from "./host-access.ts";
+import { openFirewall } from "./open-firewall.ts";
+import { openPrivatePorts } from "./open-private-ports.ts";
 import { openForwarder, withForwarder } from "./open-forwarder.ts";
 import { openPortGuard } from "./open-port-guard.ts";
 import { openProvisioning } from "./open-provisioning.ts";
@@ -95,11 +98,14 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
 
   const checkpoint = deps.checkpoint ?? (await scope.start(() => DirectoryCheckpoint.open(paths.root, random)));
   const host = await openTaskHost(assembly, deps.containers);
+  const firewall = openFirewall(assembly);
   const portGuard = await openPortGuard(assembly, host);
   const volumes = await openVolumes(assembly, host, checkpoint);
   const forwarder = await openForwarder(assembly);
-  const dialer = withForwarder(openDialer(assembly, deps.dialer), forwarder, reference.clusterId);
-  const network = await openClusterNetwork(assembly, host);
+  const privatePorts = await openPrivatePorts(assembly, firewall);
+  const masters = withHostAccess(openDialer(assembly, deps.dialer), privatePorts.receive, reference.clusterId);
+  const dialer = withForwarder(masters, forwarder, reference.clusterId);
+  const network = await openClusterNetwork(assembly, host, firewall);
   const access = new AgentAccess({ policy: options.policy, facts: reference.report, runOf: reference.runOf });
   const address = hostPort(options.advertiseHost, await openGrpcServer(assembly, access, taskOperations(assembly, host.processes?.streams)));
   const { collector, owners, mesosPaths, files } = await openSandboxes(assembly, host);
@@ -112,7 +118,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const nested = await openNestedContainers(assembly, host, collector, fetchers.forRuns(paths.launched));
   reference.nested = nested;
   const activity: HostActivity = { sandboxes: collector, pullTimes: new DurationWindow(), recoverySeconds: undefined };
-  const { provisioner, images, checks, startFirewallWatch } = await openProvisioning(assembly, host, activity, forwarder, network);
+  const { provisioner, images, checks, startFirewallWatch } = await openProvisioning(assembly, host, activity, forwarder, network, firewall);
   const authorities = executorAuthorities(assembly, httpPort);
 
   const settings = {
@@ -157,6 +163,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     telemetry,
     mesos,
     portBounds: options.ports,
+    protectPorts: privatePorts.protect,
     evicted: portGuard?.evicted,
     acceptsAnyIssuer: options.acceptsAnyIssuer,
     introduceTo: (sandbox) => authorities.install(sandbox),

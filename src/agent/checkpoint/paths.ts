@@ -11,6 +11,7 @@
  *     ├── identity.pem        its certificate and key, if it got them by a token
  *     ├── revocations         its copy of the revoked tokens and identities
  *     ├── cluster-network     its subnet, and the routes to the other agents
+ *     ├── host-access         who may reach private ports, if the cluster restricts that
  *     ├── executor-key        makes the tokens of executors, if they have some
  *     ├── http-port           where it served HTTP, if it may choose
  *     ├── owners/<run id>     whose the sandbox of a forgotten task is, where anybody is asked who it is
@@ -44,6 +45,7 @@ export interface WorkPaths {
   readonly identity: string;
   readonly revocations: string;
   readonly clusterNetwork: string;
+  readonly hostAccess: string;
   readonly executorKey: string;
   readonly owners: string;
   readonly quotas: string;
@@ -74,6 +76,7 @@ export function workPaths(root: string): WorkPaths {
     identity: join(root, "identity.pem"),
     revocations: join(root, "revocations"),
     clusterNetwork: join(root, "cluster-network"),
+    hostAccess: join(root, "host-access"),
     executorKey: join(root, "executor-key"),
     owners: join(root, "owners"),
     quotas: join(root, "quotas"),

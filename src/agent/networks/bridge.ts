@@ -5,15 +5,18 @@ import type { NetworkConfiguration } from "./configurations.ts";
 import type { Attachment } from "./plugins.ts";
 import { runExclusively, type ExclusiveRunOptions } from "../util/run-exclusively.ts";
 import { parseRange } from "../../core/model/cluster-network.ts";
-import { type HostRoute, parseRoutes, readRouteTable, routesInto } from "./host-routes.ts";
+import { defaultRouteDevices, type HostRoute, parseRoutes, readRouteTable, routesInto } from "./host-routes.ts";
+import { runTool } from "./tools.ts";
 
 const DEVICE = "mesarch0";
+const ETHERNET_MTU = 1_500;
 /** The candidate subnets, in order of preference. Each has 65,534 addresses. */
 const SUBNETS = ["172.30.0.0/16", "172.29.0.0/16", "172.28.0.0/16", "10.203.0.0/16", "10.137.0.0/16", "192.168.0.0/16"];
 
 /** Rejects with `refused` if every candidate subnet overlaps a route of this host. */
 export async function bridgeNetwork(): Promise<NetworkConfiguration> {
-  const subnet = freeSubnet(await readRouteTable());
+  const routes = await readRouteTable();
+  const subnet = freeSubnet(routes);
   if (subnet === undefined) {
     throw new MesarchError("refused", `this host's routes overlap every subnet available for the network "${BRIDGE}"`, {
       remedy: "Configure a network with this name in the --network-cni-config-dir directory.",
@@ -24,8 +27,15 @@ export async function bridgeNetwork(): Promise<NetworkConfiguration> {
     name: BRIDGE,
     cniVersion: "1.0.0",
     cniVersions: ["0.4.0", "1.0.0"],
-    plugins: [{ type: "bridge", bridge: DEVICE, isGateway: true, ipMasq: true, hairpinMode: true, ipam }, { type: "firewall" }],
+    plugins: [{ type: "bridge", bridge: DEVICE, ipMasq: true, hairpinMode: true, mtu: await uplinkMtu(routes), ipam }, { type: "firewall" }],
   };
+}
+
+/** A larger MTU than that of the host's uplink makes TLS hang wherever ICMP is filtered. */
+async function uplinkMtu(routes: string): Promise<number> {
+  const mtuOf = async (device: string): Promise<number> => Number(/ mtu (\d+)/.exec(await runTool(["ip", "link", "show", "dev", device]))?.[1]);
+  const mtus = await Promise.all(defaultRouteDevices(routes).map((device) => mtuOf(device).catch(() => NaN)));
+  return Math.min(ETHERNET_MTU, ...mtus.filter(Number.isFinite));
 }
 
 /**

@@ -22,6 +22,11 @@ export function parseRoutes(table: string): HostRoute[] {
   });
 }
 
+export function defaultRouteDevices(table: string): string[] {
+  const routes = table.split("\n").map((line) => line.split("\t"));
+  return routes.filter((fields) => fields[7] === "00000000").map(([device]) => device!);
+}
+
 export function routesInto(range: AddressRange, routes: readonly HostRoute[]): HostRoute[] {
   return routes.filter((route) => contains(range, route.start) || contains(route, range.start));
 }

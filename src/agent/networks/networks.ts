@@ -9,6 +9,9 @@ import type { JoinedNetworks, Networks, NetworkRequest } from "../../core/interf
 import { bridgeNetwork } from "./bridge.ts";
 import { type Configurations, type NetworkConfiguration, readConfigurations, withMacAddress, withPorts } from "./configurations.ts";
 import { type FirewallEvents, FirewallRepair } from "./firewall-repair.ts";
+import { Firewall } from "./firewall/firewall.ts";
+import { Forwarding } from "./firewall/forwarding.ts";
+import { prepareOwnBridge } from "./own-bridges.ts";
 import { type Attachment, checkPlugins, type PluginsOptions } from "./plugins.ts";
 import { namespaceIn, RunNetworks } from "./run-networks.ts";
 import { withPrefixLengths } from "./static-addresses.ts";
@@ -24,6 +27,8 @@ export interface NetworksOptions {
   readonly plugins: string;
   /** Provides the network `cluster`, unless one with that name is configured. It may wait for the agent's subnet. */
   readonly cluster?: (() => Promise<NetworkConfiguration>) | undefined;
+  /** Shared with the cluster network. */
+  readonly forwarding?: Forwarding;
   /** A plugin is killed after this time. */
   readonly limitMs?: number;
 }
@@ -42,6 +47,7 @@ export class HostNetworks implements Networks {
   readonly #configurations: string | undefined;
   readonly #plugins: PluginsOptions;
   readonly #cluster: NetworksOptions["cluster"];
+  readonly #forwarding: Forwarding;
   readonly #versions: PluginVersions;
   readonly #firewall = new FirewallRepair((runId) => this.#enqueue(runId, (run) => run.restoreFirewall()));
   #hasAdopted = false;
@@ -49,10 +55,11 @@ export class HostNetworks implements Networks {
   /** The last queued operation of each run that has one in progress. */
   readonly #lastOperations = new Map<string, Promise<unknown>>();
 
-  constructor({ directory, configurations, plugins, cluster, limitMs = PLUGIN_TIMEOUT_MS }: NetworksOptions) {
+  constructor({ directory, configurations, plugins, cluster, forwarding, limitMs = PLUGIN_TIMEOUT_MS }: NetworksOptions) {
     this.#directory = resolve(directory);
     this.#configurations = configurations;
     this.#cluster = cluster;
+    this.#forwarding = forwarding ?? new Forwarding(new Firewall(), configurations);
     this.#plugins = {
       path: plugins
         .split(":")
@@ -127,8 +134,9 @@ export class HostNetworks implements Networks {
     const found = await readConfigurations(this.#configurations);
     const planned: Attachment[] = [];
     for (const [i, each] of wanted.entries()) {
-      const network = withPorts(withMacAddress(await this.#find(each.name, found), each.mac), each.ports);
-      await checkPlugins(network, this.#plugins.path);
+      const configured = withPorts(withMacAddress(await this.#find(each.name, found), each.mac), each.ports);
+      await checkPlugins(configured, this.#plugins.path);
+      const network = await prepareOwnBridge(configured, this.#forwarding);
       planned.push({ interface: `eth${i}`, network: await this.#versions.negotiate(network), wanted: withPrefixLengths(each, network) });
     }
     return planned;

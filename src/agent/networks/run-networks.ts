@@ -7,6 +7,7 @@ import { restoreMasquerading } from "./firewall-rules.ts";
 import { isAccessible } from "./is-accessible.ts";
 import { writeNetworkState, readNetworkState } from "./network-state.ts";
 import { isNamespace, makeNamespace, releaseNamespace } from "./namespace.ts";
+import { ownBridgeOf } from "./own-bridges.ts";
 import {
   addAttachment,
   addRulesAgain,
@@ -124,5 +125,6 @@ export class RunNetworks {
 }
 
 function isRoutedByHost({ network }: Attachment): boolean {
+  if (ownBridgeOf(network) !== undefined) return true;
   return network.plugins.some(({ type, isGateway, isDefaultGateway }) => type === "ptp" || isGateway === true || isDefaultGateway === true);
 }

@@ -15,9 +15,25 @@ type PortOwner = Pick<TaskInfo | ExecutorInfo, "resources" | "discovery">;
  * Pass the tasks of one executor together, because they share their ports.
  */
 export function privatePortsOf(tasks: readonly TaskInfo[]): PortRange[] {
-  const owners = tasks.flatMap((task): PortOwner[] => (task.executor === undefined ? [task] : [task, task.executor]));
-  const allocated = coalesce(owners.flatMap((owner) => pairsOf(allocatedPorts(owner))));
-  const pairs = pairsOf(differenceOf(allocated, coalesce(owners.flatMap(publicPairs))));
+  const owners = tasks.flatMap(ownersOf);
+  return portRanges(differenceOf(allocatedToAll(owners), coalesce(owners.flatMap(publicPairs))));
+}
+
+/** Returns the private and the public ports, in ascending order. */
+export function allocatedPortsOf(tasks: readonly TaskInfo[]): PortRange[] {
+  return portRanges(allocatedToAll(tasks.flatMap(ownersOf)));
+}
+
+function ownersOf(task: TaskInfo): PortOwner[] {
+  return task.executor === undefined ? [task] : [task, task.executor];
+}
+
+function allocatedToAll(owners: readonly PortOwner[]): Ranges {
+  return coalesce(owners.flatMap((owner) => pairsOf(allocatedPorts(owner))));
+}
+
+function portRanges(ranges: Ranges): PortRange[] {
+  const pairs = pairsOf(ranges);
   return Array.from({ length: pairs.length / 2 }, (_, index) => ({ begin: pairs[2 * index]!, end: pairs[2 * index + 1]! }));
 }
 

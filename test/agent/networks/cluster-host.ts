@@ -2,18 +2,23 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { VxlanHost } from "../../../src/agent/networks/cluster/vxlan-host.ts";
+import { Firewall } from "../../../src/agent/networks/firewall/firewall.ts";
+import { Forwarding } from "../../../src/agent/networks/firewall/forwarding.ts";
 import { parseAddress } from "../../../src/core/model/cluster-network.ts";
 import { systemClock as clock } from "../../../src/util/async/clock.ts";
 
 const SETTINGS = { range: "10.208.0.0/12", port: 6051, mtu: 0 };
 const subnetOf = (index: number | string) => parseAddress("10.208.0.0")! + 256 * Number(index);
 let host: VxlanHost;
+let firewall: Firewall;
 
 export const sh = (script: string) => execFileSync("sh", ["-ec", script], { encoding: "utf8" }).trim();
 
 export async function open(ip: string, plugins: string, agent = "first"): Promise<void> {
   mkdirSync(`/run/${agent}`, { recursive: true });
-  host = await VxlanHost.open({ file: `/run/${agent}/cluster-network`, ip, plugins, runsContainers: true, clock });
+  firewall = new Firewall();
+  const forwarding = new Forwarding(firewall);
+  host = await VxlanHost.open({ file: `/run/${agent}/cluster-network`, ip, plugins, runsContainers: true, firewall, forwarding, clock });
 }
 
 /** Subnets are given by their index in the range. */
@@ -23,6 +28,7 @@ export function apply(own: number, endpoints: Record<number, string>, settings =
 }
 
 export const applyStored = () => host.apply(host.stored);
+export const repair = () => firewall.repair();
 export const leave = () => host.apply(undefined);
 export const check = () => host.check(SETTINGS);
 export const paths = async () => (await host.testPaths()).map(({ outcome }) => outcome).join();

@@ -65,6 +65,7 @@ onHosts("19.5 a restarted agent changes only what was damaged, and a new subnet 
   t.is(await a.sh(identity), before);
   await a.sh("ip link set mesarch-vx down; iptables -t mangle -F MESARCH-NET-2");
   await a.applyStored();
+  await a.repair();
   await untilPaths("ok");
   await Promise.all([a.apply(0, { 0: A, 2: B }, { port: 7_000 }), b.apply(2, { 0: A, 2: B }, { port: 7_000 })]);
   await untilPaths("ok");

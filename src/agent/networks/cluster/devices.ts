@@ -10,7 +10,7 @@
  */
 import type { Membership } from "../../../core/interfaces/network-host.ts";
 import { addressText, type Routes, subnetText } from "../../../core/model/cluster-network.ts";
-import { runTool, type VerifiedListings } from "./tools.ts";
+import { runTool, type VerifiedListings } from "../tools.ts";
 
 export const TUNNEL_DEVICE = "mesarch-vx";
 export const BRIDGE_DEVICE = "mesarch1";
@@ -74,7 +74,7 @@ export function detectMtu(devices: readonly Device[], endpoint: number): number 
   return Math.min(device.mtu, ETHERNET_MTU) - OVERHEAD_BYTES;
 }
 
-/** Creates or corrects the tunnel, and returns its MTU. The CNI plugin creates the bridge. */
+/** Creates or corrects the tunnel, and returns its MTU. The first container creates the bridge. */
 export async function ensureTunnel({ settings, subnet }: Membership, endpoint: number): Promise<number> {
   const devices = await listDevices();
   const detected = detectMtu(devices, endpoint);

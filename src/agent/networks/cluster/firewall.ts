@@ -1,20 +1,17 @@
-/** The iptables rules of the cluster network. They are in chains of their own, which are replaced atomically for each table. */
+/** The iptables rules of the cluster network. */
 import type { Membership } from "../../../core/interfaces/network-host.ts";
 import { addressText, type Routes, subnetText } from "../../../core/model/cluster-network.ts";
+import type { Tables } from "../firewall/changes.ts";
 import { BRIDGE_DEVICE, TUNNEL_DEVICE } from "./devices.ts";
 import { PROBE_PORT } from "./paths.ts";
-import { runTool, type VerifiedListings } from "./tools.ts";
 
-const PREFIX = "MESARCH-NET";
+export const PREFIX = "MESARCH-NET";
+/** A set of its own, because the network also works on a kernel without the table `raw`. */
+export const UNTRACKED_PREFIX = "MESARCH-RAW";
 /** A packet is compared only with the endpoints that share its last six bits: about 128 rules at most for 4,096 agents. */
 const BUCKETS = 64;
-/** Other software may have many thousand rules, which the agent need not read. */
-const LIST = `rules=$(iptables-save) || exit; printf '%s\\n' "$rules" | grep -e '^[*]' -e ${PREFIX} || :`;
 
-/** The rules of each table, as `iptables-save` prints them but without `-A`. */
-export type Rules = Readonly<Record<string, readonly string[]>>;
-
-export function firewallRules({ settings: { range, port }, subnet }: Membership, peers: Routes): Rules {
+export function firewallRules({ settings: { range, port }, subnet }: Membership, peers: Routes): Tables {
   const vxlan = `-p udp -m udp --dport ${port}`;
   const buckets = Map.groupBy(new Set(peers.values()), (endpoint) => endpoint % BUCKETS);
   const sources = [...buckets].flatMap(([bucket, endpoints]) => [
@@ -44,35 +41,21 @@ export function firewallRules({ settings: { range, port }, subnet }: Membership,
   };
 }
 
-/** Rewrites the tables whose rules differ. Without rules, it removes the chains. */
-export async function ensureFirewall(rules: Rules, verified?: VerifiedListings): Promise<void> {
-  const listing = await runTool(["sh", "-c", LIST]);
-  if (listing === verified?.get("firewall")) return;
-  const sections = listing.split("*");
-  const input = ["mangle", "nat", "filter"].flatMap((table) => {
-    const listed = sections.find((section) => section.startsWith(`${table}\n`))?.split("\n") ?? [];
-    const changes = tableChanges(listed, rules[table] ?? []);
-    return changes.length === 0 ? [] : [`*${table}`, ...changes, "COMMIT"];
-  });
-  if (input.length > 0) await runTool("iptables-restore --wait --noflush", input);
-  else verified?.set("firewall", listing);
+/** Each inner connection has its own source port in the tunnel, so the kernel would track it three times. */
+export function untrackedRules(port: number): Tables {
+  const [vxlan, chain] = [`-p udp -m udp --dport ${port}`, `${UNTRACKED_PREFIX}-VX`];
+  return { raw: [`PREROUTING ${vxlan} -m addrtype --dst-type LOCAL -j ${chain}`, `OUTPUT ${vxlan} -j ${chain}`, `${chain} -j CT --notrack`] };
 }
 
-/** Returns input for `iptables-restore`. Jumps from built-in chains keep their positions, so that an admin's rules can precede them. */
-function tableChanges(listed: readonly string[], wanted: readonly string[]): string[] {
-  const present = new Set(listed.filter((line) => line.startsWith("-A ")).map((line) => line.slice(3).trimEnd()));
-  if (present.size === wanted.length && wanted.every((rule) => present.has(rule))) return [];
-  const isOwn = (rule: string): boolean => rule.startsWith(PREFIX);
-  const chainOf = (rule: string): string => rule.slice(0, rule.indexOf(" "));
-  const chains = new Set(wanted.filter(isOwn).map(chainOf));
-  const existing = listed.filter((line) => line.startsWith(":")).map((line) => chainOf(line.slice(1)));
-  const unused = existing.filter((chain) => !chains.has(chain));
-  return [
-    // Declaring a chain empties it.
-    ...[...chains, ...unused].map((chain) => `:${chain} - [0:0]`),
-    ...[...present].filter((rule) => !isOwn(rule) && !wanted.includes(rule)).map((rule) => `-D ${rule}`),
-    ...wanted.filter(isOwn).map((rule) => `-A ${rule}`),
-    ...wanted.filter((rule) => !isOwn(rule) && !present.has(rule)).map((rule) => `-I ${rule}`),
-    ...unused.map((chain) => `-X ${chain}`),
-  ];
+/**
+ * Whether the host's firewall may admit the tunnel only by a rule for NEW packets, which untracked packets do not match.
+ * `ruleset` is the output of `iptables-save` and `nft list ruleset`.
+ */
+export function needsTracking(ruleset: string, port: number): boolean {
+  const isForNew = (rule: string): boolean => /(?:--ctstate|--state|ct state) (?:vmap )?[\w ,:{]*\bnew\b/i.test(rule) && !/untracked/i.test(rule);
+  const isForOtherPort = (rule: string): boolean => /dport \d+(?: |$)/.test(rule) && !rule.includes(`dport ${port}`);
+  // The rules of ufw with a state only count connections, or limit their rate.
+  const isIrrelevant = (rule: string): boolean =>
+    /\b(?:tcp|icmp|icmpv6|drop|reject)\b|^-A ufw/i.test(rule) && !/\bvmap\b|\budp, tcp|\btcp, udp/.test(rule);
+  return ruleset.split("\n").some((rule) => isForNew(rule) && !isForOtherPort(rule) && !isIrrelevant(rule));
 }

@@ -17,14 +17,18 @@ import { replaceFile } from "../../../util/files/replace-file.ts";
 import { searchPath } from "../../../util/programs/environment.ts";
 import type { NetworkSettings } from "../../../wire/gen/mesarch/v1/network.ts";
 import type { NetworkConfiguration } from "../configurations.ts";
+import type { Tables } from "../firewall/changes.ts";
+import type { Firewall } from "../firewall/firewall.ts";
+import type { Forwarding } from "../firewall/forwarding.ts";
+import { readIptables, readNftables } from "../firewall/rulesets.ts";
 import { readRouteTable } from "../host-routes.ts";
 import { findPlugin } from "../plugins.ts";
+import type { VerifiedListings } from "../tools.ts";
 import { BRIDGE_DEVICE, detectMtu, ensurePeers, ensureTunnel, listDevices, removeDevices } from "./devices.ts";
-import { ensureFirewall, firewallRules, type Rules } from "./firewall.ts";
+import { firewallRules, needsTracking, PREFIX, UNTRACKED_PREFIX, untrackedRules } from "./firewall.ts";
 import { becomeOwner, otherOwner, refuseOtherOwner } from "./host-owner.ts";
 import { testPaths } from "./paths.ts";
 import { rangeConflict } from "./ranges.ts";
-import type { VerifiedListings } from "./tools.ts";
 
 export interface VxlanHostOptions {
   /** The absolute path at which the membership is stored. */
@@ -34,14 +38,19 @@ export interface VxlanHostOptions {
   /** Directories with CNI plugins, separated by colons. */
   readonly plugins: string;
   readonly runsContainers: boolean;
+  readonly firewall: Firewall;
+  readonly forwarding: Forwarding;
   readonly clock: Clock;
 }
+
+/** How often the host's own firewall is read, to learn whether it needs the tunnel's packets tracked. */
+const TRACKING_CHECK_MS = 60_000;
 
 /** The kernel entries that a membership requires. */
 interface Target {
   readonly membership: Membership;
   readonly peers: Routes;
-  readonly rules: Rules;
+  readonly rules: Tables;
   readonly verified: VerifiedListings;
 }
 
@@ -52,6 +61,7 @@ export class VxlanHost implements NetworkHost {
   #written: Membership | undefined;
   #target: Target | undefined;
   #active: { readonly subnet: number; readonly peers: Routes; readonly mtu: number } | undefined;
+  #tracking: { readonly port: number; readonly checkAt: number } | undefined;
   #test: Promise<PathResult[]> | undefined;
 
   private constructor(options: VxlanHostOptions, stored: Membership | undefined) {
@@ -84,9 +94,11 @@ export class VxlanHost implements NetworkHost {
     if (this.#target?.membership !== membership) this.#target = targetOf(membership, this.endpoint);
     const { peers, rules, verified } = this.#target;
     // The filter must exist before the tunnel opens its port.
-    await ensureFirewall(rules, verified);
+    await this.#options.firewall.set(PREFIX, rules);
+    await this.#ensureUntracked(membership.settings.port);
     const mtu = await ensureTunnel(membership, this.endpoint);
     await ensurePeers(peers, verified);
+    await this.#options.forwarding.ensure();
     this.#active = { subnet: membership.subnet, peers, mtu };
     await this.#checkContainers();
   }
@@ -95,7 +107,7 @@ export class VxlanHost implements NetworkHost {
   configuration(): NetworkConfiguration {
     const { subnet, mtu } = this.#active!;
     const ipam = { type: "host-local", ranges: [[{ subnet: subnetText(subnet) }]], routes: [{ dst: "0.0.0.0/0" }] };
-    const bridge = { type: "bridge", bridge: BRIDGE_DEVICE, isGateway: true, hairpinMode: true, mtu, ipam };
+    const bridge = { type: "bridge", bridge: BRIDGE_DEVICE, hairpinMode: true, mtu, ipam };
     return { name: CLUSTER_NETWORK, cniVersion: "1.0.0", cniVersions: ["0.4.0", "1.0.0"], plugins: [bridge, { type: "firewall" }] };
   }
 
@@ -105,6 +117,15 @@ export class VxlanHost implements NetworkHost {
     const { subnet, peers, mtu } = this.#active;
     this.#test ??= testPaths(subnet, peers.keys(), mtu, this.#options.clock).finally(() => (this.#test = undefined));
     return this.#test;
+  }
+
+  async #ensureUntracked(port: number): Promise<void> {
+    const { firewall, clock } = this.#options;
+    if (this.#tracking?.port === port && clock.now() < this.#tracking.checkAt) return;
+    this.#tracking = { port, checkAt: clock.now() + TRACKING_CHECK_MS };
+    const isTracked = needsTracking(`${await readIptables()}\n${await readNftables()}`, port);
+    // The network also works on a kernel that lacks these rules.
+    await firewall.set(UNTRACKED_PREFIX, isTracked ? {} : untrackedRules(port)).catch(() => firewall.set(UNTRACKED_PREFIX, {}));
   }
 
   async #checkPrerequisites(): Promise<void> {
@@ -128,10 +149,11 @@ export class VxlanHost implements NetworkHost {
 
   async #leave(): Promise<void> {
     if (this.#written === undefined) return;
-    this.#active = undefined;
+    this.#active = this.#tracking = undefined;
     if ((await otherOwner(this.#options.file)) === undefined) {
       await removeDevices();
-      await ensureFirewall({});
+      for (const prefix of [PREFIX, UNTRACKED_PREFIX]) await this.#options.firewall.set(prefix, {});
+      await this.#options.forwarding.ensure();
     }
     await rm(this.#options.file, { force: true });
     this.#written = undefined;

@@ -10,17 +10,20 @@ export interface StepDependencies {
   readonly provisioner: Provisioner;
   /** Applies the run's current disk limit to its sandbox. Absent if the host cannot enforce one. */
   readonly limitDisk?: ((runId: string) => Promise<void>) | undefined;
+  /** Closes the run's private ports to outsiders. Returns undefined if there is nothing to wait for. */
+  readonly protectPorts?: ((runId: string) => Promise<void> | undefined) | undefined;
   /** Absent if the agent keeps no persistent volumes. */
   readonly volumes?: Pick<TaskVolumes, "prepare"> | undefined;
 }
 
-export function preparationSteps({ fetcher, provisioner, limitDisk, volumes }: StepDependencies): readonly PreparationStep[] {
+export function preparationSteps({ fetcher, provisioner, limitDisk, protectPorts, volumes }: StepDependencies): readonly PreparationStep[] {
   const forContainers = (run: PreparationStep["run"]): PreparationStep => ({
     run: (preparation, signal) => (provisioner.isNeededFor(preparation.containerRequest) ? run(preparation, signal) : preparation),
     failure: (runId, reason) => ({ kind: "provisionFailed", runId, reason }),
   });
   return [
     ...(limitDisk === undefined ? [] : [limitSandbox(limitDisk)]),
+    ...(protectPorts === undefined ? [] : [closePrivatePorts(protectPorts)]),
     fetchUris(fetcher),
     forContainers((preparation, signal) => provisioner.pullImages(preparation, signal)),
     forContainers((preparation) => provisioner.joinNetworks(preparation)),
@@ -50,6 +53,14 @@ function limitSandbox(limitDisk: (runId: string) => Promise<void>): PreparationS
   return {
     run: (preparation) => limitDisk(preparation.spec.runId).then(() => preparation),
     failure: (runId, reason) => ({ kind: "provisionFailed", runId, reason: `the disk limit of its sandbox cannot be set: ${reason}` }),
+  };
+}
+
+/** Must precede the networks, which publish the ports. */
+function closePrivatePorts(protectPorts: (runId: string) => Promise<void> | undefined): PreparationStep {
+  return {
+    run: (preparation) => protectPorts(preparation.spec.runId)?.then(() => preparation) ?? preparation,
+    failure: (runId, reason) => ({ kind: "provisionFailed", runId, reason: `its private ports cannot be closed to outsiders: ${reason}` }),
   };
 }
 

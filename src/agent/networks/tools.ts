@@ -1,7 +1,7 @@
-/** Runs the programs that configure the cluster network. */
-import { printable } from "../../../util/base/printable.ts";
-import { searchPath } from "../../../util/programs/environment.ts";
-import { failureReason, runProgram } from "../../../util/programs/run-program.ts";
+/** Runs the programs that configure the host's interfaces and firewall. */
+import { printable } from "../../util/base/printable.ts";
+import { searchPath } from "../../util/programs/environment.ts";
+import { failureReason, runProgram } from "../../util/programs/run-program.ts";
 
 const TIMEOUT_MS = 60_000;
 const MAX_OUTPUT_BYTES = 8 * 1024 * 1024;

@@ -1,0 +1,116 @@
+/**
+ * Keeps sets of iptables rules on the host. Each set has chains of its own, which are replaced atomically for each table.
+ * The rules outlive the agent process. A reload of the host's firewall may delete them, and `repair` then adds them again.
+ */
+import { existsSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
+import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
+import { searchPath } from "../../../util/programs/environment.ts";
+import { findPlugin } from "../plugins.ts";
+import { runTool } from "../tools.ts";
+import { chainOf, isJump, type ListedTable, type Listing, ownPart, parseListing, tableChanges, type Tables } from "./changes.ts";
+
+export type Family = "iptables" | "ip6tables";
+
+interface RuleSet {
+  readonly family: Family;
+  readonly prefix: string;
+  wanted: Tables;
+  /** The same object as `wanted` once the host has had those rules. */
+  applied?: Tables;
+}
+
+/** Other software may have many thousand rules, which the agent need not read. */
+const LIST = `rules=$("$0-save") || exit; printf '%s\\n' "$rules" | grep -e '^[*]' -e '^# Table' -e MESARCH- || :`;
+
+/** Returns why this process cannot have firewall rules, or undefined if it can. */
+export async function firewallObstacle(): Promise<string | undefined> {
+  if (process.platform !== "linux" || process.geteuid?.() !== 0) return "it does not run as root on Linux";
+  return (await findPlugin("iptables-restore", searchPath())) === undefined ? "the host lacks the package iptables" : undefined;
+}
+
+/** Omits `ip6tables` if the kernel has no IPv6. */
+export function hostFamilies(): Family[] {
+  return existsSync("/proc/net/if_inet6") ? ["iptables", "ip6tables"] : ["iptables"];
+}
+
+export class Firewall {
+  readonly #sets = new Map<string, RuleSet>();
+  readonly #queue = new KeyedQueue<Family>();
+
+  /**
+   * Resolves when the host has these rules, or those of a later call. Repeating a call that succeeded starts no process.
+   * `prefix` starts with `MESARCH-`, and a chain's name has at most 28 characters. Without rules, the set's chains are removed.
+   */
+  async set(prefix: string, tables: Tables, family: Family = "iptables"): Promise<void> {
+    const key = `${family} ${prefix}`;
+    const set = this.#sets.get(key) ?? { family, prefix, wanted: tables };
+    this.#sets.set(key, set);
+    if (!isDeepStrictEqual(set.wanted, tables)) set.wanted = { ...tables };
+    if (set.applied === set.wanted) return;
+    await this.#queue.run(family, async () => {
+      if (set.applied !== set.wanted) await apply(set, await list(family));
+    });
+  }
+
+  /** Starts no process while there are no rules. Rejects with the first error, after it has tried every set. */
+  async repair(): Promise<void> {
+    const active = this.#sets.values().filter(({ wanted, applied }) => applied !== wanted || Object.keys(wanted).length > 0);
+    const errors: unknown[] = [];
+    const record = (error: unknown): void => void errors.push(error);
+    for (const [family, sets] of Map.groupBy(active, (set) => set.family)) {
+      const repairFamily = async (): Promise<void> => {
+        const listing = await list(family);
+        for (const set of sets) await apply(set, listing).catch(record);
+      };
+      await this.#queue.run(family, repairFamily).catch(record);
+    }
+    if (errors.length > 0) throw errors[0];
+  }
+}
+
+/** Whether the table `filter` was written with `nft`, so that iptables and the CNI plugin `firewall` cannot read it. */
+export async function hasNativeFilter(): Promise<boolean> {
+  return (await list("iptables")).native.includes("filter");
+}
+
+async function list(family: Family): Promise<Listing> {
+  return parseListing(await runTool(["sh", "-c", LIST, family]));
+}
+
+async function apply(set: RuleSet, { tables, native }: Listing): Promise<void> {
+  const { family, prefix, wanted, applied } = set;
+  const input: string[] = [];
+  for (const table of new Set([...Object.keys(wanted), ...tables.keys(), ...native])) {
+    // Rules in this table only open the host's firewall. In a native one, that is left to the admin: `doctor` names the rules.
+    if (table === "filter" && native.includes(table)) continue;
+    const rules = wanted[table] ?? [];
+    const listed = native.includes(table) ? await probe(set, table) : ownPart(prefix, tables.get(table) ?? []);
+    // Versions of iptables print some rules differently, so rules that were written once are only counted.
+    if (applied === wanted && listed.rules.length === rules.length) continue;
+    const changes = tableChanges(prefix, listed, rules);
+    if (changes.length > 0) input.push(`*${table}`, ...changes, "COMMIT");
+  }
+  if (input.length > 0) await restore(family, input);
+  set.applied = wanted;
+}
+
+/** A table that cannot be listed can still be asked for single rules. Without that, each repair would add its jumps again. */
+async function probe({ family, prefix, wanted, applied }: RuleSet, table: string): Promise<ListedTable> {
+  const has = (rules: readonly string[]): Promise<boolean> =>
+    restore(family, [`*${table}`, ...rules.map((rule) => `-C ${rule}`), "COMMIT"]).then(
+      () => true,
+      () => false,
+    );
+  const rules: string[] = [];
+  for (const rule of new Set([...(applied?.[table] ?? []), ...(wanted[table] ?? [])])) {
+    if (isJump(prefix, rule) && (await has([rule]))) rules.push(rule);
+  }
+  const own = (applied?.[table] ?? []).filter((rule) => !isJump(prefix, rule));
+  if (own.length === 0 || !(await has(own))) return { chains: [], rules };
+  return { chains: [...new Set(own.map(chainOf))], rules: [...rules, ...own] };
+}
+
+async function restore(family: Family, input: readonly string[]): Promise<void> {
+  await runTool(`${family}-restore --wait --noflush`, input);
+}

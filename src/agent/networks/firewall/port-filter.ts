@@ -1,0 +1,112 @@
+/** Enforces the cluster's restriction of private ports on this host. The setting is stored, so it also holds without a leader. */
+import { createHash } from "node:crypto";
+import { readFile, rm } from "node:fs/promises";
+import { isDeepStrictEqual } from "node:util";
+import type { Clock } from "../../../util/async/clock.ts";
+import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
+import { replaceFile } from "../../../util/files/replace-file.ts";
+import { SourceResolver } from "../../../util/net/source-resolver.ts";
+import type { HostAccess } from "../../../wire/gen/mesarch/v1/network.ts";
+import { type Firewall, hostFamilies } from "./firewall.ts";
+import { type PortFacts, portRules, sourceRules } from "./private-port-rules.ts";
+
+export interface PortFilterOptions {
+  /** The absolute path at which the setting is stored. */
+  readonly file: string;
+  readonly firewall: Firewall;
+  readonly clock: Clock;
+}
+
+interface Restriction {
+  /** As the leader sent them. */
+  readonly sources: string;
+  readonly iptables: readonly string[];
+  readonly ip6tables: readonly string[];
+}
+
+export class PortFilter {
+  readonly #options: PortFilterOptions;
+  readonly #resolver: SourceResolver;
+  /** Each agent of a host has chains of its own. */
+  readonly #prefixes: { readonly ports: string; readonly sources: string };
+  readonly #queue = new KeyedQueue();
+  /** Undefined if access is not restricted. */
+  #sources: string | undefined;
+  #restriction: Restriction | undefined;
+  #stored: Restriction | undefined;
+  #applied: Restriction | undefined;
+  #resolveAt = 0;
+  #nextUpdate: Promise<void> | undefined;
+
+  private constructor(options: PortFilterOptions, stored: Restriction | undefined) {
+    this.#options = options;
+    this.#resolver = new SourceResolver(options.clock);
+    const name = createHash("sha256").update(options.file).digest("hex").slice(0, 8);
+    this.#prefixes = { ports: `MESARCH-P${name}`, sources: `MESARCH-S${name}` };
+    this.#restriction = this.#stored = stored;
+    this.#sources = stored?.sources;
+  }
+
+  /** Changes nothing on the host. An unreadable file counts as none, because the leader sends the setting again. */
+  static async open(options: PortFilterOptions): Promise<PortFilter> {
+    const read = async (): Promise<Restriction> => JSON.parse(await readFile(options.file, "utf8")) as Restriction;
+    return new PortFilter(options, await read().catch(() => undefined));
+  }
+
+  get isRestricted(): boolean {
+    return this.#sources !== undefined;
+  }
+
+  /** It takes effect with the next update. */
+  receive({ isRestricted, sources }: HostAccess): void {
+    this.#sources = isRestricted ? sources : undefined;
+  }
+
+  /** Resolves when the host's rules match the facts. Callers that wait share one update, which uses the `facts` of the first. */
+  update(facts: () => Promise<PortFacts>): Promise<void> {
+    return (this.#nextUpdate ??= this.#queue.run("", async () => {
+      // The assignment above must be complete before it is cleared.
+      await Promise.resolve();
+      this.#nextUpdate = undefined;
+      if (this.#sources !== undefined) await this.#restrict(await this.#resolve(this.#sources), await facts());
+      else if (this.#restriction !== undefined) await this.#unrestrict();
+    }));
+  }
+
+  async #resolve(sources: string): Promise<Restriction> {
+    const [{ clock }, previous] = [this.#options, this.#restriction];
+    if (previous?.sources === sources && clock.now() < this.#resolveAt) return previous;
+    const { ipv4, ipv6, unresolved, refreshMs = Infinity } = await this.#resolver.resolve(sources);
+    this.#resolveAt = clock.now() + refreshMs;
+    // An earlier agent process may have known the addresses of a name that does not resolve now.
+    const kept = unresolved.length > 0 && previous?.sources === sources ? previous : undefined;
+    const union = (found: readonly string[], earlier: readonly string[] = []): string[] => [...new Set([...found, ...earlier])].sort();
+    const resolved = { sources, iptables: union(ipv4, kept?.iptables), ip6tables: union(ipv6, kept?.ip6tables) };
+    return (this.#restriction = isDeepStrictEqual(resolved, previous) ? previous! : resolved);
+  }
+
+  async #restrict(restriction: Restriction, facts: PortFacts): Promise<void> {
+    const [{ file, firewall }, { ports, sources }] = [this.#options, this.#prefixes];
+    if (this.#stored !== restriction) {
+      // A full disk must not leave the ports open. The next update stores the setting.
+      await replaceFile(file, JSON.stringify(restriction), { mode: 0o600, isDurable: true }).then(
+        () => (this.#stored = restriction),
+        () => {},
+      );
+    }
+    for (const family of hostFamilies()) {
+      if (this.#applied !== restriction) await firewall.set(sources, sourceRules(sources, restriction[family]), family);
+      // After a reload of the firewall, the chains of the sources are missing.
+      await firewall.set(ports, portRules(ports, sources, facts), family).catch(() => firewall.repair());
+    }
+    this.#applied = restriction;
+  }
+
+  async #unrestrict(): Promise<void> {
+    const [{ file, firewall }, { ports, sources }] = [this.#options, this.#prefixes];
+    this.#applied = undefined;
+    for (const family of hostFamilies()) for (const prefix of [ports, sources]) await firewall.set(prefix, {}, family);
+    await rm(file, { force: true });
+    this.#restriction = this.#stored = undefined;
+  }
+}

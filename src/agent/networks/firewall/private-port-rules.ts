@@ -1,0 +1,72 @@
+/** The rules that let only the cluster's hosts reach the private ports of tasks (19.6). */
+import type { PortRange } from "../../../core/model/private-ports.ts";
+import { TENANT_IDS } from "../../containers/host/tenant-account.ts";
+import type { Tables } from "./changes.ts";
+
+export interface PortFacts {
+  readonly privatePorts: readonly PortRange[];
+  /** The private and the public ones. */
+  readonly allocatedPorts: readonly PortRange[];
+  /** The interfaces of this host's containers and of the tunnel, as patterns of iptables. */
+  readonly taskDevices: readonly string[];
+}
+
+/** A packet is compared only with the IPv4 addresses that share its last six bits. */
+const BUCKETS = 64;
+/** The match `multiport` takes 15 numbers. */
+const RANGES_PER_RULE = 7;
+const SSH_PORT = 22;
+const TENANTS = `${TENANT_IDS.first}-${TENANT_IDS.first + TENANT_IDS.count - 1}`;
+
+/**
+ * The chain `PREFIX-ALL` drops the packets of connections that no source has opened. For the others it returns, so that the host's
+ * own firewall still decides. It is a set of its own, so that a launch does not rewrite a rule for each host of the cluster.
+ */
+export function sourceRules(prefix: string, sources: readonly string[]): Tables {
+  const all = `${prefix}-ALL`;
+  const from = (source: string): string => `-m conntrack --ctorigsrc ${source}`;
+  const bucketOf = (source: string): number | undefined => (/^[\d.]+$/.test(source) ? Number(source.split(".")[3]) % BUCKETS : undefined);
+  const buckets = Map.groupBy(sources, bucketOf);
+  const ranges = (buckets.get(undefined) ?? []).map((source) => `${all} ${from(source)} -j RETURN`);
+  buckets.delete(undefined);
+  const addresses = [...buckets].flatMap(([bucket, members]) => [
+    `${all} ${from(`0.0.0.${bucket}/0.0.0.${BUCKETS - 1}`)} -g ${prefix}-${bucket}`,
+    ...members.map((address) => `${prefix}-${bucket} ${from(address)} -j RETURN`),
+    `${prefix}-${bucket} -j DROP`,
+  ]);
+  return { mangle: [...ranges, ...addresses, `${all} -j DROP`] };
+}
+
+export function portRules(prefix: string, sourcePrefix: string, { privatePorts, allocatedPorts, taskDevices }: PortFacts): Tables {
+  const [input, output, check] = [`${prefix}-IN`, `${prefix}-OUT`, `-g ${sourcePrefix}-ALL`];
+  const trusted = ["lo", ...taskDevices];
+  return {
+    mangle: [
+      // This precedes the translation of published ports, so it also covers those of containers.
+      `PREROUTING -m addrtype --dst-type LOCAL -m conntrack --ctdir ORIGINAL -j ${input}`,
+      ...trusted.map((device) => `${input} -i ${device} -j RETURN`),
+      ...portMatches("--dports", privatePorts.flatMap(withoutSsh)).map((match) => `${input} ${match} ${check}`),
+      // A tenant's task in the host's network may also listen on a port that it was not allocated.
+      `OUTPUT -m owner --uid-owner ${TENANTS} -m conntrack --ctdir REPLY -j ${output}`,
+      ...trusted.map((device) => `${output} -o ${device} -j RETURN`),
+      ...portMatches("--sports", allocatedPorts).map((match) => `${output} ${match} -j RETURN`),
+      `${output} ${check}`,
+    ],
+  };
+}
+
+/** An agent may offer this port by mistake, and a task that is allocated it must not lock the operator out. */
+function withoutSsh({ begin, end }: PortRange): PortRange[] {
+  const parts = [
+    { begin, end: Math.min(end, SSH_PORT - 1) },
+    { begin: Math.max(begin, SSH_PORT + 1), end },
+  ];
+  return parts.filter((part) => part.begin <= part.end);
+}
+
+function portMatches(option: string, ranges: readonly PortRange[]): string[] {
+  const valid = ranges.map(({ begin, end }) => ({ begin, end: Math.min(end, 65_535) })).filter(({ begin, end }) => begin <= end);
+  const texts = valid.map(({ begin, end }) => (begin === end ? String(begin) : `${begin}:${end}`));
+  const lists = Map.groupBy(texts, (_, index) => Math.floor(index / RANGES_PER_RULE));
+  return [...lists.values()].flatMap((list) => ["tcp", "udp"].map((protocol) => `-p ${protocol} -m multiport ${option} ${list.join(",")}`));
+}
