@@ -99,7 +99,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const checkpoint = deps.checkpoint ?? (await scope.start(() => DirectoryCheckpoint.open(paths.root, random)));
   const host = await openTaskHost(assembly, deps.containers);
   const firewall = openFirewall(assembly);
-  const portGuard = await openPortGuard(assembly, host);
+  const portGuard = await openPortGuard(assembly, host, firewall);
   const volumes = await openVolumes(assembly, host, checkpoint);
   const forwarder = await openForwarder(assembly);
   const privatePorts = await openPrivatePorts(assembly, firewall);

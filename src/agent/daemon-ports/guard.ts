@@ -48,6 +48,10 @@ export class PortGuard {
     this.#options = options;
   }
 
+  get taskUsers(): ReadonlySet<number> {
+    return this.#users;
+  }
+
   /** Frees the ports before the agent opens its own. It waits a few seconds at most, and rejects only when the signal fires. */
   async clear(runIds: readonly string[], onEviction: OnEviction, signal: AbortSignal): Promise<void> {
     for (let polls = 0; polls < MAX_RELEASE_POLLS && (await this.#check(runIds, onEviction)); polls += 1) {

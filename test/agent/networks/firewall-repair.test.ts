@@ -24,7 +24,8 @@ for (const [name, reload] of Object.entries(RELOADS)) {
     const first = host.agent();
     const [a, b] = [await first.join(A, [published]), await first.join(B, [{ name: "bridge", ports: [] }])];
     await Promise.all([host.serve(a, 80, "hello"), host.serve(other, 80, "from elsewhere")]);
-    const rules = async (): Promise<string[]> => (await host.output("sh", "-c", "{ iptables -S; iptables -t nat -S; } | grep -v MESARCH-")).split("\n").sort();
+    const rules = async (): Promise<string[]> =>
+      (await host.output("sh", "-c", "{ iptables -S; iptables -t nat -S; } | grep -v MESARCH-")).split("\n").sort();
     const before = await rules();
     t.deepEqual(await first.repairFirewall(), { restored: 0 });
     await first.kill();
