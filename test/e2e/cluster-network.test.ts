@@ -24,7 +24,7 @@ onHosts("19.1 after setup and join, containers and hosts reach containers on oth
   hosts = await isolatedHosts(3, { runsContainers: true });
   [h1, h2, outside] = hosts.hosts;
   for (const host of [h1, h2]) {
-    await installContainerTools(host);
+    await installContainerTools(host, ["nft", "unbound"]);
     host.write("/etc/mesarch/agent.yaml", CONTAINER_AGENT);
     await host.sh("iptables -P FORWARD DROP");
   }
@@ -56,10 +56,60 @@ onHosts("19.5 traffic that leaves the range has the host's address", async (t) =
 });
 
 onHosts("doctor tests the paths between agents, and names the port that a firewall blocks", async (t) => {
-  await eventually("working paths", async () => /on 2 agents; 2 paths tested/.test(await doctor()));
+  await eventually("working paths", async () => /on 2 agents; 2 paths tested.*, and 2 between containers/.test(await doctor()));
   await h2.sh("iptables -A INPUT -p udp --dport 6051 -j DROP");
   t.regex(await doctor(), /does not work from h\d to h\d[^]*Allow UDP port 6051/);
   await h2.sh("iptables -D INPUT -p udp --dport 6051 -j DROP");
+});
+
+const FIREWALLS = {
+  "an nftables firewall that drops by default": {
+    table: "inet host",
+    chains: ["input", "forward"],
+    prepare: "",
+  },
+  "a table ip filter that iptables cannot read": {
+    table: "ip filter",
+    chains: ["INPUT", "FORWARD"],
+    prepare: "delete table ip filter",
+  },
+};
+
+for (const [name, { table, chains, prepare }] of Object.entries(FIREWALLS)) {
+  onHosts(`doctor finds ${name}, and its commands repair the network`, async (t) => {
+    const chain = (each: string) => `chain ${each} {
+      type filter hook ${each.toLowerCase()} priority 0; policy drop
+      ct state vmap { established : accept, related : accept }
+      iif lo accept
+      ip saddr ${h1.address} accept
+    }`;
+    h2.write("/root/rules.nft", `${prepare}\ntable ${table} {\n${chains.map(chain).join("\n")}\n}\n`);
+    await h2.sh("nft -f rules.nft");
+    const isFound = /does not work from h1 to h2|containers cannot reach each other from h1 to h2/;
+    t.regex(await doctor(), isFound);
+    const commands = (await h2.run("mesarch doctor")).out.match(/^ +nft .*/gm)!;
+    const isForInput = (command: string) => command.includes(` ${chains[0]} `);
+    await h2.sh(commands.filter(isForInput).join("\n"));
+    t.regex(await doctor(), /containers cannot reach each other from h1 to h2/);
+    await h2.sh(commands.filter((command) => !isForInput(command)).join("\n"));
+    t.regex((await h2.run("mesarch doctor")).out, /ok +firewall/);
+    await eventually("working paths", async () => /ok +network .*, and 2 between containers/.test(await doctor()));
+    t.is(await get(h1, db, web), db);
+    await h2.sh(`nft delete table ${table}`);
+  });
+}
+
+onHosts("doctor finds containers that cannot resolve names", async (t) => {
+  const rule = "PREROUTING -i mesarch1 -p udp --dport 53 -j DROP";
+  await h2.sh(`iptables -t raw -A ${rule}`);
+  t.regex(await doctor(), /containers cannot resolve the names of services on h2\n/);
+  await h2.sh(`iptables -t raw -D ${rule}`);
+});
+
+onHosts("the agent enables forwarding again after ip_forward was reset", async (t) => {
+  await h2.sh("echo 1 > /proc/sys/net/ipv4/ip_forward; echo 0 > /proc/sys/net/ipv4/ip_forward");
+  await eventually("the repair", async () => (await get(h1, db, web)) === db);
+  t.is(await h2.sh("cat /proc/sys/net/ipv4/ip_forward"), "0");
 });
 
 onHosts("19.5 the network works without any daemon, and an agent repairs it without a master", async (t) => {

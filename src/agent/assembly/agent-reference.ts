@@ -3,6 +3,7 @@ import type { Agent } from "../../agent/agent.ts";
 import type { NestedContainers } from "../../agent/nested/nested-containers.ts";
 import type { ExecutorSessions } from "../../api/executor-sessions.ts";
 import { hasProcess } from "../../core/agent/state.ts";
+import type { NetworkProbe } from "../networks/cluster/probe.ts";
 import type { MesosReport } from "../reporting/mesos-report.ts";
 import type { TaskContainer } from "../nested/nested-containers.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
@@ -12,6 +13,8 @@ import { agentReadiness } from "../reporting/readiness.ts";
 export class AgentReference {
   agent: Agent | undefined;
   nested: NestedContainers | undefined;
+  /** Undefined if this host cannot run containers. */
+  networkProbe: NetworkProbe | undefined;
 
   readonly agentId = (): string => this.agent?.state.identity.agentId ?? "";
   readonly clusterId = (): string => this.agent?.state.identity.clusterId ?? "";

@@ -14,6 +14,7 @@ export interface ClusterNetwork {
   /** Waits for the agent's subnet. Rejects as `NetworkMember.ready` does. */
   readonly configuration: () => Promise<NetworkConfiguration>;
   readonly testPaths: () => Promise<PathResult[]>;
+  readonly isPeer: (address: string) => boolean;
 }
 
 export async function openClusterNetwork(
@@ -42,5 +43,5 @@ export async function openClusterNetwork(
     await member.ready(scope.signal);
     return host.configuration();
   };
-  return { member, configuration, testPaths: () => host.testPaths() };
+  return { member, configuration, testPaths: () => host.testPaths(), isPeer: (address) => host.isPeer(address) };
 }

@@ -4,12 +4,15 @@ import { Provisioner } from "../runs/provisioner.ts";
 import { HostChecks } from "../health-checks/checks.ts";
 import { findHostUser } from "../containers/host/account.ts";
 import { MountedGroupIpc } from "../containers/oci/group-ipc.ts";
+import { reachesForwarder } from "../dns/container-path.ts";
 import type { Forwarder } from "../dns/forwarder.ts";
 import { openImages } from "../images/images.ts";
+import { NetworkProbe } from "../networks/cluster/probe.ts";
 import { type FirewallWatchOptions, watchFirewall } from "../networks/firewall-repair.ts";
 import { openNameFiles } from "../networks/name-files.ts";
 import { openNetworks } from "../networks/networks.ts";
 import type { Images } from "../../core/interfaces/images.ts";
+import type { JoinedNetworks } from "../../core/interfaces/networks.ts";
 import type { Assembly } from "./assembly.ts";
 import type { HostFirewall } from "./open-firewall.ts";
 import type { TaskHost } from "./open-task-host.ts";
@@ -25,7 +28,7 @@ export interface Provisioning {
 }
 
 export async function openProvisioning(
-  { options, paths, scope, clock, log }: Assembly,
+  { options, paths, scope, clock, log, agent }: Assembly,
   { runtime, containers }: TaskHost,
   activity: HostActivity,
   forwarder: Forwarder,
@@ -51,6 +54,12 @@ export async function openProvisioning(
     forwarderFor: (joined) => forwarder.addressFor(joined),
     onUnreachableServers: (substitutes) => log.warn("containers cannot reach this host's name servers; set --default-container-dns", { substitutes }),
   });
+  const resolves = async (joined: JoinedNetworks): Promise<boolean | undefined> => {
+    if (!forwarder.isInUse) return undefined;
+    const server = await forwarder.addressFor(joined);
+    return server !== undefined && reachesForwarder(joined.namespace, server, scope.signal);
+  };
+  agent.networkProbe = runtime && (await scope.start(async () => new NetworkProbe({ networks, resolves, isPeer: cluster.isPeer, clock })));
   const checks = new HostChecks({
     commands: containers,
     clock,

@@ -1,4 +1,5 @@
 /** Opens the agent's servers, and its connections to the masters. */
+import { MesarchError } from "../../util/base/errors.ts";
 import { withRevocations } from "../../agent/revocation-links.ts";
 import type { AgentAccess } from "../../api/agent-access.ts";
 import { TerminalSessions } from "../../api/terminal-sessions.ts";
@@ -66,6 +67,16 @@ export async function openHttpServers(
       testPaths: (caller) => {
         access.authorizePathTest(caller);
         return network.testPaths();
+      },
+      testProbe: (caller, targets) => {
+        access.authorizePathTest(caller);
+        if (agent.agent === undefined) throw new MesarchError("unavailable", "this agent is still recovering its tasks; try again");
+        if (agent.networkProbe === undefined || !network.member.isEnabled) {
+          throw new MesarchError("not_found", "this agent has no containers on the cluster network");
+        }
+        const result = agent.networkProbe.test(targets);
+        if (result === undefined) throw new MesarchError("unavailable", "another test of the network is in progress; try again");
+        return result;
       },
       tasks: {
         agentId: agent.agentId,

@@ -69,6 +69,11 @@ export class Forwarder {
     return new Forwarder(options, await readForwarderState(options.paths.dns).catch((error: unknown) => void options.onProblem(error)));
   }
 
+  /** Whether containers should resolve names through the forwarder. */
+  get isInUse(): boolean {
+    return this.#options.mode !== "off" && this.#list.servers.length > 0;
+  }
+
   receive({ body }: MasterMessage): void {
     const { clock, mode } = this.#options;
     if (body?.$case === "ping") this.#list.expire(clock.now());

@@ -17,7 +17,7 @@ import { AgentTaskEndpoint, type AgentTasks } from "./task-relay/agent-endpoint.
 import { TASKS_PATH } from "../../core/model/task-relay.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
 import { probeRoutes } from "./endpoints/probe-routes.ts";
-import { type PathResult, PATHS_ENDPOINT } from "../../core/model/cluster-network.ts";
+import { type PathResult, PATHS_ENDPOINT, PROBE_ENDPOINT, type ProbeResult } from "../../core/model/cluster-network.ts";
 
 /** The agent's name as an optional path prefix. */
 const DAEMON = "slave(1)";
@@ -54,6 +54,8 @@ export interface AgentHttpOptions {
   readonly tasks?: AgentTasks | undefined;
   /** Tests the cluster network. Throws if the caller may not. */
   readonly testPaths?: (caller: Caller) => Promise<PathResult[]>;
+  /** Authorizes the caller, and tests the paths of containers. */
+  readonly testProbe?: (caller: Caller, targets: readonly string[] | undefined) => Promise<ProbeResult>;
 }
 
 export function openAgentHttp({
@@ -66,6 +68,7 @@ export function openAgentHttp({
   tasks,
   readiness,
   testPaths,
+  testProbe,
 }: AgentHttpOptions): Promise<HttpServer> {
   const bound = routes.map(({ path, isPublic, answer }) => ({
     path,
@@ -80,6 +83,13 @@ export function openAgentHttp({
   if (testPaths) {
     const handle = async (exchange: Exchange): Promise<void> => sendJson(exchange, JSON.stringify(await testPaths(exchange.caller)));
     bound.push({ path: PATHS_ENDPOINT, isPublic: false, handle });
+  }
+  if (testProbe) {
+    const handle = async (exchange: Exchange): Promise<void> => {
+      const targets = exchange.target.query.get("targets")?.split(",");
+      sendJson(exchange, JSON.stringify(await testProbe(exchange.caller, targets)));
+    };
+    bound.push({ path: PROBE_ENDPOINT, isPublic: false, handle });
   }
   return openHttpServer({
     listen,

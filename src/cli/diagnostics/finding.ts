@@ -8,6 +8,8 @@ export type Check =
   | "disk-space"
   | "limits"
   | "control-groups"
+  | "firewall"
+  | "connections"
   | "service-names"
   | "host-resolver"
   | "certificates"
@@ -35,6 +37,8 @@ export interface Finding {
   readonly message: string;
   /** Every finding that is not `ok` has one. On an `ok` finding it is an optional improvement. */
   readonly remedy?: string;
+  /** Shell commands that carry out the remedy. */
+  readonly commands?: readonly string[];
 }
 
 export const ok = (check: Check, message: string): Finding => ({ check, status: "ok", message });
@@ -43,7 +47,16 @@ export const failure = (check: Check, message: string, remedy: string): Finding 
 export const skipped = (check: Check, message: string, remedy: string): Finding => ({ check, status: "skipped", message, remedy });
 
 /** A host that passed with release e87e5cc9 must still pass without the optional programs and settings that these checks warn about. */
-const OPTIONAL_CHECKS: readonly Check[] = ["service-names", "host-resolver", "network", "private-ports", "backups", "etcd-upgrade"];
+const OPTIONAL_CHECKS: readonly Check[] = [
+  "firewall",
+  "connections",
+  "service-names",
+  "host-resolver",
+  "network",
+  "private-ports",
+  "backups",
+  "etcd-upgrade",
+];
 
 export function affectsExitCode({ check, status }: Finding): boolean {
   return status === "failure" || (status === "warning" && !OPTIONAL_CHECKS.includes(check));

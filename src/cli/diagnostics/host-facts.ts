@@ -73,7 +73,7 @@ async function readLimits(): Promise<Record<string, number>> {
   return Object.fromEntries(all.filter(([, text]) => text !== "").map(([name, text]) => [name, Number(text)]));
 }
 
-async function readControllers(): Promise<{ version: 1 | 2; controllers: string[] }> {
+export async function readControllers(): Promise<{ version: 1 | 2; controllers: string[] }> {
   const unified = join(CGROUP_ROOT, "cgroup.controllers");
   if (existsSync(unified)) return { version: 2, controllers: (await readOrEmpty(unified)).trim().split(" ") };
   return { version: 1, controllers: ["cpu", "memory", "pids"].filter((name) => existsSync(join(CGROUP_ROOT, name, "tasks"))) };

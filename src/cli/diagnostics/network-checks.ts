@@ -1,10 +1,11 @@
-/** Checks the cluster network. The sampled agents each test the tunnel to a few others. */
+/** Checks the cluster network. The sampled agents each test the tunnel to a few others, and then the path of containers. */
 import { type PathResult, PATHS_ENDPOINT } from "../../core/model/cluster-network.ts";
 import type { AgentView } from "../../sdk/index.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import type { NetworkSettings } from "../../wire/gen/mesarch/v1/network.ts";
 import { counted } from "../output/render.ts";
 import { type ClusterFacts, daemonsOf, readPage } from "./cluster-facts.ts";
+import { checkContainerPaths, type ContainerPaths, testContainerPaths } from "./container-path-checks.ts";
 import { failure, type Finding, ok, orElse, skipped, someOf, warning } from "./finding.ts";
 
 type Path = PathResult & { readonly from: string };
@@ -23,7 +24,9 @@ export async function examineNetwork(operator: OperatorClient, facts: ClusterFac
     return (JSON.parse(page.text) as PathResult[]).map((path) => ({ ...path, from: daemon.name }));
   });
   const paths = await Promise.all(tests.map((test) => test.catch(() => [])));
-  return [...checkAgents(agents), ...checkPaths(settings, members, paths.flat())];
+  const usable = members.filter(({ network }) => network?.problem === undefined);
+  const ofContainers = await testContainerPaths(operator, daemonsOf([], usable));
+  return [...checkAgents(agents), ...checkPaths(settings, members, paths.flat(), ofContainers)];
 }
 
 function nameOf({ id, record }: AgentView): string {
@@ -39,7 +42,12 @@ function checkAgents(agents: readonly AgentView[]): Finding[] {
   });
 }
 
-function checkPaths({ range, port }: NetworkSettings, members: readonly AgentView[], all: readonly Path[]): readonly Finding[] {
+function checkPaths(
+  { range, port }: NetworkSettings,
+  members: readonly AgentView[],
+  all: readonly Path[],
+  ofContainers: ContainerPaths,
+): readonly Finding[] {
   if (members.length === 0) return [];
   const names = new Map(members.map((agent) => [agent.network!.subnet, nameOf(agent)]));
   const paths = all.filter(({ subnet }) => names.has(subnet));
@@ -51,11 +59,22 @@ function checkPaths({ range, port }: NetworkSettings, members: readonly AgentVie
     return failed.length === 0 ? [] : [failure("network", `the cluster network ${what} from ${someOf(failed)}`, remedy)];
   };
   const problems = [
-    ...failures("blocked", "does not work", `Allow UDP port ${port} between all agents, in both directions.`),
+    ...failures(
+      "blocked",
+      "does not work",
+      `Allow UDP port ${port} between all agents, in both directions. On each host, mesarch doctor names the rules that its firewall needs.`,
+    ),
     ...failures("largePacketsLost", "loses large packets", "Lower the MTU, for example with mesarch network enable --mtu 1300."),
+    ...checkContainerPaths(
+      ofContainers,
+      paths.some(({ outcome }) => outcome === "blocked"),
+    ),
   ];
   return orElse(
     problems,
-    ok("network", `${range} on ${counted(members.length, "agent")}; ${counted(paths.length, "path")} tested over UDP port ${port}`),
+    ok(
+      "network",
+      `${range} on ${counted(members.length, "agent")}; ${counted(paths.length, "path")} tested over UDP port ${port}, and ${ofContainers.paths.length} between containers`,
+    ),
   );
 }

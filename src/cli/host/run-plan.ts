@@ -15,6 +15,7 @@ import { adminClient } from "./daemons.ts";
 import { ownEtcd } from "./etcd-member.ts";
 import { type Host, runSteps, type Step } from "./host.ts";
 import { hostPaths } from "./layout.ts";
+import { limitations } from "./limitations.ts";
 import { faultTolerance } from "./membership.ts";
 import { type Admin, planAgentJoin, planMasterJoin, planSetup } from "./plans.ts";
 import { lockHost, prepareHost } from "./preflight.ts";
@@ -34,6 +35,7 @@ export async function runSetup(config: FirstHostConfig, io: Io): Promise<void> {
   if (!(await execute(host, await planSetup(host, admin, backup || undefined, config.networkRange, config), config, io))) return;
   host.note(`\n${await summary(host)}\nKeep a copy of ${host.paths.authorityKey} in a safe place: a restore on a new host needs it.\n`);
   io.stdout.write(await joinCommands(host, admin));
+  await noteLimitations(host);
 }
 
 export async function runJoin(masters: readonly string[], config: JoinConfig, io: Io): Promise<void> {
@@ -44,7 +46,14 @@ export async function runJoin(masters: readonly string[], config: JoinConfig, io
   const steps = await waitForMasters(host, () =>
     config.master ? planMasterJoin(host, adminOf(config, io), masters, token) : planAgentJoin(host, masters, token, config.dryRun),
   );
-  if (await execute(host, steps, config, io)) host.note(`\n${await summary(host)}`);
+  if (!(await execute(host, steps, config, io))) return;
+  host.note(`\n${await summary(host)}`);
+  await noteLimitations(host);
+}
+
+async function noteLimitations(host: Host): Promise<void> {
+  const lines = await limitations(host);
+  if (lines.length > 0) host.note(`\n${lines.join("\n")}`);
 }
 
 function adminOf({ admin, identity, dryRun }: SetupConfig, io: Io): Admin {

@@ -10,6 +10,10 @@ export const NO_NETWORK_ATTRIBUTE = "mesarch.no_cluster_network";
 export const RANGE_FULL = "the range has no free subnet";
 /** The agent's HTTP endpoint that returns a list of `PathResult`. */
 export const PATHS_ENDPOINT = "/network/paths";
+/** The agent's HTTP endpoint that returns a `ProbeResult`. Its parameter `targets` has addresses, separated by commas. */
+export const PROBE_ENDPOINT = "/network/probe";
+/** How many other agents one agent tests. */
+export const MAX_PATHS = 8;
 export const SUBNET_SIZE = 256;
 /** A /12 has 4,096 subnets, which bounds the routes of a host and the size of an update. */
 const PREFIX_LENGTHS = { min: 12, max: 23 };
@@ -27,6 +31,15 @@ export interface PathResult {
   /** The other agent's subnet, in CIDR notation. */
   readonly subnet: string;
   readonly outcome: "ok" | "blocked" | "largePacketsLost";
+}
+
+export interface ProbeResult {
+  /** The probe's address behind the agent's bridge. */
+  readonly address: string;
+  /** The targets that responded. It is absent unless targets were given. */
+  readonly reached?: readonly string[];
+  /** It is absent unless targets were given and the agent resolves the names of services. */
+  readonly resolvesNames?: boolean;
 }
 
 export function parseAddress(text: string): number | undefined {

@@ -22,12 +22,18 @@ export interface DaemonPage {
 }
 
 /** Rejects with "unavailable". */
-export async function readDaemonPage(own: OwnCredentials, server: "master" | "agent", address: string, path: string): Promise<DaemonPage> {
+export async function readDaemonPage(
+  own: OwnCredentials,
+  server: "master" | "agent",
+  address: string,
+  path: string,
+  timeoutMs = TIMEOUT_MS,
+): Promise<DaemonPage> {
   const options = await agentHttp(address, own);
   using http = new HttpClient({ ...options, server: options.server && server });
   try {
     const sentAt = Date.now();
-    const request = http.open(address, { path, silenceMs: 0, signal: timeoutSignal(scaled(TIMEOUT_MS)) }).on("error", () => {});
+    const request = http.open(address, { path, silenceMs: 0, signal: timeoutSignal(scaled(timeoutMs)) }).on("error", () => {});
     const [response] = (await once(request, "response")) as [IncomingMessage];
     const skewMs = provenSkew(sentAt, Date.now(), Date.parse(response.headers.date ?? ""));
     const peer = options.server && (response.socket as TLSSocket).getPeerX509Certificate();

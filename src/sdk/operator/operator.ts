@@ -129,8 +129,8 @@ export class OperatorClient extends OperatorQueries implements Disposable {
   }
 
   /** @internal Reads a page from the HTTP API of one daemon. */
-  readPage(server: "master" | "agent", address: string, path: string): Promise<DaemonPage> {
-    return readDaemonPage(this.connection.own, server, address, path);
+  readPage(server: "master" | "agent", address: string, path: string, timeoutMs?: number): Promise<DaemonPage> {
+    return readDaemonPage(this.connection.own, server, address, path, timeoutMs);
   }
 
   /** Declares an agent gone for good: its tasks count as ended, and it may never come back. */

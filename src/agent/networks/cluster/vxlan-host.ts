@@ -10,6 +10,7 @@ import {
   type PathResult,
   type Routes,
   settingsError,
+  SUBNET_SIZE,
   subnetText,
 } from "../../../core/model/cluster-network.ts";
 import type { Clock } from "../../../util/async/clock.ts";
@@ -109,6 +110,12 @@ export class VxlanHost implements NetworkHost {
     const ipam = { type: "host-local", ranges: [[{ subnet: subnetText(subnet) }]], routes: [{ dst: "0.0.0.0/0" }] };
     const bridge = { type: "bridge", bridge: BRIDGE_DEVICE, hairpinMode: true, mtu, ipam };
     return { name: CLUSTER_NETWORK, cniVersion: "1.0.0", cniVersions: ["0.4.0", "1.0.0"], plugins: [bridge, { type: "firewall" }] };
+  }
+
+  /** Whether the address is in the subnet of another agent. */
+  isPeer(address: string): boolean {
+    const number = parseAddress(address);
+    return number !== undefined && this.#active?.peers.has(number - (number % SUBNET_SIZE)) === true;
   }
 
   /** Concurrent callers share one test. */
