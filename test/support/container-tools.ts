@@ -5,7 +5,18 @@ import { env, IsolatedHost as NetworkTools, PLUGINS } from "../agent/networks/is
 import { missingProgram, Runc } from "./host-programs.ts";
 import { type IsolatedHost, Isolation } from "./isolated-hosts.ts";
 
-const PROGRAMS = ["runc", "ip", "bridge", "busybox", "iptables", "ip6tables", "iptables-save", "iptables-restore"];
+const PROGRAMS = [
+  "runc",
+  "ip",
+  "bridge",
+  "busybox",
+  "iptables",
+  "ip6tables",
+  "iptables-save",
+  "iptables-restore",
+  "ip6tables-save",
+  "ip6tables-restore",
+];
 const onHost = (path: string): string => path.replace(`${join(import.meta.dirname, "../..")}/`, "/run/tests/");
 
 /** For `test.skipIf`. */

@@ -29,9 +29,12 @@ export async function firewallObstacle(): Promise<string | undefined> {
   return (await findPlugin("iptables-restore", searchPath())) === undefined ? "the host lacks the package iptables" : undefined;
 }
 
-/** Omits `ip6tables` if the kernel has no IPv6. */
+/** Omits `ip6tables` if the kernel has no IPv6, or the host lacks its programs. */
 export function hostFamilies(): Family[] {
-  return existsSync("/proc/net/if_inet6") ? ["iptables", "ip6tables"] : ["iptables"];
+  const isInstalled = searchPath()
+    .split(":")
+    .some((directory) => existsSync(`${directory}/ip6tables-restore`));
+  return isInstalled && existsSync("/proc/net/if_inet6") ? ["iptables", "ip6tables"] : ["iptables"];
 }
 
 export class Firewall {
