@@ -28,7 +28,9 @@ export const CONTAINER_AGENT = `resources: cpus:4;mem:4096\nnetwork-cni-plugins-
 /** Call it after each boot of a host with `runsContainers`. Daemons search only the system's directories. */
 export async function installContainerTools(host: IsolatedHost, more: readonly string[] = []): Promise<void> {
   const programs = [...PROGRAMS, ...more];
-  const paths = execFileSync("sh", ["-c", 'for name; do command -v "$name"; done', "sh", ...programs], { env, encoding: "utf8" }).split("\n");
+  // An npm package has a program called nft, too.
+  const located = programs.map((name) => (name === "nft" ? join(import.meta.dirname, "../agent/networks/bin/nft") : name));
+  const paths = execFileSync("sh", ["-c", 'for name; do command -v "$name"; done', "sh", ...located], { env, encoding: "utf8" }).split("\n");
   const wrappers = programs.map((name, index) => `printf '#!/bin/sh\\nexec %s "$@"\\n' '${onHost(paths[index]!)}' > ${name}`);
   await host.sh(
     ["mount -t tmpfs -o mode=755 tmpfs /usr/local/sbin", "cd /usr/local/sbin", ...wrappers, `chmod 755 ${programs.join(" ")}`].join("\n"),
