@@ -19,38 +19,42 @@ const SSH_PORT = 22;
 const TENANTS = `${TENANT_IDS.first}-${TENANT_IDS.first + TENANT_IDS.count - 1}`;
 
 /**
- * The chain `PREFIX-ALL` drops the packets of connections that no source has opened. For the others it returns, so that the host's
- * own firewall still decides. It is a set of its own, so that a launch does not rewrite a rule for each host of the cluster.
+ * The chain `PREFIX-FROM` drops packets that come from no source, and `PREFIX-TO` drops replies that go to none. For the others they
+ * return, so that the host's own firewall still decides. They are a set of their own, so that a launch does not rewrite a rule for
+ * each host of the cluster.
  */
 export function sourceRules(prefix: string, sources: readonly string[]): Tables {
-  const all = `${prefix}-ALL`;
-  const from = (source: string): string => `-m conntrack --ctorigsrc ${source}`;
   const bucketOf = (source: string): number | undefined => (/^[\d.]+$/.test(source) ? Number(source.split(".")[3]) % BUCKETS : undefined);
   const buckets = Map.groupBy(sources, bucketOf);
-  const ranges = (buckets.get(undefined) ?? []).map((source) => `${all} ${from(source)} -j RETURN`);
+  const ranges = buckets.get(undefined) ?? [];
   buckets.delete(undefined);
+  const entry = (chain: string, option: string): string[] => [
+    ...ranges.map((range) => `${chain} ${option} ${range} -j RETURN`),
+    ...buckets.keys().map((bucket) => `${chain} ${option} 0.0.0.${bucket}/0.0.0.${BUCKETS - 1} -g ${prefix}-${bucket}`),
+    `${chain} -j DROP`,
+  ];
+  // This match serves both directions. It cannot select the bucket, because it ignores a mask that is not a prefix.
   const addresses = [...buckets].flatMap(([bucket, members]) => [
-    `${all} ${from(`0.0.0.${bucket}/0.0.0.${BUCKETS - 1}`)} -g ${prefix}-${bucket}`,
-    ...members.map((address) => `${prefix}-${bucket} ${from(address)} -j RETURN`),
+    ...members.map((address) => `${prefix}-${bucket} -m conntrack --ctorigsrc ${address} -j RETURN`),
     `${prefix}-${bucket} -j DROP`,
   ]);
-  return { mangle: [...ranges, ...addresses, `${all} -j DROP`] };
+  return { mangle: [...entry(`${prefix}-FROM`, "-s"), ...entry(`${prefix}-TO`, "-d"), ...addresses] };
 }
 
 export function portRules(prefix: string, sourcePrefix: string, { privatePorts, allocatedPorts, taskDevices }: PortFacts): Tables {
-  const [input, output, check] = [`${prefix}-IN`, `${prefix}-OUT`, `-g ${sourcePrefix}-ALL`];
+  const [input, output] = [`${prefix}-IN`, `${prefix}-OUT`];
   const trusted = ["lo", ...taskDevices];
   return {
     mangle: [
       // This precedes the translation of published ports, so it also covers those of containers.
       `PREROUTING -m addrtype --dst-type LOCAL -m conntrack --ctdir ORIGINAL -j ${input}`,
       ...trusted.map((device) => `${input} -i ${device} -j RETURN`),
-      ...portMatches("--dports", privatePorts.flatMap(withoutSsh)).map((match) => `${input} ${match} ${check}`),
+      ...portMatches("--dports", privatePorts.flatMap(withoutSsh)).map((match) => `${input} ${match} -g ${sourcePrefix}-FROM`),
       // A tenant's task in the host's network may also listen on a port that it was not allocated.
       `OUTPUT -m owner --uid-owner ${TENANTS} -m conntrack --ctdir REPLY -j ${output}`,
       ...trusted.map((device) => `${output} -o ${device} -j RETURN`),
       ...portMatches("--sports", allocatedPorts).map((match) => `${output} ${match} -j RETURN`),
-      `${output} ${check}`,
+      `${output} -g ${sourcePrefix}-TO`,
     ],
   };
 }
