@@ -56,6 +56,13 @@ export class Firewall {
     });
   }
 
+  /** Like `set` without rules. In a table that cannot be listed, `earlier` identifies the chains and jumps of an earlier process. */
+  remove(prefix: string, earlier: Tables, family: Family = "iptables"): Promise<void> {
+    const key = `${family} ${prefix}`;
+    if (!this.#sets.has(key)) this.#sets.set(key, { family, prefix, wanted: earlier, applied: earlier });
+    return this.set(prefix, {}, family);
+  }
+
   /** Starts no process while there are no rules. Rejects with the first error, after it has tried every set. */
   async repair(): Promise<void> {
     const active = this.#sets.values().filter(({ wanted, applied }) => applied !== wanted || Object.keys(wanted).length > 0);
@@ -110,8 +117,9 @@ async function probe({ family, prefix, wanted, applied }: RuleSet, table: string
     if (isJump(prefix, rule) && (await has([rule]))) rules.push(rule);
   }
   const own = (applied?.[table] ?? []).filter((rule) => !isJump(prefix, rule));
-  if (own.length === 0 || !(await has(own))) return { chains: [], rules };
-  return { chains: [...new Set(own.map(chainOf))], rules: [...rules, ...own] };
+  if (own.length > 0 && (await has(own))) rules.push(...own);
+  // A chain that is missing does no harm here, because it is declared before it is deleted.
+  return { chains: [...new Set(own.map(chainOf))], rules };
 }
 
 async function restore(family: Family, input: readonly string[]): Promise<void> {

@@ -69,7 +69,7 @@ export class PortFilter {
       await Promise.resolve();
       this.#nextUpdate = undefined;
       if (this.#sources !== undefined) await this.#restrict(await this.#resolve(this.#sources), await facts());
-      else if (this.#restriction !== undefined) await this.#unrestrict();
+      else if (this.#restriction !== undefined) await this.#unrestrict(this.#restriction, await facts());
     }));
   }
 
@@ -102,10 +102,13 @@ export class PortFilter {
     this.#applied = restriction;
   }
 
-  async #unrestrict(): Promise<void> {
+  async #unrestrict(restriction: Restriction, facts: PortFacts): Promise<void> {
     const [{ file, firewall }, { ports, sources }] = [this.#options, this.#prefixes];
     this.#applied = undefined;
-    for (const family of hostFamilies()) for (const prefix of [ports, sources]) await firewall.set(prefix, {}, family);
+    for (const family of hostFamilies()) {
+      await firewall.remove(ports, portRules(ports, sources, facts), family);
+      await firewall.remove(sources, sourceRules(sources, restriction[family]), family);
+    }
     await rm(file, { force: true });
     this.#restriction = this.#stored = undefined;
   }
