@@ -3,6 +3,7 @@ import type { Agent } from "../../agent/agent.ts";
 import type { NestedContainers } from "../../agent/nested/nested-containers.ts";
 import type { ExecutorSessions } from "../../api/executor-sessions.ts";
 import { hasProcess } from "../../core/agent/state.ts";
+import type { Forwarder } from "../dns/forwarder.ts";
 import type { NetworkProbe } from "../networks/cluster/probe.ts";
 import type { MesosReport } from "../reporting/mesos-report.ts";
 import type { TaskContainer } from "../nested/nested-containers.ts";
@@ -13,6 +14,7 @@ import { agentReadiness } from "../reporting/readiness.ts";
 export class AgentReference {
   agent: Agent | undefined;
   nested: NestedContainers | undefined;
+  forwarder: Forwarder | undefined;
   /** Undefined if this host cannot run containers. */
   networkProbe: NetworkProbe | undefined;
 

@@ -27,7 +27,9 @@ export async function openPortGuard(assembly: Assembly, { processes }: TaskHost,
   const { options, paths, scope, clock, log, agent } = assembly;
   const own = await ownPorts(assembly);
   const isOffered = (port: number): boolean => includesPort(options.resources, port);
-  const ports = (): DaemonPort[] => guardedPorts([...own, ...(options.daemonPorts?.() ?? [])], isOffered);
+  // A task may have served DNS on this host since before the forwarder was needed.
+  const isInUse = ({ port }: DaemonPort): boolean => port !== DNS_PORT || agent.forwarder?.hasRun === true;
+  const ports = (): DaemonPort[] => guardedPorts([...own.filter(isInUse), ...(options.daemonPorts?.() ?? [])], isOffered);
   const guard = new PortGuard({ ports, runs: processes, sandbox: paths.sandbox, clock, log });
   const report = (runId: string, port: DaemonPort): DaemonPortTaken => {
     log.warn(`killing a task that took ${describePort(port)}`, { runId });

@@ -102,6 +102,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const portGuard = await openPortGuard(assembly, host, firewall);
   const volumes = await openVolumes(assembly, host, checkpoint);
   const forwarder = await openForwarder(assembly);
+  reference.forwarder = forwarder;
   const privatePorts = await openPrivatePorts(assembly, firewall);
   const masters = withHostAccess(openDialer(assembly, deps.dialer), privatePorts.receive, reference.clusterId);
   const dialer = withForwarder(masters, forwarder, reference.clusterId);

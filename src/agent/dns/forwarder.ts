@@ -53,6 +53,7 @@ export class Forwarder {
   readonly #needed = Promise.withResolvers<void>();
   readonly #lastSteps = new Map<string, { readonly input: string; readonly at: number }>();
   #savedState = "";
+  #hasRun = false;
   #outdatedSince: number | undefined;
   #upstreams: { readonly all: readonly string[]; readonly chosen: readonly string[] } = { all: [], chosen: [] };
   #queue: Promise<unknown> = Promise.resolve();
@@ -72,6 +73,11 @@ export class Forwarder {
   /** Whether containers should resolve names through the forwarder. */
   get isInUse(): boolean {
     return this.#options.mode !== "off" && this.#list.servers.length > 0;
+  }
+
+  /** Whether Unbound has listened on its port since this agent process started. */
+  get hasRun(): boolean {
+    return this.#hasRun;
   }
 
   receive({ body }: MasterMessage): void {
@@ -143,6 +149,7 @@ export class Forwarder {
     await this.#save();
     const config = unboundConfig({ addresses, user: await unboundUser(), subnets, privateRanges, servers, upstreams: this.#upstreams.chosen });
     const hasStarted = await this.#unbound.run(config);
+    this.#hasRun = true;
     if (hasStarted) {
       this.#outdatedSince = undefined;
       delete state.problems["update"];

@@ -20,6 +20,8 @@ export interface FirewallFacts {
   readonly iptables: string;
   /** The ports at which other hosts must reach this one. */
   readonly ports: readonly NeededPorts[];
+  /** The address that the agent advertises, and its interface. */
+  readonly uplink: { readonly address: string; readonly device: string };
   /** The networks of this host's containers. */
   readonly containerRanges: readonly AddressRange[];
 }
@@ -34,12 +36,23 @@ const RUN_AS_ROOT = "Run as root:";
 const BLOCKS_CONTAINERS = "blocks the traffic of containers";
 const SERVICE_PORTS: Readonly<Record<string, string>> = { http: "80/tcp", https: "443/tcp" };
 
-/** A firewall that accepts everything from some source is assumed to do so for the cluster's hosts. */
 export function firewallAdvice(facts: FirewallFacts): Advice[] {
   return [...firewalldAdvice(facts), ...ufwAdvice(facts), ...nftablesAdvice(facts), ...iptablesAdvice(facts)];
 }
 
-function firewalldAdvice({ firewalld, ports, containerRanges }: FirewallFacts): Advice[] {
+/** A firewall that accepts everything from the host's own network, or from a neighbour in its /16, is assumed to accept the cluster. */
+function isOwnNetwork({ address, device }: FirewallFacts["uplink"], sourceOrDevice: string): boolean {
+  const [text = "", length = "32"] = sourceOrDevice.split("/");
+  const [own, other, size] = [parseAddress(address), parseAddress(text), 2 ** (32 - Math.min(16, Number(length)))];
+  return own === undefined || other === undefined ? sourceOrDevice === device : Math.floor(own / size) === Math.floor(other / size);
+}
+
+/** Whether one of the addresses or interfaces in the rules is of the host's own network. */
+function trustsCluster(uplink: FirewallFacts["uplink"], rules: readonly string[]): boolean {
+  return rules.flatMap((rule) => rule.match(/[\w./-]+/g) ?? []).some((each) => isOwnNetwork(uplink, each));
+}
+
+function firewalldAdvice({ firewalld, ports, uplink, containerRanges }: FirewallFacts): Advice[] {
   const zones = firewalld.split(/^(?=\S)/m).filter((zone) => /^\S+ \(.*(?:active|default)/.test(zone));
   if (zones.length === 0) return [];
   const field = (zone: string, name: string): string[] => new RegExp(`^ +${name}:(.*)`, "m").exec(zone)?.[1]!.match(/\S+/g) ?? [];
@@ -49,10 +62,10 @@ function firewalldAdvice({ firewalld, ports, containerRanges }: FirewallFacts): 
   // The CNI plugin `firewall` adds single containers as sources, which does not suffice.
   const trustsRange = sources.some((source) => isOfContainers(source) && /\/(?!32)/.test(source));
   const trustsContainers = trustsRange || interfaces.some((name) => /^mesarch[+*]$/.test(name));
-  const trustsHosts = sources.some((source) => !isOfContainers(source)) || interfaces.some((name) => !/^(?:mesarch|lo$)/.test(name));
+  const sourceRules = firewalld.match(/rule .*source \S+ accept/g) ?? [];
+  const trustsHosts = trustsCluster(uplink, [...sources.filter((source) => !isOfContainers(source)), ...interfaces, ...sourceRules]);
   const open = zones.flatMap((zone) => [...field(zone, "ports"), ...field(zone, "services").flatMap((name) => SERVICE_PORTS[name] ?? [])]);
-  const hasSourceRule = zones.some((zone) => /rule .*source \S+ accept/.test(zone));
-  const closed = trustsHosts || hasSourceRule ? [] : closedPorts(ports, [...open, ...richRulePorts(zones.join(""))]);
+  const closed = trustsHosts ? [] : closedPorts(ports, [...open, ...richRulePorts(zones.join(""))]);
   if (trustsContainers && closed.length === 0) return [];
   const problems = [...(trustsContainers ? [] : [BLOCKS_CONTAINERS]), ...(closed.length === 0 ? [] : [blocksPorts(closed)])];
   // Without --zone, the ports would be opened in the default zone, which the host's interface may not be in.
@@ -71,11 +84,12 @@ function richRulePorts(zones: string): string[] {
 }
 
 /** The agent's own rules let containers through ufw. */
-function ufwAdvice({ ufw, ports }: FirewallFacts): Advice[] {
+function ufwAdvice({ ufw, ports, uplink }: FirewallFacts): Advice[] {
   if (!/^Default: (?:deny|reject) \(incoming\)/m.test(ufw)) return [];
   const rules = ufw.split("\n").filter((line) => / (?:ALLOW|LIMIT) IN /.test(line));
   const destinations = rules.map((line) => line.split(/ (?:ALLOW|LIMIT) IN /)[0]!.replace(/^[\d.]{7,}\S*/, "Anywhere"));
-  if (destinations.some((destination) => /^Anywhere *(?:\(v6\))? *(?:on \S+ *)?$/.test(destination))) return [];
+  const forAllPorts = rules.filter((_, index) => /^Anywhere *(?:on \S+ *)?$/.test(destinations[index]!));
+  if (trustsCluster(uplink, forAllPorts)) return [];
   const open = destinations.flatMap((destination) => destination.split(" "));
   const closed = closedPorts(ports, open);
   const commands = byProtocol(closed, ":", ",").map(([protocol, list]) => `ufw allow ${list}/${protocol} comment mesarch`);
@@ -83,7 +97,7 @@ function ufwAdvice({ ufw, ports }: FirewallFacts): Advice[] {
 }
 
 /** A packet must pass every table, so the agent's rules cannot override a drop in another one. */
-function nftablesAdvice({ nftables, iptables, ports }: FirewallFacts): Advice[] {
+function nftablesAdvice({ nftables, iptables, ports, uplink }: FirewallFacts): Advice[] {
   const isOfIptables = (family: string, table: string): boolean => family === "ip" && iptables.split("\n").includes(`*${table}`);
   return Array.from(nftables.matchAll(/^table (ip|inet) ([\w.-]+) \{([^]*?)^\}/gm)).flatMap(([, family = "", table = "", body = ""]) => {
     if (table === "firewalld" || isOfIptables(family, table)) return [];
@@ -91,7 +105,7 @@ function nftablesAdvice({ nftables, iptables, ports }: FirewallFacts): Advice[] 
       const hook = /type filter hook (input|forward) /.exec(rules)?.[1];
       const drops = /policy drop|^\t\t(?:counter packets \d+ bytes \d+ )?(?:log .*)?(?:drop|reject(?: with .*)?)$/m.test(rules);
       if (hook === undefined || !drops) return [];
-      const missing = hook === "forward" ? missingForwardRules(body) : missingInputRules(body, ports);
+      const missing = hook === "forward" ? missingForwardRules(body) : missingInputRules(body, ports, uplink);
       if (missing.length === 0) return [];
       return {
         problem: `the nftables chain ${family} ${table} ${chain} ${hook === "forward" ? BLOCKS_CONTAINERS : "blocks ports that the cluster needs"}`,
@@ -106,10 +120,10 @@ function missingForwardRules(table: string): string[] {
   return ["iifname", "oifname"].filter((match) => !table.includes(`${match} "mesarch`)).map((match) => `${match} "mesarch*" accept`);
 }
 
-function missingInputRules(table: string, ports: readonly NeededPorts[]): string[] {
+function missingInputRules(table: string, ports: readonly NeededPorts[], uplink: FirewallFacts["uplink"]): string[] {
   // Port 9 answers the path test of `mesarch doctor`.
   const ofContainers = table.includes('iifname "mesarch') ? [] : ['iifname "mesarch*" meta l4proto { tcp, udp } th dport { 9, 53 } accept'];
-  const trustsHosts = /^\t\t(?:ip saddr (?!127\.)(?:\{.*\}|\S+)|iif(?:name)? "(?!lo"|mesarch)\S+) (?:counter .*)?accept/m.test(table);
+  const trustsHosts = trustsCluster(uplink, table.match(/^\t\t(?:ip saddr|iif|iifname) (?:\{.*\}|\S+) (?:counter .*)?accept/gm) ?? []);
   const accepted = Array.from(table.matchAll(/(tcp|udp|th) dport (\{[^}]*\}|[\d-]+).* accept/g));
   const open = accepted.map(([, protocol, list]) => `${list!.replaceAll(/[{} ]/g, "")}${protocol === "th" ? "" : `/${protocol}`}`);
   const closed = trustsHosts ? [] : closedPorts(ports, open);
@@ -117,10 +131,10 @@ function missingInputRules(table: string, ports: readonly NeededPorts[]): string
 }
 
 /** The agent's own rules let containers through these chains. */
-function iptablesAdvice({ iptables, firewalld, ufw, ports }: FirewallFacts): Advice[] {
+function iptablesAdvice({ iptables, firewalld, ufw, ports, uplink }: FirewallFacts): Advice[] {
   const filter = /^\*filter$[^]*?^COMMIT/m.exec(iptables)?.[0] ?? "";
   if (firewalld !== "" || ufw.includes("Status: active") || !/^:INPUT DROP|^-A INPUT -j (?:DROP|REJECT)/m.test(filter)) return [];
-  if (/^-A \S+ (?:-s (?!127\.)\S+|-i (?!lo )\S+) -j ACCEPT/m.test(filter)) return [];
+  if (trustsCluster(uplink, filter.match(/^-A (?!FORWARD|OUTPUT|DOCKER)\S+ -[si] \S+ -j ACCEPT/gm) ?? [])) return [];
   const accepted = Array.from(filter.matchAll(/-p (tcp|udp) .*--dports? ([\d:,]+) .*-j ACCEPT/g), ([, protocol, list]) => `${list}/${protocol}`);
   const closed = closedPorts(ports, accepted);
   const commands = byProtocol(closed, ":", ",").map(([protocol, list]) => `iptables -I INPUT -p ${protocol} -m multiport --dports ${list} -j ACCEPT`);

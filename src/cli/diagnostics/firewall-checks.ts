@@ -13,6 +13,8 @@ import { firewallAdvice, type NeededPorts } from "./firewall-advice.ts";
 
 const DEFAULT_TASK_PORTS = "31000-32000";
 const DEFAULT_AGENT_HTTP_PORT = 5051;
+/** The tunnel may not exist yet when `join` ends. */
+const DEFAULT_TUNNEL_PORT = 6051;
 const TOOL_TIMEOUT_MS = 60_000;
 const MAX_TRACKED_SHARE = 0.75;
 
@@ -20,16 +22,20 @@ const MAX_TRACKED_SHARE = 0.75;
 export async function checkFirewall(agent: AgentConfig | undefined, paths: HostPaths): Promise<readonly Finding[]> {
   if (agent === undefined || process.platform !== "linux") return [];
   if (process.geteuid?.() !== 0) return [skipped("firewall", "only root can read the host's firewall", "Run this command as root.")];
+  const devices = await listDevices().catch(() => []);
+  const tunnel = devices.find(({ ifname }) => ifname === TUNNEL_DEVICE)?.linkinfo?.info_data;
+  const address = tunnel?.local ?? agent.advertiseHost ?? agent.detectedAddress ?? "";
+  const device = devices.find(({ addr_info: all = [] }) => all.some(({ local }) => local === address))?.ifname ?? "";
   const [firewalld, ufw, nftables, iptables, ports, routes] = await Promise.all([
     outputOf("firewall-cmd", "--list-all-zones"),
     outputOf("ufw", "status", "verbose"),
     readNftables(),
     readIptables(),
-    neededPorts(agent, paths),
+    neededPorts(agent, paths, tunnel?.port),
     readRouteTable(),
   ]);
   const containerRanges = parseRoutes(routes).filter(({ device }) => device.startsWith("mesarch"));
-  const advice = firewallAdvice({ firewalld, ufw, nftables, iptables, ports, containerRanges });
+  const advice = firewallAdvice({ firewalld, ufw, nftables, iptables, ports, uplink: { address, device }, containerRanges });
   return orElse(
     advice.map(({ problem, remedy, commands }) => ({ ...warning("firewall", problem, remedy), commands })),
     ok("firewall", "no rule of this host is known to block the cluster"),
@@ -56,17 +62,15 @@ async function outputOf(program: string, ...args: readonly string[]): Promise<st
   return (await runProgram(program, args, options).catch(() => undefined))?.stdout ?? "";
 }
 
-async function neededPorts(agent: AgentConfig, paths: HostPaths): Promise<NeededPorts[]> {
+async function neededPorts(agent: AgentConfig, paths: HostPaths, tunnelPort = DEFAULT_TUNNEL_PORT): Promise<NeededPorts[]> {
   const single = (protocol: NeededPorts["protocol"], port = 0): NeededPorts[] => (port === 0 ? [] : [{ protocol, begin: port, end: port }]);
-  const tunnel = (await listDevices().catch(() => [])).find(({ ifname }) => ifname === TUNNEL_DEVICE);
   const offered = /\bports[^:;]*:\[([^\]]+)/.exec(agent.resources ?? "")?.[1] ?? DEFAULT_TASK_PORTS;
   const ofTasks = Array.from(offered.matchAll(/(\d+)-(\d+)/g), ([, begin, end]) => ({ begin: Number(begin), end: Number(end) }));
   const all = [
     ...(await readDaemonPorts(paths)).flatMap(({ protocol, port }) => single(protocol, port)),
     ...single("tcp", agent.grpcPort),
     ...single("tcp", agent.httpPort ?? DEFAULT_AGENT_HTTP_PORT),
-    // The tunnel may not exist yet when `join` ends.
-    ...single("udp", tunnel?.linkinfo?.info_data?.port ?? 6051),
+    ...single("udp", tunnelPort),
     ...ofTasks.flatMap((range) => (["tcp", "udp"] as const).map((protocol) => ({ protocol, ...range }))),
   ];
   return all.sort((a, b) => a.protocol.localeCompare(b.protocol) || a.begin - b.begin);

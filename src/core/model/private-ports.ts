@@ -2,10 +2,15 @@
 import { DiscoveryInfo_Visibility as Visibility, type ExecutorInfo, type TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { coalesce, differenceOf, pairsOf, type Ranges } from "./resources/ranges.ts";
 
+export const PROTOCOLS = ["tcp", "udp"] as const;
+type Protocol = (typeof PROTOCOLS)[number];
+
 /** Both ends are included. */
 export interface PortRange {
   readonly begin: number;
   readonly end: number;
+  /** Absent if the range applies to both. */
+  readonly protocol?: Protocol;
 }
 
 type PortOwner = Pick<TaskInfo | ExecutorInfo, "resources" | "discovery">;
@@ -16,7 +21,13 @@ type PortOwner = Pick<TaskInfo | ExecutorInfo, "resources" | "discovery">;
  */
 export function privatePortsOf(tasks: readonly TaskInfo[]): PortRange[] {
   const owners = tasks.flatMap(ownersOf);
-  return portRanges(differenceOf(allocatedToAll(owners), coalesce(owners.flatMap(publicPairs))));
+  const [tcp = [], udp = []] = PROTOCOLS.map((protocol) => {
+    const publicPorts = coalesce(owners.flatMap((owner) => publicPairs(owner, protocol)));
+    return portRanges(differenceOf(allocatedToAll(owners), publicPorts));
+  });
+  if (JSON.stringify(tcp) === JSON.stringify(udp)) return tcp;
+  const all = [...tcp.map((range): PortRange => ({ ...range, protocol: "tcp" })), ...udp.map((range): PortRange => ({ ...range, protocol: "udp" }))];
+  return all.sort((a, b) => a.begin - b.begin);
 }
 
 /** Returns the private and the public ports, in ascending order. */
@@ -42,9 +53,12 @@ function allocatedPorts({ resources }: PortOwner): Ranges {
   return coalesce(ranges.flatMap(({ begin, end }) => [Number(begin), Number(end)]));
 }
 
-/** A port's own visibility overrides that of its DiscoveryInfo. */
-function publicPairs(owner: PortOwner): readonly number[] {
-  const declared = (owner.discovery?.ports?.ports ?? []).filter(({ visibility }) => visibility !== undefined);
+/** A port's own visibility overrides that of its DiscoveryInfo. If a number is declared for both protocols, each has its own. */
+function publicPairs(owner: PortOwner, protocol: Protocol): readonly number[] {
+  const ports = owner.discovery?.ports?.ports ?? [];
+  const ofProtocol = new Set(ports.filter((port) => port.protocol?.toLowerCase() === protocol).map(({ number }) => number));
+  const applicable = ports.filter((port) => port.protocol?.toLowerCase() === protocol || !ofProtocol.has(port.number));
+  const declared = applicable.filter(({ visibility }) => visibility !== undefined);
   const pairsWhere = (isPublic: boolean): number[] =>
     declared.filter(({ visibility }) => (visibility === Visibility.EXTERNAL) === isPublic).flatMap(({ number = 0 }) => [number, number]);
   if (owner.discovery?.visibility !== Visibility.EXTERNAL) return pairsWhere(true);

@@ -41,7 +41,9 @@ onSite("19.6 a container's published port is private unless it is public", async
   const { host, left, right, startContainer } = await firewallSite(t);
   await host.restrict(left.ipv4);
   await host.allocate([PRIVATE], [PUBLIC]);
-  const { machine } = await startContainer([PRIVATE, PUBLIC].flatMap((port) => PROTOCOLS.map((protocol) => ({ host: port, container: 80, protocol }))));
+  const { machine } = await startContainer(
+    [PRIVATE, PUBLIC].flatMap((port) => PROTOCOLS.map((protocol) => ({ host: port, container: 80, protocol }))),
+  );
   await machine.listen(80);
   for (const protocol of PROTOCOLS) {
     t.true(await right.machine.reaches(right.host.ipv4, PUBLIC, protocol));

@@ -14,6 +14,7 @@ const FACTS: FirewallFacts = {
     { protocol: "tcp", begin: 31_000, end: 32_000 },
     { protocol: "udp", begin: 6051, end: 6051 },
   ],
+  uplink: { address: "192.168.0.5", device: "eth1" },
   containerRanges: [parseRange("10.208.0.0/12")!],
 };
 const commands = (facts: Partial<FirewallFacts>) => firewallAdvice({ ...FACTS, ...facts }).flatMap((advice) => advice.commands);
@@ -48,6 +49,8 @@ test("ufw needs the ports that none of its rules allows", (t) => {
   ]);
   t.deepEqual(commands({ ufw: ufw("80,31000:32000/tcp  ALLOW IN  Anywhere  # mesarch", "6051  ALLOW IN  10.0.0.0/24") }), []);
   t.deepEqual(commands({ ufw: ufw("Anywhere on eth1    ALLOW IN    Anywhere") }), []);
+  t.deepEqual(commands({ ufw: ufw("Anywhere    ALLOW IN    192.168.0.6") }), []);
+  t.is(commands({ ufw: ufw("Anywhere    ALLOW IN    198.51.100.7", "Anywhere on tailscale0    ALLOW IN    Anywhere") }).length, 2);
 });
 
 test("an nftables chain that ends with a reject needs rules, but the tables of iptables do not", (t) => {
@@ -63,7 +66,8 @@ test("an nftables chain that ends with a reject needs rules, but the tables of i
 });
 
 test("an iptables chain INPUT that drops needs the ports", (t) => {
-  const iptables = "*filter\n:INPUT DROP [0:0]\n-A INPUT -i lo -j ACCEPT\n-A INPUT -p tcp -m multiport --dports 80,31000:32000 -j ACCEPT\nCOMMIT\n";
+  const iptables =
+    "*filter\n:INPUT DROP [0:0]\n-A INPUT -i lo -j ACCEPT\n-A DOCKER-FORWARD -i docker0 -j ACCEPT\n-A INPUT -p tcp -m multiport --dports 80,31000:32000 -j ACCEPT\nCOMMIT\n";
   t.deepEqual(commands({ iptables }), ["iptables -I INPUT -p udp -m multiport --dports 6051 -j ACCEPT"]);
 });
 

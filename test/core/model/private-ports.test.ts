@@ -20,3 +20,12 @@ test("19.6 a task can declare its executor's port public", (t) => {
   const task = { ...owner(31000, 31000, discovery(Visibility.FRAMEWORK, [31006, Visibility.EXTERNAL])), executor: owner(31005, 31006) };
   t.deepEqual(text(task, owner(31001, 31001)), ["31000-31001", "31005-31005"]);
 });
+
+test("19.6 a public UDP port does not open the private TCP port with the same number", (t) => {
+  const ports = [
+    { number: 31015, protocol: "udp", visibility: Visibility.EXTERNAL },
+    { number: 31015, protocol: "tcp" },
+  ];
+  const task = owner(31015, 31015, { visibility: Visibility.FRAMEWORK, ports: { ports } });
+  t.deepEqual(privatePortsOf([task] as never), [{ begin: 31015, end: 31015, protocol: "tcp" }]);
+});

@@ -43,7 +43,7 @@ export function chainOf(rule: string): string {
 }
 
 /** Returns input for `iptables-restore`. Jumps from built-in chains keep their positions, so that an admin's rules can precede them. */
-export function tableChanges(prefix: string, listed: ListedTable, wanted: readonly string[]): string[] {
+export function tableChanges(prefix: string, table: string, listed: ListedTable, wanted: readonly string[]): string[] {
   const own = wanted.filter((rule) => !isJump(prefix, rule));
   const chains = new Set(own.map(chainOf));
   const unused = listed.chains.filter((chain) => !chains.has(chain));
@@ -57,7 +57,8 @@ export function tableChanges(prefix: string, listed: ListedTable, wanted: readon
     ...[...chains, ...unused].map((chain) => `:${chain} - [0:0]`),
     ...staleJumps.map((rule) => `-D ${rule}`),
     ...own.map((rule) => `-A ${rule}`),
-    ...[...missingJumps].map((rule) => `-I ${rule}`),
+    // An admin's exceptions in `mangle` are loaded before the agent starts, and must stay in front.
+    ...[...missingJumps].map((rule) => `${table === "mangle" ? "-A" : "-I"} ${rule}`),
     ...unused.map((chain) => `-X ${chain}`),
   ];
 }

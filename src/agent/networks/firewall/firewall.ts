@@ -98,7 +98,7 @@ async function apply(set: RuleSet, { tables, native }: Listing): Promise<void> {
     const listed = native.includes(table) ? await probe(set, table) : ownPart(prefix, tables.get(table) ?? []);
     // Versions of iptables print some rules differently, so rules that were written once are only counted.
     if (applied === wanted && listed.rules.length === rules.length) continue;
-    const changes = tableChanges(prefix, listed, rules);
+    const changes = tableChanges(prefix, table, listed, rules);
     if (changes.length > 0) input.push(`*${table}`, ...changes, "COMMIT");
   }
   if (input.length > 0) await restore(family, input);

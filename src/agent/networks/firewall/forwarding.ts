@@ -16,6 +16,7 @@ import { FORWARDING_PREFIX, forwardingRules, OWN_DEVICES } from "./forwarding-ru
 const SETTINGS = "/proc/sys/net/ipv4/conf";
 const [OFF, FOR_CONTAINERS] = ["0", "2"];
 const OWN_DEVICE = /^mesarch(0|1|-vx)$/;
+const GUEST_PORT = /^(?:veth|tap|vnet|cali|lxc)/;
 /** Other characters could change the meaning of a rule. */
 const DEVICE_NAME = /^\w[\w.@-]*$/;
 
@@ -83,9 +84,14 @@ export class Forwarding {
   }
 }
 
-/** Replies to containers arrive on these interfaces. An address may have a label, such as `eth0:1`. */
+/**
+ * Replies to containers arrive on these interfaces. An address may have a label, such as `eth0:1`. An unnumbered uplink has only an
+ * IPv6 address, as do the many ports of containers and virtual machines.
+ */
 function addressedDevices(): Set<string> {
-  const labels = Object.entries(networkInterfaces()).filter(([, addresses]) => addresses?.some(({ family }) => family === "IPv4"));
+  const labels = Object.entries(networkInterfaces()).filter(
+    ([label, addresses]) => !GUEST_PORT.test(label) || addresses?.some(({ family }) => family === "IPv4"),
+  );
   return new Set(labels.map(([label]) => label.split(":")[0]!));
 }
 

@@ -35,6 +35,8 @@ export class PortFilter {
   #restriction: Restriction | undefined;
   #stored: Restriction | undefined;
   #applied: Restriction | undefined;
+  /** Rules may exist without a stored setting: an admin may have saved them with the host's firewall. */
+  #rules: "unknown" | "unwanted" | "removed" = "unknown";
   #resolveAt = 0;
   #nextUpdate: Promise<void> | undefined;
 
@@ -60,6 +62,7 @@ export class PortFilter {
   /** It takes effect with the next update. */
   receive({ isRestricted, sources }: HostAccess): void {
     this.#sources = isRestricted ? sources : undefined;
+    if (isRestricted || this.#rules === "unknown") this.#rules = isRestricted ? "unknown" : "unwanted";
   }
 
   /** Resolves when the host's rules match the facts. Callers that wait share one update, which uses the `facts` of the first. */
@@ -69,7 +72,7 @@ export class PortFilter {
       await Promise.resolve();
       this.#nextUpdate = undefined;
       if (this.#sources !== undefined) await this.#restrict(await this.#resolve(this.#sources), await facts());
-      else if (this.#restriction !== undefined) await this.#unrestrict(this.#restriction, await facts());
+      else if (this.#rules === "unwanted" || this.#restriction !== undefined) await this.#unrestrict(this.#restriction, await facts());
     }));
   }
 
@@ -111,5 +114,6 @@ export class PortFilter {
     }
     await rm(file, { force: true });
     this.#restriction = this.#stored = undefined;
+    this.#rules = "removed";
   }
 }

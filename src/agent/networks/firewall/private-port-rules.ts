@@ -1,5 +1,5 @@
 /** The rules that let only the cluster's hosts reach the private ports of tasks (19.6). */
-import type { PortRange } from "../../../core/model/private-ports.ts";
+import { type PortRange, PROTOCOLS } from "../../../core/model/private-ports.ts";
 import { TENANT_IDS } from "../../containers/host/tenant-account.ts";
 import type { Tables } from "./changes.ts";
 
@@ -16,6 +16,7 @@ const BUCKETS = 64;
 /** The match `multiport` takes 15 numbers. */
 const RANGES_PER_RULE = 7;
 const SSH_PORT = 22;
+const MAX_PORT = 65_535;
 const TENANTS = `${TENANT_IDS.first}-${TENANT_IDS.first + TENANT_IDS.count - 1}`;
 
 /**
@@ -60,17 +61,19 @@ export function portRules(prefix: string, sourcePrefix: string, { privatePorts, 
 }
 
 /** An agent may offer this port by mistake, and a task that is allocated it must not lock the operator out. */
-function withoutSsh({ begin, end }: PortRange): PortRange[] {
+function withoutSsh(range: PortRange): PortRange[] {
   const parts = [
-    { begin, end: Math.min(end, SSH_PORT - 1) },
-    { begin: Math.max(begin, SSH_PORT + 1), end },
+    { ...range, end: Math.min(range.end, SSH_PORT - 1) },
+    { ...range, begin: Math.max(range.begin, SSH_PORT + 1) },
   ];
-  return parts.filter((part) => part.begin <= part.end);
+  return parts.filter(({ begin, end }) => begin <= end);
 }
 
 function portMatches(option: string, ranges: readonly PortRange[]): string[] {
-  const valid = ranges.map(({ begin, end }) => ({ begin, end: Math.min(end, 65_535) })).filter(({ begin, end }) => begin <= end);
-  const texts = valid.map(({ begin, end }) => (begin === end ? String(begin) : `${begin}:${end}`));
-  const lists = Map.groupBy(texts, (_, index) => Math.floor(index / RANGES_PER_RULE));
-  return [...lists.values()].flatMap((list) => ["tcp", "udp"].map((protocol) => `-p ${protocol} -m multiport ${option} ${list.join(",")}`));
+  return PROTOCOLS.flatMap((protocol) => {
+    const valid = ranges.filter((range) => (range.protocol ?? protocol) === protocol && range.begin <= MAX_PORT);
+    const texts = valid.map(({ begin, end }) => (begin === Math.min(end, MAX_PORT) ? String(begin) : `${begin}:${Math.min(end, MAX_PORT)}`));
+    const lists = Map.groupBy(texts, (_, index) => Math.floor(index / RANGES_PER_RULE));
+    return [...lists.values()].map((list) => `-p ${protocol} -m multiport ${option} ${list.join(",")}`);
+  });
 }
