@@ -48,14 +48,27 @@ export function untrackedRules(port: number): Tables {
 }
 
 /**
- * Whether the host's firewall may admit the tunnel only by a rule for NEW packets, which untracked packets do not match.
+ * Whether the host's firewall may admit the tunnel only by a rule for NEW packets, or may drop untracked packets.
  * `ruleset` is the output of `iptables-save` and `nft list ruleset`.
  */
 export function needsTracking(ruleset: string, port: number): boolean {
-  const isForNew = (rule: string): boolean => /(?:--ctstate|--state|ct state) (?:vmap )?[\w ,:{]*\bnew\b/i.test(rule) && !/untracked/i.test(rule);
-  const isForOtherPort = (rule: string): boolean => /dport \d+(?: |$)/.test(rule) && !rule.includes(`dport ${port}`);
-  // The rules of ufw with a state only count connections, or limit their rate.
-  const isIrrelevant = (rule: string): boolean =>
-    /\b(?:tcp|icmp|icmpv6|drop|reject)\b|^-A ufw/i.test(rule) && !/\bvmap\b|\budp, tcp|\btcp, udp/.test(rule);
-  return ruleset.split("\n").some((rule) => isForNew(rule) && !isForOtherPort(rule) && !isIrrelevant(rule));
+  // The rules of ufw with a state only count connections, or limit their rate. Both programs list them.
+  const rules = ruleset.replaceAll(/^-A ufw.*|^\tchain ufw[^]*?^\t\}|".*"/gm, "").split("\n");
+  return rules.some((rule) => !isForOtherTraffic(rule, port) && dependsOnTracking(rule));
+}
+
+function isForOtherTraffic(rule: string, port: number): boolean {
+  const named = /dport (\d+)(?: |$)/.exec(rule)?.[1];
+  if (named !== undefined && Number(named) !== port) return true;
+  return /\b(?:tcp|icmp|icmpv6)\b/.test(rule) && !/\budp\b/.test(rule);
+}
+
+function dependsOnTracking(rule: string): boolean {
+  const match = /(! )?(?:--ctstate|--state|ct state) (!= )?(vmap )?(\{.*?\}|\S+)/.exec(rule.toLowerCase());
+  if (match === null) return false;
+  const [, notBefore, notAfter, isMap, states = ""] = match;
+  if (isMap) return /\bnew\b|untracked : drop/.test(states);
+  const matches = (state: string): boolean => states.includes(state) !== Boolean(notBefore ?? notAfter);
+  const isDenial = /\b(?:drop|reject)\b/i.test(rule);
+  return isDenial ? matches("untracked") && !matches("new") : matches("new") && !matches("untracked");
 }
