@@ -4,13 +4,14 @@ import { eventually } from "../../support/eventually.ts";
 import { missingProgram } from "../../support/host-programs.ts";
 import { RemoteModule } from "../../support/remote-module.ts";
 import type * as Host from "./cluster-host.ts";
-import { env, IsolatedHost, PLUGINS } from "./isolated-host.ts";
+import { nativeTable, PATH } from "./firewall-site.ts";
+import { IsolatedHost, PLUGINS } from "./isolated-host.ts";
 
 const Vxlan = { missing: IsolatedHost.missing ?? missingProgram("bridge") };
 const onHosts = test.serial.skipIf(Vxlan.missing);
 const [A, B] = ["192.168.77.1", "192.168.77.2"];
 const BOTH = { 1: A, 2: B };
-const WRAPPER = ["env", `PATH=${env.PATH}`, "unshare", "--net", "--mount", "sh", "-ec", 'mount -t tmpfs tmpfs /run; exec "$@"', "sh"];
+const WRAPPER = ["env", `PATH=${PATH}`, "unshare", "--net", "--mount", "sh", "-ec", 'mount -t tmpfs tmpfs /run; exec "$@"', "sh"];
 const STATE = "ip -o link; ip route; ip neigh show nud permanent; bridge fdb; iptables-save | grep MESARCH || :";
 
 async function twoHosts(t) {
@@ -108,4 +109,35 @@ onHosts("19.5 a container's packets to the VXLAN port reach neither its own host
   const send = `nsenter --net=/run/netns/task bash --norc -c 'echo > /dev/udp/${A}/6051; echo > /dev/udp/${B}/6051'`;
   const dropping = async () => (await a.sh(`${send}; iptables-save -c -t mangle`)).match(/^\[[1-9].*mesarch\+ -j DROP/gm);
   await t.notThrowsAsync(eventually("both rules to drop a packet", async () => (await dropping())?.length === 2));
+});
+
+onHosts("19.5 the tunnel leaves no entries in the connection tracking table, unless the host's firewall needs them", async (t) => {
+  const { a, b, untilPaths } = await twoHosts(t);
+  const entries = "cat /proc/net/nf_conntrack";
+  await b.sh(`nft 'add table inet own; add chain inet own input { type filter hook input priority 0; policy drop; }
+    add rule inet own input iifname != eth0 accept; add rule inet own input udp dport 6051 ct state new accept'`);
+  await Promise.all([a.apply(1, BOTH), b.apply(2, BOTH)]);
+  await untilPaths("ok");
+  t.regex(await a.sh(entries), /dst=10\.208\.2\./);
+  t.notRegex(await a.sh(entries), /dport=6051/);
+  t.regex(await b.sh(entries), /dport=6051/);
+});
+
+onHosts("19.5 in tables that nft wrote, repairs and restarts add no rules, and leaving restores the host", async (t) => {
+  const { a, b, untilPaths } = await twoHosts(t);
+  const ruleset = "nft --stateless list ruleset 2> /dev/null | grep MESARCH | sort";
+  const forwarding = "cat /proc/sys/net/ipv4/conf/eth0/forwarding";
+  await a.sh(`echo 0 > /proc/sys/net/ipv4/ip_forward; ${nativeTable("filter")}; ${nativeTable("mangle")}`);
+  await Promise.all([a.apply(1, BOTH), b.apply(2, BOTH)]);
+  await untilPaths("ok");
+  const before = await a.sh(ruleset);
+  await a.repair();
+  await a.open(A, PLUGINS);
+  await a.applyStored();
+  await a.repair();
+  t.is(await a.sh(ruleset), before);
+  t.is(await a.sh(forwarding), "2");
+  await a.leave();
+  t.is(await a.sh(ruleset), "");
+  t.is(await a.sh(forwarding), "0");
 });

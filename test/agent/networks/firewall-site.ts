@@ -28,7 +28,7 @@ export interface Site {
 }
 
 /** An npm package has a program named `nft`, and the unpacked one needs its wrapper. */
-const PATH = env.PATH.replaceAll(/[^:]*(node_modules|\.tools\/usr\/sbin)[^:]*:/g, "");
+export const PATH = env.PATH.replaceAll(/[^:]*(node_modules|\.tools\/usr\/sbin)[^:]*:/g, "");
 /** A new namespace inherits the machine's setting. */
 const PREPARE = 'mount -t tmpfs tmpfs /run; mount -t tmpfs tmpfs /var/lib; ip link set lo up; echo 0 > /proc/sys/net/ipv4/ip_forward; exec "$@"';
 const NEW_MACHINE = ["env", `PATH=${PATH}`, "unshare", "--net", "--mount", "sh", "-ec", PREPARE, "sh"];
