@@ -1,4 +1,4 @@
-/** What a host with containers forwards, with real packets. */
+/** Tests the forwarding of a host with containers, with real packets. */
 import test from "ava";
 import { firewallSite, nativeTable } from "./firewall-site.ts";
 import { IsolatedHost, PLUGINS } from "./isolated-host.ts";

@@ -125,3 +125,17 @@ for (const [kind, prepare] of [
     t.is(await host.sh(ruleset), "");
   });
 }
+
+onSite("19.6 rules without a stored setting stay until the leader reports that access is unrestricted", async (t) => {
+  const { host, left, right } = await firewallSite(t);
+  await host.listen(PRIVATE);
+  await host.restrict(left.ipv4);
+  await host.allocate([PRIVATE]);
+  await host.sh("rm /run/host-access");
+  await host.start(PLUGINS);
+  await host.allocate([PRIVATE]);
+  t.true(await right.machine.isDropped(right.host.ipv4, PRIVATE));
+  await host.unrestrict();
+  await host.allocate([PRIVATE]);
+  t.is(await host.sh(OWN_RULES), "");
+});

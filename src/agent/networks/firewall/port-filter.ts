@@ -105,12 +105,12 @@ export class PortFilter {
     this.#applied = restriction;
   }
 
-  async #unrestrict(restriction: Restriction, facts: PortFacts): Promise<void> {
+  async #unrestrict(restriction: Restriction | undefined, facts: PortFacts): Promise<void> {
     const [{ file, firewall }, { ports, sources }] = [this.#options, this.#prefixes];
     this.#applied = undefined;
     for (const family of hostFamilies()) {
       await firewall.remove(ports, portRules(ports, sources, facts), family);
-      await firewall.remove(sources, sourceRules(sources, restriction[family]), family);
+      await firewall.remove(sources, sourceRules(sources, restriction?.[family] ?? []), family);
     }
     await rm(file, { force: true });
     this.#restriction = this.#stored = undefined;
