@@ -162,8 +162,8 @@ class Watch {
     if (rollout?.rollsBack === true) return false;
     if (counts.updated > this.#updated) this.#failures.clear();
     this.#updated = Math.max(this.#updated, counts.updated);
-    if (lastFailure !== undefined && lastFailure.at >= Date.parse(version) && lastFailure.version >= runVersion)
-      this.#failures.add(lastFailure.taskId);
+    const isCounted = lastFailure !== undefined && lastFailure.isStep !== true && lastFailure.isEarlyDrop !== true;
+    if (isCounted && lastFailure.at >= Date.parse(version) && lastFailure.version >= runVersion) this.#failures.add(lastFailure.taskId);
     if (this.#failures.size >= MAX_FAILURES) {
       const serving = counts.ready > counts.updated ? "; the earlier version keeps serving" : "";
       throw new MesarchError("conflict", `${id} keeps failing${serving}: ${lastFailure!.message}`, { remedy: lastFailure!.remedy ?? remedyFor(id) });

@@ -177,6 +177,8 @@ export interface Failure {
   readonly index: number;
   /** An agent could not start the release step, which is launched again. `index` is then 0. */
   readonly isStep?: true | undefined;
+  /** One of the first launches that an agent could not start. Another host may succeed, so `apply` does not count it. */
+  readonly isEarlyDrop?: true | undefined;
   readonly state: TaskStateName;
   readonly message: string;
   readonly remedy?: string | undefined;

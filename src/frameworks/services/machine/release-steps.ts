@@ -23,6 +23,8 @@ type Result = Pick<StepRecord, "message"> & { readonly state: "succeeded" | "fai
 
 const MAX_MESSAGE_LENGTH = 1_000;
 const RELAUNCH_DELAY_MS = 1_000;
+/** Failed launches that are closer together share one event, because they would otherwise fill the history. */
+const SERIES_GAP_MS = 60_000;
 const RESTORED = "the cluster was restored from a backup, which does not show whether the step ran";
 
 /** Call this while the service needs its step and its dependencies are deployed. */
@@ -101,8 +103,10 @@ function followStep(state: State, service: Service, change: Exclude<TaskChange, 
 function recordFailedLaunch(state: State, service: Service, step: StepRecord, status: TaskStatus): void {
   const { taskId, agentId = "", host = "", runVersion: version } = step;
   const message = status.message?.slice(0, MAX_MESSAGE_LENGTH) ?? "";
+  const before = service.lastFailure;
+  const isRepeated = before?.isStep === true && before.version === version && state.now - before.at < SERIES_GAP_MS;
   recordFailure(state, service, { taskId, index: 0, isStep: true, state: "TASK_DROPPED", message, agentId, host, version, at: state.now });
-  recordEvent(state, service, { kind: "rollout", message: `the release step did not start: ${message}`, taskId });
+  if (!isRepeated) recordEvent(state, service, { kind: "rollout", message: `the release step did not start: ${message}`, taskId });
 }
 
 function resultOf({ outcome, status, error }: Ended): Result {

@@ -155,10 +155,11 @@ function fail(state: State, instance: Instance, final: TaskStatus | undefined, r
   const grownMs = backoffMs(failures - 2, backoffSeconds * 1_000, maxLaunchDelaySeconds * 1_000, backoffFactor);
   const delayMs = isImmediate ? 0 : Math.max(MIN_DELAY_MS, grownMs);
   service.backoffs.set(key, { failures, until: state.now + delayMs });
-  if (isDropped && isImmediate && !wasDroppedByAgent(final!)) return;
+  const isEarlyDrop = isDropped && isImmediate;
+  if (isEarlyDrop && !wasDroppedByAgent(final!)) return;
   const [agentId, host, message] = [launch?.agentId ?? "", launch?.host ?? "", status?.message ?? ""];
   const failure = { taskId, index, state: stateName(taskState), message, ...(remedy && { remedy }), agentId, host, version, at: state.now };
-  recordFailure(state, service, failure);
+  recordFailure(state, service, isEarlyDrop ? { ...failure, isEarlyDrop } : failure);
   countFailure(state, instance);
   recordRestart(state, instance, causeOf(failure));
 }
