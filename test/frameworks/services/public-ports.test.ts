@@ -3,8 +3,10 @@ import { buildTask, parsePorts } from "../../../src/cli/run/task-options.ts";
 import { privatePortsOf } from "../../../src/core/model/private-ports.ts";
 import { documentOf } from "../../../src/frameworks/common/documents/document.ts";
 import { Field } from "../../../src/frameworks/common/documents/field.ts";
+import { definitionJson } from "../../../src/frameworks/services/api/marathon-json.ts";
 import { differences, needsRestart } from "../../../src/frameworks/services/definitions/difference.ts";
 import { readApp } from "../../../src/frameworks/services/definitions/read-app.ts";
+import { readSavedApp } from "../../../src/frameworks/services/definitions/saved-app.ts";
 import { writeApp } from "../../../src/frameworks/services/definitions/write-app.ts";
 import { launchRequestOf } from "../../../src/frameworks/services/launch/task-info.ts";
 import { translate } from "../../cli/compose/project.ts";
@@ -26,6 +28,49 @@ test("public: false changes nothing, and public: true replaces the instances", (
   t.deepEqual(differences(plain!, closed!), []);
   t.false("public" in closed!.ports[0]!);
   t.true(needsRestart(plain!, open!));
+});
+
+test("/v2 omits public, and a response that is sent back keeps it for the same port", (t) => {
+  const onHost = { portDefinitions: [{ port: 10_000, public: true }, { port: 10_001 }] };
+  const portMappings = [
+    { name: "game", containerPort: 80, hostPort: 0, servicePort: 10_000, public: true },
+    { containerPort: 81, hostPort: 0, servicePort: 10_001 },
+  ];
+  const inDocker = { networks: [{ mode: "container/bridge" }], container: { type: "DOCKER", docker: { image: "a" }, portMappings } };
+  for (const app of [read(onHost), read(inDocker)]) {
+    const text = JSON.stringify(definitionJson(app));
+    t.notRegex(text, /public/);
+    const sendBack = (change: (ports: any[]) => unknown) => {
+      const response = JSON.parse(text);
+      change(response.portDefinitions ?? response.container.portMappings);
+      const history = { versions: [{ version: "2026-01-01T00:00:00.000Z", app }], isRedacted: false };
+      return readSavedApp(new Field(documentOf(response)), history, (field) => readApp(field, "/"));
+    };
+    const publicAfter = (change: (ports: any[]) => unknown) => sendBack(change).ports.map((port) => port.public === true);
+    t.deepEqual(
+      differences(
+        app,
+        sendBack(() => {}),
+      ),
+      [],
+    );
+    t.deepEqual(
+      publicAfter((ports) => ports.reverse()),
+      [false, true],
+    );
+    t.deepEqual(
+      publicAfter((ports) => ports.shift()),
+      [false],
+    );
+    t.deepEqual(
+      publicAfter((ports) => (ports[0].public = false)),
+      [false, false],
+    );
+    t.deepEqual(
+      publicAfter((ports) => (ports[1].public = true)),
+      [true, true],
+    );
+  }
 });
 
 test("a public port needs a host port", (t) => {

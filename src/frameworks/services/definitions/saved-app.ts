@@ -13,9 +13,10 @@
 import { sameContent } from "../../../sdk/index.ts";
 import { documentOf } from "../../common/documents/document.ts";
 import { Field } from "../../common/documents/field.ts";
-import type { App } from "./app.ts";
+import type { App, Port } from "./app.ts";
 import { type Copy, DUPLICATED_FIELDS, type DuplicatedField } from "./duplicated-fields.ts";
 import { fieldAt, withField } from "./field-paths.ts";
+import { limits } from "./limits.ts";
 import { redactedField, withoutSecrets, withSecretsOf } from "./redaction.ts";
 import { EXTENSION_FIELDS, writeAppWithLegacyFields } from "./write-app.ts";
 
@@ -40,7 +41,9 @@ export function readSavedApp(field: Field, { versions, isRedacted }: History, re
   const isContainerSaved = current !== undefined && hasSavedContainer(field);
   const pairs = DUPLICATED_FIELDS.filter(({ legacy }) => isSaved || (isContainerSaved && legacy.path.startsWith("container.")));
   const resolved = pairs.reduce((each, pair) => resolve(each, pair, candidates, named !== undefined), field);
-  const app = read(isSaved || field.has("versionInfo") ? withExtensions(resolved, current) : resolved);
+  const lacksExtensions = isSaved || field.has("versionInfo");
+  const written = read(lacksExtensions ? withExtensions(resolved, current) : resolved);
+  const app = current !== undefined && (lacksExtensions || isContainerSaved) ? withPublicPorts(written, resolved, current) : written;
   // A URI loses its password without a placeholder, so only the caller's permissions show that it was redacted.
   const wasRedacted = redactedField(app) !== undefined || (isSaved && isRedacted);
   const restored = wasRedacted && current !== undefined ? withSecretsOf(current, app) : app;
@@ -69,6 +72,24 @@ function hasSavedContainer(field: Field): boolean {
 function withExtensions(field: Field, current: App | undefined): Field {
   const omitted = EXTENSION_FIELDS.filter((name) => !field.has(name) && current?.[name] !== undefined);
   return omitted.reduce((each, name) => withField(each, name, documentOf(current![name])), field);
+}
+
+/** Likewise, a port stays public unless its entry in the document has `public`. */
+function withPublicPorts(app: App, field: Field, current: App): App {
+  const publicPorts = current.ports.filter((port) => port.public);
+  if (publicPorts.length === 0) return app;
+  const lists = ["portDefinitions", "container.portMappings", "container.docker.portMappings"].map((path) => fieldAt(field, path));
+  const entries = lists.find((list) => list?.isEmpty === false)?.list(limits.ports) ?? [];
+  const staysPublic = (port: Port, index: number): boolean =>
+    entries[index]?.has("public") !== true && port.hostPort !== undefined && publicPorts.some((stored) => isSamePort(stored, port));
+  return { ...app, ports: app.ports.map((port, index) => (staysPublic(port, index) ? { ...port, public: true } : port)) };
+}
+
+/** Positions are not compared, so that a new port never becomes public by taking the place of another. */
+function isSamePort(stored: Port, port: Port): boolean {
+  if (stored.name !== undefined && port.name !== undefined) return stored.name === port.name;
+  const hasSameNumbers = port.servicePort !== 0 && stored.servicePort === port.servicePort && stored.containerPort === port.containerPort;
+  return hasSameNumbers && stored.protocol === port.protocol;
 }
 
 /**

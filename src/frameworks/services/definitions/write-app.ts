@@ -38,8 +38,9 @@ export function writeApp(app: App): Json {
   return { ...rest, container, portDefinitions: ports.map(definition), requirePorts };
 }
 
-/** Also has the fields of the form before Marathon 1.5, which many clients still read. */
-export function writeAppWithLegacyFields(app: App): Json {
+/** Also has the fields of the form before Marathon 1.5, which many clients still read. Marathon's ports have no `public`. */
+export function writeAppWithLegacyFields(original: App): Json {
+  const app = { ...original, ports: original.ports.map(({ public: _public, ...port }) => port) };
   const json = writeApp(app);
   const uris = app.fetch.map(({ uri }) => uri);
   if (usesHostNetwork(app)) return { ...json, uris, ports: (json["portDefinitions"] as Json[]).map(({ port }) => port) };
