@@ -12,17 +12,13 @@ import {
 } from "../../util/net/host-address.ts";
 import type { Host, HostContext } from "./host.ts";
 import { agentMasters } from "./ingress.ts";
-import { preferPrivate, publicAddressNote } from "./private-address.ts";
+import { type ClusterOrigin, publicAddressNote, setupAddress } from "./private-address.ts";
 import type { HostFacts, HostRecord } from "./record.ts";
 import { waitForMasters } from "./wait-for-masters.ts";
 
 /** A joining host waits for a route, because a master's name may not resolve until its host has started. */
-export async function detectAddress(masters: readonly string[], context: HostContext, recorded?: string): Promise<string> {
-  if (masters.length === 0) {
-    const primary = await primaryAddress();
-    // A host that was set up with its public address keeps it.
-    return primary === recorded ? primary : preferPrivate(primary, interfaceAddresses());
-  }
+export async function detectAddress(masters: readonly string[], context: HostContext, origin: ClusterOrigin): Promise<string> {
+  if (masters.length === 0) return setupAddress(await primaryAddress(), interfaceAddresses(), origin);
   return waitForMasters(context, async () => {
     const source = await firstSource(masters);
     if (source === undefined) throw new MesarchError("unavailable", `this host cannot resolve ${masters.join(", ")}, or has no route there`);

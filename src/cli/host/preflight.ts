@@ -10,7 +10,7 @@ import { hostOf } from "../../core/model/host-port.ts";
 import { settingsOf } from "../config/compile.ts";
 import { readConfigFile } from "../config/file.ts";
 import { hostName } from "../config/daemon-options.ts";
-import type { SetupConfig } from "../config/host-options.ts";
+import type { FirstHostConfig, SetupConfig } from "../config/host-options.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { findEtcd } from "../dev/etcd-binary.ts";
 import type { Io } from "../io.ts";
@@ -23,7 +23,12 @@ import { hostPaths, type HostPaths } from "./layout.ts";
 import { AUTO_ADDRESS, decideRecord, type HostRecord, readRecord } from "./record.ts";
 
 /** Decides what the host is to be, and rejects if it cannot become that. `masters` are those that it joins through. */
-export async function prepareHost(role: HostRecord["role"], config: SetupConfig, io: Io, masters: readonly string[] = []): Promise<Host> {
+export async function prepareHost(
+  role: HostRecord["role"],
+  config: SetupConfig & Partial<Pick<FirstHostConfig, "snapshot">>,
+  io: Io,
+  masters: readonly string[] = [],
+): Promise<Host> {
   const paths = hostPaths(config.root);
   if (process.platform !== "linux")
     throw new MesarchError("invalid", "hosts can be set up only on Linux", { remedy: "Use mesarch dev on this machine." });
@@ -36,7 +41,8 @@ export async function prepareHost(role: HostRecord["role"], config: SetupConfig,
   const previousAddress = before && addressState(before);
   const needsAddress = config.address === AUTO_ADDRESS || (config.address === undefined && (previousAddress ?? "outdated") === "outdated");
   const fromCloud = needsAddress || config.cloud !== undefined ? await cloudAddress(config, paths) : undefined;
-  const address = fromCloud ?? (await detectAddress(masters, context, before?.address));
+  const origin = { recorded: before?.address, hasBackup: config.snapshot !== undefined };
+  const address = fromCloud ?? (await detectAddress(masters, context, origin));
   const init = hasSystemd ? "systemd" : "none";
   const record = decideRecord(request, before, { name: hostName(), address, previousAddress, init, hasEtcdData: hasEtcdData(paths) });
   const note = addressNote(record, before);
@@ -54,7 +60,7 @@ export async function prepareNewEtcd(found: Host, given: string | undefined, io:
   await requireFreePorts(found.withRecord({ daemons: ["etcd", "master"] }));
   if (given === undefined) return found;
   if (given !== AUTO_ADDRESS) return found.withRecord({ address: hostOf(given), isAddressGiven: true });
-  const address = (await cloudAddress({}, found.paths)) ?? (await detectAddress([], found, found.record.address));
+  const address = (await cloudAddress({}, found.paths)) ?? (await detectAddress([], found, { recorded: found.record.address }));
   return found.withRecord({ address, isAddressGiven: false });
 }
 

@@ -7,6 +7,12 @@ export interface DeviceAddress {
   readonly address: string;
 }
 
+export interface ClusterOrigin {
+  /** The address in the host's record, if it has one. */
+  readonly recorded?: string | undefined;
+  readonly hasBackup?: boolean;
+}
+
 const PRIVATE_RANGES = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10"];
 const LOCAL_RANGES = ["127.0.0.0/8", "169.254.0.0/16"];
 /** The networks of containers and virtual machines, which other hosts cannot reach, and VPNs, which may be down when the host boots. */
@@ -24,8 +30,14 @@ function isPublic(address: string): boolean {
   return ipVersion(address) === 4 && !isIn([...PRIVATE_RANGES, ...LOCAL_RANGES], address);
 }
 
+/** The other hosts of an existing cluster may be outside the private network, so only a new cluster or one that is in it prefers it. */
+export function setupAddress(primary: string, all: readonly DeviceAddress[], { recorded, hasBackup }: ClusterOrigin): string {
+  const prefersPrivate = recorded === undefined ? hasBackup !== true : isIn(PRIVATE_RANGES, recorded);
+  return prefersPrivate ? preferPrivate(primary, all) : primary;
+}
+
 /** Returns `primary` unless it is public and the host has a private IPv4 address. */
-export function preferPrivate(primary: string, all: readonly DeviceAddress[]): string {
+function preferPrivate(primary: string, all: readonly DeviceAddress[]): string {
   if (!isPublic(primary)) return primary;
   const candidates = all.filter(({ device, address }) => isIn(PRIVATE_RANGES, address) && !UNSUITABLE_DEVICE.test(device));
   // A second address on the public device may serve only the provider's floating IPs.
@@ -40,4 +52,11 @@ export function publicAddressNote(address: string): string | undefined {
   - public ports of tasks, and any port that a task on the host's network opens without declaring it
   - all ports of tasks (31000-32000) and the DNS of services (8053), if the cluster does not restrict access
   Traffic between containers on different hosts is not encrypted. Prefer a private network, with --address. See docs/private-ports.md.`;
+}
+
+/** The URLs of routes show the host's address in the cluster. `listenIp` is the ingress's option `ip`. */
+export function publicIngressNote(address: string, primary: string, listenIp = "0.0.0.0"): string | undefined {
+  const listensThere = listenIp === "::" || (listenIp === "0.0.0.0" && ipVersion(primary) === 4);
+  if (!listensThere || !isPublic(primary) || !isIn(PRIVATE_RANGES, address)) return undefined;
+  return `The ingress also answers at this host's public address ${primary}, although the URLs of routes may show ${address}.`;
 }

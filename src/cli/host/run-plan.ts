@@ -3,6 +3,7 @@ import { MASTER_TOKEN_LIFE_MS } from "../../core/model/caller.ts";
 import { defaultPorts, hostPort } from "../../core/model/host-port.ts";
 import { EtcdAdmin } from "../../master/etcd/admin.ts";
 import { DEFAULT_PREFIX } from "../../master/etcd/keys.ts";
+import { primaryAddress } from "../../util/net/host-address.ts";
 import type { FirstHostConfig, JoinConfig, SetupConfig } from "../config/host-options.ts";
 import type { Io } from "../io.ts";
 import { readToken } from "../security/join-token.ts";
@@ -19,6 +20,7 @@ import { limitations } from "./limitations.ts";
 import { faultTolerance } from "./membership.ts";
 import { type Admin, planAgentJoin, planMasterJoin, planSetup } from "./plans.ts";
 import { lockHost, prepareHost } from "./preflight.ts";
+import { publicIngressNote } from "./private-address.ts";
 import { waitForMasters } from "./wait-for-masters.ts";
 
 const AGENT_TOKEN_LIFE_MS = 86_400_000;
@@ -70,11 +72,15 @@ async function execute(host: Host, plan: readonly Step[], config: SetupConfig, i
 }
 
 async function summary(host: Host): Promise<string> {
-  const { name, daemons, role, init } = host.record;
+  const { name, address, daemons, role, init } = host.record;
   const lines = [`${name} runs ${daemons.join(", ")}.`];
   if (role !== "agent") {
     using admin = await EtcdAdmin.connect(await ownEtcd(host));
     lines.push(faultTolerance((await admin.members()).filter(({ isLearner }) => !isLearner).length));
+  }
+  if (daemons.includes("ingress")) {
+    const note = publicIngressNote(address, await primaryAddress(), await host.setting("ingress", "ip"));
+    if (note !== undefined) lines.push(note);
   }
   const root = host.paths.root === "/" ? "" : ` --root ${host.paths.root}`;
   if (init === "none") lines.push(`To start the daemons at boot, let this host's init system run: mesarch host start${root}`);

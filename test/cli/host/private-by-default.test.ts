@@ -2,11 +2,11 @@ import test from "ava";
 import { checkAccess } from "../../../src/cli/diagnostics/access-checks.ts";
 import { affectsExitCode } from "../../../src/cli/diagnostics/finding.ts";
 import { accessChangeFor } from "../../../src/cli/host/access-step.ts";
-import { preferPrivate, publicAddressNote } from "../../../src/cli/host/private-address.ts";
+import { publicAddressNote, publicIngressNote, setupAddress } from "../../../src/cli/host/private-address.ts";
 
 const choose = (primary: string, ...others: string[]): string => {
   const all = [`eth0 ${primary}`, ...others].map((each) => each.split(" ")).map(([device = "", address = ""]) => ({ device, address }));
-  return preferPrivate(primary, all);
+  return setupAddress(primary, all, {});
 };
 
 test("setup prefers a private address that other hosts can reach", (t) => {
@@ -14,6 +14,21 @@ test("setup prefers a private address that other hosts can reach", (t) => {
   t.is(choose("203.0.113.1", "eth0 192.168.130.4"), "192.168.130.4");
   t.is(choose("203.0.113.1", "docker0 172.17.0.1", "mesarch0 10.208.0.1", "eth1 169.254.3.3"), "203.0.113.1");
   t.is(choose("192.168.1.2", "eth1 10.0.0.2"), "192.168.1.2");
+});
+
+test("a restored or existing cluster uses the private network only if this host was in it", (t) => {
+  const all = [{ device: "eth1", address: "10.0.0.2" }];
+  const addressFor = (origin: object): string => setupAddress("203.0.113.1", all, origin);
+  for (const origin of [{ hasBackup: true }, { recorded: "203.0.113.1" }, { recorded: "203.0.113.9" }, { recorded: "host.example" }])
+    t.is(addressFor(origin), "203.0.113.1");
+  for (const origin of [{ recorded: "10.0.0.2" }, { recorded: "10.0.0.9", hasBackup: true }]) t.is(addressFor(origin), "10.0.0.2");
+});
+
+test("a host with a private address names the public address of its ingress", (t) => {
+  t.regex(publicIngressNote("10.0.0.2", "203.0.113.1", undefined)!, /also answers at .* 203\.0\.113\.1/);
+  t.is(publicIngressNote("10.0.0.2", "203.0.113.1", "10.0.0.2"), undefined);
+  t.is(publicIngressNote("10.0.0.2", "192.168.0.2", undefined), undefined);
+  t.is(publicIngressNote("203.0.113.1", "203.0.113.1", undefined), undefined);
 });
 
 test("only a public address gets the warning", (t) => {
