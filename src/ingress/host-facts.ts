@@ -1,9 +1,11 @@
 /** The agent and the network of the host of an ingress, as the masters list them. They are stored for a reboot without masters. */
+import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { hostOf } from "../core/model/host-port.ts";
 import type { AgentView, OperatorClient } from "../sdk/index.ts";
 import { replaceFile } from "../util/files/replace-file.ts";
+import { TABLE_FILE } from "./stored-table.ts";
 
 export const HOST_FILE = "host.json";
 
@@ -12,6 +14,8 @@ export interface HostFacts {
   readonly agentId?: string | undefined;
   /** That agent was marked gone. It stays true after the masters have forgotten the agent, until the host has a new one. */
   readonly isRemoved: boolean;
+  /** The ingress was added after the agents at this address were marked gone, so they do not count. It is assumed until they are listed. */
+  readonly ignoresGone?: boolean | undefined;
   /** That agent has a subnet of the cluster network. */
   readonly hasSubnet: boolean;
   /** The cluster network's range in CIDR notation, if it is enabled. */
@@ -50,7 +54,10 @@ export class HostWatcher {
     const stored = await readFile(join(options.directory, HOST_FILE), "utf8")
       .then((text) => JSON.parse(text) as Partial<HostFacts>)
       .catch(() => undefined);
-    return new HostWatcher(options, { ...NO_FACTS, ...stored });
+    const watcher = new HostWatcher(options, { ...NO_FACTS, ...stored });
+    const isNewIngress = stored === undefined && !existsSync(join(options.directory, TABLE_FILE));
+    if (isNewIngress) watcher.facts = { ...watcher.facts, ignoresGone: true };
+    return watcher;
   }
 
   /** Without masters, the facts stay as they are. Rejects only if they cannot be stored. */
@@ -71,9 +78,20 @@ export class HostWatcher {
 
   async #refreshAgent(signal: AbortSignal | undefined): Promise<void> {
     const known = await this.#knownAgent(signal);
-    const agent = known !== undefined && isMember(known) ? known : await this.#findAgent(signal);
-    if (agent !== undefined) this.facts = { ...this.facts, agentId: agent.id, isRemoved: false, hasSubnet: agent.network?.subnet !== undefined };
-    else if (known !== undefined) this.facts = { ...this.facts, isRemoved: true };
+    if (known !== undefined && isMember(known)) return this.#follow(known);
+    const own = await this.#ownAgents(signal);
+    // Only a connected agent counts, because a lost one may have had this address on another machine.
+    const agent = own?.find((each) => each.connected && isMember(each));
+    if (agent !== undefined) return this.#follow(agent);
+    if (known !== undefined) this.facts = { ...this.facts, isRemoved: true };
+    if (own === undefined) return;
+    const areAllGone = own.length > 0 && !own.some(isMember);
+    if (!areAllGone) this.facts = { ...this.facts, ignoresGone: undefined };
+    else if (this.facts.ignoresGone !== true) this.facts = { ...this.facts, isRemoved: true };
+  }
+
+  #follow({ id, network }: AgentView): void {
+    this.facts = { range: this.facts.range, agentId: id, isRemoved: false, hasSubnet: network?.subnet !== undefined };
   }
 
   async #knownAgent(signal: AbortSignal | undefined): Promise<AgentView | undefined> {
@@ -86,13 +104,13 @@ export class HostWatcher {
     return undefined;
   }
 
-  /** Only a connected agent counts, because a lost one may have had this address on another machine. */
-  async #findAgent(signal: AbortSignal | undefined): Promise<AgentView | undefined> {
+  /** The agents with an address of this host. Undefined during the pause between two listings. */
+  async #ownAgents(signal: AbortSignal | undefined): Promise<AgentView[] | undefined> {
     const { operator, ownHosts, now } = this.#options;
     if (now() < this.#listAt) return undefined;
     const agents = await operator.agents({ signal });
     this.#listAt = now() + agents.length * LIST_PAUSE_MS_PER_AGENT;
     const hosts = new Set(ownHosts());
-    return agents.find((agent) => agent.connected && isMember(agent) && hosts.has(hostOf(agent.record!.address)));
+    return agents.filter(({ record }) => record !== undefined && hosts.has(hostOf(record.address)));
   }
 }

@@ -4,8 +4,8 @@ import { connect } from "node:net";
 import type { HostPort } from "../core/model/host-port.ts";
 import { withDeadline } from "../util/async/abort.ts";
 
-/** A refused connection counts as "reached", because the path works. "blocked" means that the network has reported an error. */
-export type ProbeResult = "reached" | "silent" | "blocked";
+/** "refused" may come from the instance's host or from a firewall. "blocked" means that the network has reported another error. */
+export type ProbeResult = "reached" | "refused" | "silent" | "blocked";
 
 /** It leaves time for one retransmission. */
 const TIMEOUT_MS = 1_500;
@@ -19,7 +19,8 @@ export async function probe({ host, port }: HostPort): Promise<ProbeResult> {
   } catch (error) {
     if (deadline.signal.aborted) return "silent";
     const { code } = error as NodeJS.ErrnoException;
-    return code === "ECONNREFUSED" || code === "ECONNRESET" ? "reached" : "blocked";
+    if (code === "ECONNREFUSED") return "refused";
+    return code === "ECONNRESET" ? "reached" : "blocked";
   } finally {
     socket.destroy();
   }

@@ -52,9 +52,11 @@ export class Readiness {
     const results = await this.#probeUntilReached(backends, signal);
     if (results.includes("reached")) return undefined;
     if (services.length > 1) return NOT_READY.unreachable;
+    if (results.includes("refused")) return undefined;
     // The silence of a single service may be its own fault, so something that no tenant controls decides.
     for (const { address, port } of backends.filter((each) => isInRange(range, each.address))) {
-      if ((await this.#probe({ host: tunnelAddress(address), port })) === "reached") return undefined;
+      const result = await this.#probe({ host: tunnelAddress(address), port });
+      if (result === "reached" || result === "refused") return undefined;
     }
     const hasSilentHostPort = backends.some(({ address }, index) => !isInRange(range, address) && results[index] === "silent");
     return hasSilentHostPort && mastersRespond ? undefined : NOT_READY.unreachable;

@@ -1,12 +1,13 @@
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
-import { HostWatcher } from "../../src/ingress/host-facts.ts";
+import { HOST_FILE, HostWatcher } from "../../src/ingress/host-facts.ts";
 import { probe } from "../../src/ingress/probe.ts";
 import { NOT_READY, Readiness } from "../../src/ingress/readiness.ts";
+import { TABLE_FILE } from "../../src/ingress/stored-table.ts";
 
 const RANGE = "10.208.0.0/12";
 
@@ -44,11 +45,18 @@ test("an ingress that reaches none of several services is not ready", async (t) 
   t.is(await check([["192.0.2.1"], ["192.0.2.2"]]), NOT_READY.unreachable);
 });
 
+test("a refusal, which a firewall also gives, is enough only for the only service", async (t) => {
+  const network = { "192.0.2.1": "refused", "192.0.2.2": "refused", "192.0.2.3": "reached" };
+  t.is(await check([["192.0.2.1"], ["192.0.2.2"]], network), NOT_READY.unreachable);
+  t.is(await check([["192.0.2.1"], ["192.0.2.2"], ["192.0.2.3"]], network), undefined);
+  t.is(await check([["192.0.2.1", "192.0.2.2"]], network, { mastersRespond: false }), undefined);
+});
+
 test("the silence of the only service counts only if the path to it is broken too", async (t) => {
   t.is(await check([["192.0.2.1"]]), undefined);
   t.is(await check([["192.0.2.1"]], {}, { mastersRespond: false }), NOT_READY.unreachable);
   t.is(await check([["192.0.2.1"]], { "192.0.2.1": "blocked" }), NOT_READY.unreachable);
-  t.is(await check([["10.208.7.5"]], { "10.208.7.0": "reached" }), undefined);
+  t.is(await check([["10.208.7.5"]], { "10.208.7.0": "refused" }), undefined);
   t.is(await check([["10.208.7.5"]]), NOT_READY.unreachable);
 });
 
@@ -62,13 +70,13 @@ test("a member of the cluster network needs its tunnel if there are routes to co
   t.is(await check(services, network), undefined);
 });
 
-test("a probe reaches an instance that accepts the connection, and one that refuses it", async (t) => {
+test("a probe distinguishes an accepted connection from a refused one", async (t) => {
   const server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
   await once(server, "listening");
   const target = { host: "127.0.0.1", port: server.address().port };
   t.is(await probe(target), "reached");
   await once(server.close(), "close");
-  t.is(await probe(target), "reached");
+  t.is(await probe(target), "refused");
 });
 
 test("a host counts as removed from the time that its own agent is gone, until it has a new one", async (t) => {
@@ -91,6 +99,8 @@ test("a host counts as removed from the time that its own agent is gone, until i
     return watcher.facts.isRemoved;
   }
   t.false(await isRemovedWith([agent("earlier machine", "goneAt")]));
+  writeFileSync(join(directory, TABLE_FILE), "");
+  t.false(await isRemovedWith([agent("earlier machine", "goneAt")]));
   t.false(await isRemovedWith([agent("own", "in")]));
   t.false(await isRemovedWith(undefined));
   t.false(await isRemovedWith([agent("own", "unreachableAt")]));
@@ -98,4 +108,10 @@ test("a host counts as removed from the time that its own agent is gone, until i
   t.true(await isRemovedWith(undefined));
   t.true(await isRemovedWith([]));
   t.false(await isRemovedWith([agent("own", "goneAt"), agent("new", "in")]));
+
+  // An existing ingress that has never seen its agent, as after an upgrade.
+  rmSync(join(directory, HOST_FILE));
+  t.false(await isRemovedWith([agent("other", "goneAt", "192.0.2.2")]));
+  t.false(await isRemovedWith([agent("earlier machine", "goneAt"), agent("own", "unreachableAt")]));
+  t.true(await isRemovedWith([agent("own", "goneAt")]));
 });
