@@ -11,7 +11,7 @@ import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { eventually } from "../support/eventually.ts";
 
 /** The guest is tens of times slower than its host. */
-export const TIMEOUT_MS = 900_000;
+export const TIMEOUT_MS = 1_800_000;
 const PING_MS = 2_000;
 const TRANSFER_BYTES = 2 ** 30;
 
@@ -41,9 +41,9 @@ export class Guest {
     });
   }
 
-  /** Boots a copy of the image, unless a guest is already running in `directory`. */
-  static async open(image: string, directory: string): Promise<Guest> {
-    if (!existsSync(join(directory, "pid"))) await boot(image, directory);
+  /** Boots a copy of one of the image's disks, unless a guest is already running in `directory`. */
+  static async open(image: string, directory: string, disk: "stock" | "prepared" = "prepared"): Promise<Guest> {
+    if (!existsSync(join(directory, "pid"))) await boot(image, disk, directory);
     const socket = await eventually("qemu's socket", async () => {
       const attempt = connect(join(directory, "agent"));
       await once(attempt, "connect");
@@ -58,7 +58,7 @@ export class Guest {
   async sh(script: string, timeoutMs = TIMEOUT_MS): Promise<string> {
     // To follow a run, or to see where it hangs.
     await appendFile(join(this.#directory, "commands"), `${new Date().toISOString()} ${script.slice(0, 200)}\n`);
-    const env = ["PATH=/usr/sbin:/usr/bin", "HOME=/root"];
+    const env = ["PATH=/usr/sbin:/usr/bin", "HOME=/root", "DEBIAN_FRONTEND=noninteractive"];
     const { pid } = await this.#call<{ pid: number }>(
       "guest-exec",
       { path: "/bin/sh", arg: ["-ec", script], env, "capture-output": true },
@@ -89,7 +89,8 @@ export class Guest {
 
   /** Copies the contents of a directory of this host into the guest's root. */
   async upload(directory: string): Promise<void> {
-    const script = 'tar -C "$0" -c . | dd of="$1" conv=notrunc bs=1M status=none';
+    // With an entry for ".", tar would close the guest's root directory to other users while it extracts.
+    const script = 'cd "$0"; tar -c * | dd of="$1" conv=notrunc bs=1M status=none';
     await promisify(execFile)("sh", ["-c", script, directory, join(this.#directory, "transfer")]);
     await this.sh("blockdev --flushbufs /dev/vdb; tar -C / -xf /dev/vdb --no-overwrite-dir --keep-directory-symlink --touch");
   }
@@ -138,7 +139,7 @@ export class Guest {
   }
 }
 
-async function boot(image: string, directory: string): Promise<void> {
+async function boot(image: string, disk: string, directory: string): Promise<void> {
   const file = (name: string): string => join(directory, name);
   const [port] = await freePorts(1);
   await mkdir(directory, { recursive: true });
@@ -151,7 +152,7 @@ async function boot(image: string, directory: string): Promise<void> {
     // The guest's clock counts instructions, so timeouts in it hold however busy this host is.
     ["-icount", "shift=0,sleep=on", "-rtc", "clock=vm"],
     ["-kernel", join(image, "kernel"), "-initrd", join(image, "initrd"), "-append", kernelOptions, "-serial", `file:${file("console")}`],
-    ["-drive", `file=${join(image, "disk")},format=raw,if=virtio,snapshot=on`, "-drive", `file=${file("transfer")},format=raw,if=virtio,readonly=on`],
+    ["-drive", `file=${join(image, disk)},format=raw,if=virtio,snapshot=on`, "-drive", `file=${file("transfer")},format=raw,if=virtio,readonly=on`],
     // The guest can reach nothing outside itself.
     ["-nic", `user,model=virtio-net-pci,restrict=on,hostfwd=tcp:127.0.0.1:${port}-10.0.2.15:5050`, "-device", "virtio-rng-pci"],
     ["-chardev", `socket,id=agent,path=${file("agent")},server=on,wait=off`],

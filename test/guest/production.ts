@@ -45,6 +45,15 @@ export async function uploadPackages(guest: Guest): Promise<void> {
   });
 }
 
+/** Puts the shop's images and its Compose file into /root/packages, as docs/tutorial.md does. */
+export async function uploadShop(guest: Guest): Promise<void> {
+  if (await guest.has("/root/packages")) return;
+  await upload(guest, async (_, staged) => {
+    await run(join(root, "examples/shop/build-images"), [join(staged, "root/packages")]);
+    await cp(join(root, "examples/shop/compose.yaml"), join(staged, "root/packages/compose.yaml"));
+  });
+}
+
 /** Installs the npm package of a built checkout of release aa42bfb4 below /opt/earlier. npm runs on this host: the guest has no network. */
 export async function installEarlier(guest: Guest, checkout: string): Promise<void> {
   await upload(guest, async (scratch, staged) => {
