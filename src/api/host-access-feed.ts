@@ -21,7 +21,7 @@ export interface HostAccessFeedDeps<Stream> {
 
 export class HostAccessFeed<Stream> {
   readonly #deps: HostAccessFeedDeps<Stream>;
-  /** What each confirmed agent was sent last. */
+  /** The setting that was last sent to each confirmed agent. */
   readonly #sent = new Map<Stream, HostAccess>();
   #inputs: { readonly stored: HostAccess; readonly masters: MasterList | undefined } | undefined;
   #current: HostAccess | undefined;
