@@ -75,6 +75,7 @@ class ContainerdImages implements Images {
   #hasRecoveredRuns = false;
   /** Concurrent pulls share one containerd lease, because they share layers. */
   #lease: Lease | undefined;
+  #endedLeases: Promise<void> = Promise.resolve();
   #cancel = (): void => {};
 
   constructor(options: ImagesOptions) {
@@ -127,6 +128,8 @@ class ContainerdImages implements Images {
       const used = new Set((await this.#roots(containerd, `labels."${RUN}"`)).map(({ parent }) => parent));
       const unused = images.filter(({ name, labels }) => !kept.has(name) && !used.has(knownImage(containerd.snapshotter, labels)?.chainId ?? ""));
       for (const { name } of unused) await containerd.call(ImagesService.delete, { name }).catch(ignoreNotFound);
+      // The data of a failed pull is kept until its lease has ended.
+      await this.#endedLeases;
       await containerd.collectGarbage();
     });
   }
@@ -250,7 +253,8 @@ class ContainerdImages implements Images {
       if (lease.users === 0) {
         this.#lease = undefined;
         // The task need not wait for the garbage collection of the blobs that are now unpacked.
-        containerd.endLease(lease.id).catch(() => {});
+        const ended = containerd.endLease(lease.id).catch(() => {});
+        this.#endedLeases = this.#endedLeases.then(() => ended);
       }
     }
   }
