@@ -118,7 +118,8 @@ export const layers: readonly Layer[] = [
   // It limits and measures volumes as `containers` does sandboxes, and mounts them into its containers.
   { path: "agent/volumes", imports: [...AGENT_ADAPTER, "agent/containers"] },
   { path: "agent/images", imports: AGENT_ADAPTER },
-  { path: "agent/networks", imports: [...AGENT_ADAPTER, "agent/containers/host/tenant-account"] },
+  // Its firewall rules match the user ids of tenants.
+  { path: "agent/networks", imports: [...AGENT_ADAPTER, "agent/containers"] },
   // It reads resolv.conf as `networks` does.
   { path: "agent/dns", imports: [...AGENT_ADAPTER, "agent/networks"] },
   { path: "agent/health-checks", imports: AGENT_ADAPTER },

@@ -62,7 +62,7 @@ function firewalldAdvice({ firewalld, ports, uplink, containerRanges }: Firewall
   // The CNI plugin `firewall` adds single containers as sources, which does not suffice.
   const trustsRange = sources.some((source) => isOfContainers(source) && /\/(?!32)/.test(source));
   const trustsContainers = trustsRange || interfaces.some((name) => /^mesarch[+*]$/.test(name));
-  const sourceRules = firewalld.match(/rule .*source \S+ accept/g) ?? [];
+  const sourceRules = firewalld.split("\n").filter((line) => / source address="[\d./]{7,18}" accept/.test(line));
   const trustsHosts = trustsCluster(uplink, [...sources.filter((source) => !isOfContainers(source)), ...interfaces, ...sourceRules]);
   const open = zones.flatMap((zone) => [...field(zone, "ports"), ...field(zone, "services").flatMap((name) => SERVICE_PORTS[name] ?? [])]);
   const closed = trustsHosts ? [] : closedPorts(ports, [...open, ...richRulePorts(zones.join(""))]);
@@ -99,9 +99,9 @@ function ufwAdvice({ ufw, ports, uplink }: FirewallFacts): Advice[] {
 /** A packet must pass every table, so the agent's rules cannot override a drop in another one. */
 function nftablesAdvice({ nftables, iptables, ports, uplink }: FirewallFacts): Advice[] {
   const isOfIptables = (family: string, table: string): boolean => family === "ip" && iptables.split("\n").includes(`*${table}`);
-  return Array.from(nftables.matchAll(/^table (ip|inet) ([\w.-]+) \{([^]*?)^\}/gm)).flatMap(([, family = "", table = "", body = ""]) => {
+  return sections(nftables, /^table /m, /^(ip|inet) ([\w.-]+) \{([^]*)/).flatMap(([, family = "", table = "", body = ""]) => {
     if (table === "firewalld" || isOfIptables(family, table)) return [];
-    return Array.from(body.matchAll(/^\tchain ([\w.-]+) \{([^]*?)^\t\}/gm)).flatMap(([, chain, rules = ""]) => {
+    return sections(body, /^\tchain /m, /^([\w.-]+) \{([^]*)/).flatMap(([, chain, rules = ""]) => {
       const hook = /type filter hook (input|forward) /.exec(rules)?.[1];
       const drops = /policy drop|^\t\t(?:counter packets \d+ bytes \d+ )?(?:log .*)?(?:drop|reject(?: with .*)?)$/m.test(rules);
       if (hook === undefined || !drops) return [];
@@ -124,7 +124,7 @@ function missingInputRules(table: string, ports: readonly NeededPorts[], uplink:
   // Port 9 answers the path test of `mesarch doctor`.
   const ofContainers = table.includes('iifname "mesarch') ? [] : ['iifname "mesarch*" meta l4proto { tcp, udp } th dport { 9, 53 } accept'];
   const trustsHosts = trustsCluster(uplink, table.match(/^\t\t(?:ip saddr|iif|iifname) (?:\{.*\}|\S+) (?:counter .*)?accept/gm) ?? []);
-  const accepted = Array.from(table.matchAll(/(tcp|udp|th) dport (\{[^}]*\}|[\d-]+).* accept/g));
+  const accepted = matchLines(table, " accept", /(tcp|udp|th) dport (\{[\d, -]*\}|[\d-]+)/);
   const open = accepted.map(([, protocol, list]) => `${list!.replaceAll(/[{} ]/g, "")}${protocol === "th" ? "" : `/${protocol}`}`);
   const closed = trustsHosts ? [] : closedPorts(ports, open);
   return [...ofContainers, ...byProtocol(closed, "-", ", ").map(([protocol, list]) => `${protocol} dport { ${list} } accept`)];
@@ -132,14 +132,26 @@ function missingInputRules(table: string, ports: readonly NeededPorts[], uplink:
 
 /** The agent's own rules let containers through these chains. */
 function iptablesAdvice({ iptables, firewalld, ufw, ports, uplink }: FirewallFacts): Advice[] {
-  const filter = /^\*filter$[^]*?^COMMIT/m.exec(iptables)?.[0] ?? "";
+  const filter = iptables.split(/^\*/m).find((table) => table.startsWith("filter\n")) ?? "";
   if (firewalld !== "" || ufw.includes("Status: active") || !/^:INPUT DROP|^-A INPUT -j (?:DROP|REJECT)/m.test(filter)) return [];
   if (trustsCluster(uplink, filter.match(/^-A (?!FORWARD|OUTPUT|DOCKER)\S+ -[si] \S+ -j ACCEPT/gm) ?? [])) return [];
-  const accepted = Array.from(filter.matchAll(/-p (tcp|udp) .*--dports? ([\d:,]+) .*-j ACCEPT/g), ([, protocol, list]) => `${list}/${protocol}`);
+  const accepted = matchLines(filter, "-j ACCEPT", /--dports? ([\d:,]+)/).map(({ 1: list, input }) => `${list}/${/-p (\w+)/.exec(input)?.[1]}`);
   const closed = closedPorts(ports, accepted);
   const commands = byProtocol(closed, ":", ",").map(([protocol, list]) => `iptables -I INPUT -p ${protocol} -m multiport --dports ${list} -j ACCEPT`);
   const remedy = "Add these rules to the file that your firewall loads at boot, too. Run as root:";
   return closed.length === 0 ? [] : [{ problem: `iptables ${blocksPorts(closed)}`, remedy, commands }];
+}
+
+/** Splits the text where `start` matches, and returns the match of `pattern` in each part that has one. */
+function sections(text: string, start: RegExp, pattern: RegExp): RegExpExecArray[] {
+  const matches = text.split(start).map((part) => pattern.exec(part));
+  return matches.slice(1).filter((match) => match !== null);
+}
+
+/** Returns the match of `pattern` in each line that contains `marker`. */
+function matchLines(text: string, marker: string, pattern: RegExp): RegExpExecArray[] {
+  const lines = text.split("\n").filter((line) => line.includes(marker));
+  return lines.map((line) => pattern.exec(line)).filter((match) => match !== null);
 }
 
 /** `open` has texts such as `80,443/tcp`, `31000:32000/udp`, `31000-32000/udp` and `53`. Other texts are ignored. */

@@ -64,8 +64,8 @@ async function outputOf(program: string, ...args: readonly string[]): Promise<st
 
 async function neededPorts(agent: AgentConfig, paths: HostPaths, tunnelPort = DEFAULT_TUNNEL_PORT): Promise<NeededPorts[]> {
   const single = (protocol: NeededPorts["protocol"], port = 0): NeededPorts[] => (port === 0 ? [] : [{ protocol, begin: port, end: port }]);
-  const offered = /\bports[^:;]*:\[([^\]]+)/.exec(agent.resources ?? "")?.[1] ?? DEFAULT_TASK_PORTS;
-  const ofTasks = Array.from(offered.matchAll(/(\d+)-(\d+)/g), ([, begin, end]) => ({ begin: Number(begin), end: Number(end) }));
+  const offered = agent.resources?.split(";").find((entry) => /^ports[:(]/.test(entry)) ?? DEFAULT_TASK_PORTS;
+  const ofTasks = Array.from(offered.matchAll(/(\d{1,5})-(\d{1,5})/g), ([, begin, end]) => ({ begin: Number(begin), end: Number(end) }));
   const all = [
     ...(await readDaemonPorts(paths)).flatMap(({ protocol, port }) => single(protocol, port)),
     ...single("tcp", agent.grpcPort),
