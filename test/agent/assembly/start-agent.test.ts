@@ -182,9 +182,12 @@ test("an executor connects through the agent's Unix socket when the agent's IP a
       value: { ...value, task: { ...value.task!, taskId, command: undefined, executor }, ...(taskId && { runId: run, agentTerm: 0 }) },
     });
   }
-  const [started, running] = [await session.update(TaskState.TASK_RUNNING), await session.update(TaskState.TASK_RUNNING)];
-  t.deepEqual([started.launchId, running.launchId], [run, task]);
+  const started = await session.update(TaskState.TASK_RUNNING);
+  t.is(started.launchId, run);
   session.acknowledge(started);
+  // The agent repeats an update until it is acknowledged, so the next one can still be the executor's.
+  const running = await session.heard.next(({ body }) => body?.$case === "update" && body.value.launchId === task);
+  t.is(running.body.value.status.state, TaskState.TASK_RUNNING);
   session.say({ $case: "kill", value: { launchId: run, graceMs: 5_000 } });
   await session.heard.next(({ body }) => body?.$case === "update" && body.value.launchId === run && isTerminal(body.value.status!.state!));
 });
