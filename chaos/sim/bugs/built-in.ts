@@ -13,14 +13,14 @@ const bugs: readonly SourceBug[] = [
   },
   {
     name: "built-in: the volumes of a removed service are not kept",
-    file: "src/frameworks/services/machine/volume-resources.ts",
+    file: "src/frameworks/services/machine/volumes/volume-resources.ts",
     find: "record.isRetired === true || disk?.persistence === undefined",
     replace: "true",
     breaks: ["I47"],
   },
   {
     name: "built-in: a failed rollout falls back to a version that was replaced before",
-    file: "src/frameworks/services/machine/converge.ts",
+    file: "src/frameworks/services/machine/rollout/converge.ts",
     find: "? undefined : proven[0],",
     replace: "? undefined : proven.at(-1),",
     breaks: ["I48"],
@@ -43,7 +43,7 @@ const bugs: readonly SourceBug[] = [
   },
   {
     name: "built-in: the routing table misses a change of readiness",
-    file: "src/frameworks/services/machine/instances.ts",
+    file: "src/frameworks/services/machine/instances/instances.ts",
     find: "backendsChanged(state, instance.service);",
     replace: "",
     breaks: ["I29"],
@@ -57,7 +57,7 @@ const bugs: readonly SourceBug[] = [
   },
   {
     name: "built-in: a drain stops silent instances as if they had failed",
-    file: "src/frameworks/services/machine/rollout.ts",
+    file: "src/frameworks/services/machine/rollout/rollout.ts",
     find: "outdated?.isOutOfContact !== true",
     replace: "true",
     breaks: ["I44"],

@@ -1,7 +1,7 @@
 /** Estimates whether other agents can take the instances that a drain displaces. It ignores ports, regions and quota. */
 import { Resources } from "../../core/model/resources/resources.ts";
 import { fieldOf, isSatisfied } from "../../frameworks/common/constraints.ts";
-import type { Replacement } from "../../frameworks/services/machine/drain-impact.ts";
+import type { Replacement } from "../../frameworks/services/machine/placement/drain-impact.ts";
 import type { AgentView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { Offer, Resource } from "../../wire/gen/mesos/v1/mesos.ts";
 

@@ -1,6 +1,6 @@
 /** Finds the services that would fall below their minimum capacity without some agents. */
 import type { DrainImpact, DrainReport } from "../../frameworks/services/drain-views.ts";
-import type { DetailedImpact } from "../../frameworks/services/machine/drain-impact.ts";
+import type { DetailedImpact } from "../../frameworks/services/machine/placement/drain-impact.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Client } from "../client.ts";
 import { frameworkApi } from "../framework-api.ts";

@@ -1,5 +1,5 @@
 import type { Term } from "../../sdk/index.ts";
-import { LINEAGE_LENGTH } from "./machine/task-ids.ts";
+import { LINEAGE_LENGTH } from "./machine/instances/task-ids.ts";
 
 const KEY = "lineage";
 

@@ -1,5 +1,5 @@
 import { measureWorkloads, type Sample } from "../common/workload-metrics.ts";
-import type { Queries } from "./machine/queries.ts";
+import type { Queries } from "./machine/views/queries.ts";
 import type { ServiceView } from "./views.ts";
 
 export function measureServices(queries: Queries): Promise<Sample[]> {

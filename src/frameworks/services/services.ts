@@ -7,23 +7,23 @@ import { MachineRunner, type Output } from "../common/machine-runner.ts";
 import { withRecordFormat } from "../common/record-format.ts";
 import type { Definitions } from "./definitions/read-definitions.ts";
 import { lineageOf } from "./lineage.ts";
-import { apply, type ApplyOptions } from "./machine/apply.ts";
+import { apply, type ApplyOptions } from "./machine/changes/apply.ts";
 import * as commands from "./machine/commands.ts";
 import { LOAD_ORDER } from "./machine/load.ts";
 import { ServicesMachine } from "./machine/machine.ts";
-import { killOneOff, type OneOffRequest, renewOneOff, startOneOff } from "./machine/one-offs.ts";
-import type { Queries } from "./machine/queries.ts";
+import { killOneOff, type OneOffRequest, renewOneOff, startOneOff } from "./machine/instances/one-offs.ts";
+import type { Queries } from "./machine/views/queries.ts";
 import { RECORD_FORMAT } from "./machine/records.ts";
-import { putSecret, removeSecret } from "./machine/secrets.ts";
+import { putSecret, removeSecret } from "./machine/changes/secrets.ts";
 import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { State } from "./machine/state.ts";
-import { LINEAGE_LENGTH } from "./machine/task-ids.ts";
-import { purge, restore, wipe } from "./machine/volume-commands.ts";
+import { LINEAGE_LENGTH } from "./machine/instances/task-ids.ts";
+import { purge, restore, wipe } from "./machine/volumes/volume-commands.ts";
 import { Routing } from "./routing.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, OneOffView, ServicesEvent } from "./views.ts";
 
-export type { ApplyOptions } from "./machine/apply.ts";
-export { DeploymentConflictError } from "./machine/proposal.ts";
+export type { ApplyOptions } from "./machine/changes/apply.ts";
+export { DeploymentConflictError } from "./machine/changes/proposal.ts";
 
 export interface ServicesOptions {
   readonly log: { warn(message: string, fields?: Readonly<Record<string, unknown>>): void };

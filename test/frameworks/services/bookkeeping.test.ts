@@ -1,8 +1,8 @@
 /** The events, counts and limits of the services machine. */
 import test from "ava";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
-import { InverseOffers } from "../../../src/frameworks/services/machine/inverse-offers.ts";
-import { putSecret, removeSecret } from "../../../src/frameworks/services/machine/secrets.ts";
+import { InverseOffers } from "../../../src/frameworks/services/machine/placement/inverse-offers.ts";
+import { putSecret, removeSecret } from "../../../src/frameworks/services/machine/changes/secrets.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import { SimulatedCluster } from "./driver.ts";
 

@@ -1,12 +1,12 @@
 /** Runs the services machine in the harness. A takeover can interrupt any output. */
 import assert from "node:assert/strict";
 import type { Call, InverseOfferResponse } from "../../../src/frameworks/common/machine-runner.ts";
-import { apply, type ApplyOptions } from "../../../src/frameworks/services/machine/apply.ts";
+import { apply, type ApplyOptions } from "../../../src/frameworks/services/machine/changes/apply.ts";
 import { LOAD_ORDER } from "../../../src/frameworks/services/machine/load.ts";
 import { type Output, ServicesMachine } from "../../../src/frameworks/services/machine/machine.ts";
 import { defaultSettings, type Settings } from "../../../src/frameworks/services/machine/settings.ts";
 import type { State } from "../../../src/frameworks/services/machine/state.ts";
-import { parseOneOffTaskId, parseStepTaskId } from "../../../src/frameworks/services/machine/task-ids.ts";
+import { parseOneOffTaskId, parseStepTaskId } from "../../../src/frameworks/services/machine/instances/task-ids.ts";
 import type { ChangeResult, InstanceView, ServicesEvent, ServiceView } from "../../../src/frameworks/services/views.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import { TaskStatus_Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import { failureRemedy } from "../../../src/frameworks/services/machine/failure-remedy.ts";
+import { failureRemedy } from "../../../src/frameworks/services/machine/views/failure-remedy.ts";
 import { TaskState, TaskStatus_Reason } from "../../../src/sdk/index.ts";
 import { definitions } from "./definitions.ts";
 

@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
-import type { Queries } from "../../../src/frameworks/services/machine/queries.ts";
+import type { Queries } from "../../../src/frameworks/services/machine/views/queries.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 
 type Methods = { [K in keyof (Services & Queries)]: (Services & Queries)[K] extends (...args: infer A) => infer R ? (...args: A) => R : never };

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import test from "ava";
 import fc from "fast-check";
-import { apply as applyDefinitions } from "../../../src/frameworks/services/machine/apply.ts";
+import { apply as applyDefinitions } from "../../../src/frameworks/services/machine/changes/apply.ts";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
-import { capacityOf } from "../../../src/frameworks/services/machine/rollout.ts";
+import { capacityOf } from "../../../src/frameworks/services/machine/rollout/rollout.ts";
 import type { State } from "../../../src/frameworks/services/machine/state.ts";
-import { restore } from "../../../src/frameworks/services/machine/volume-commands.ts";
+import { restore } from "../../../src/frameworks/services/machine/volumes/volume-commands.ts";
 import { MesarchError, TaskState } from "../../../src/sdk/index.ts";
 import { runs } from "../../support/property-runs.ts";
 import { definitions } from "./definitions.ts";

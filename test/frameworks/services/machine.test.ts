@@ -1,7 +1,7 @@
 import test from "ava";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
-import { DeploymentConflictError } from "../../../src/frameworks/services/machine/proposal.ts";
-import { putSecret, removeSecret } from "../../../src/frameworks/services/machine/secrets.ts";
+import { DeploymentConflictError } from "../../../src/frameworks/services/machine/changes/proposal.ts";
+import { putSecret, removeSecret } from "../../../src/frameworks/services/machine/changes/secrets.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import { superlinearCost } from "../../support/growth.ts";
 import { SimulatedCluster } from "./driver.ts";

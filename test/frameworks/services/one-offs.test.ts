@@ -1,7 +1,7 @@
 import test from "ava";
 import { oneOffAppOf } from "../../../src/frameworks/services/launch/one-off.ts";
 import { remove } from "../../../src/frameworks/services/machine/commands.ts";
-import { killOneOff, renewOneOff, startOneOff } from "../../../src/frameworks/services/machine/one-offs.ts";
+import { killOneOff, renewOneOff, startOneOff } from "../../../src/frameworks/services/machine/instances/one-offs.ts";
 import { clientOf } from "./api/in-process.ts";
 import { SimulatedCluster } from "./driver.ts";
 

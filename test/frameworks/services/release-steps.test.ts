@@ -1,7 +1,7 @@
 import test from "ava";
 import { stepAppOf } from "../../../src/frameworks/services/launch/release-step.ts";
 import { endDeployment, remove, restart, rollback, scale } from "../../../src/frameworks/services/machine/commands.ts";
-import { putSecret, removeSecret } from "../../../src/frameworks/services/machine/secrets.ts";
+import { putSecret, removeSecret } from "../../../src/frameworks/services/machine/changes/secrets.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import { app, definitions } from "./definitions.ts";
 import { SimulatedCluster } from "./driver.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import { putSecret, removeSecret } from "../../../src/frameworks/services/machine/secrets.ts";
+import { putSecret, removeSecret } from "../../../src/frameworks/services/machine/changes/secrets.ts";
 import { SimulatedCluster } from "./driver.ts";
 
 const healthChecks = [{ protocol: "COMMAND", command: { value: "check" }, maxConsecutiveFailures: 0 }];

@@ -8,7 +8,7 @@ import { definitionJson } from "../../../src/frameworks/services/api/marathon-js
 import type { App } from "../../../src/frameworks/services/definitions/app.ts";
 import { launchRequestOf } from "../../../src/frameworks/services/launch/task-info.ts";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
-import { putSecret } from "../../../src/frameworks/services/machine/secrets.ts";
+import { putSecret } from "../../../src/frameworks/services/machine/changes/secrets.ts";
 import type { TaskInfo } from "../../../src/sdk/index.ts";
 import { definitions } from "./definitions.ts";
 import { SimulatedCluster, type SimulatedTask } from "./driver.ts";

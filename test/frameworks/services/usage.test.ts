@@ -1,7 +1,7 @@
 import test from "ava";
 import { entryBytes } from "../../../src/core/model/store-limits.ts";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
-import { putSecret } from "../../../src/frameworks/services/machine/secrets.ts";
+import { putSecret } from "../../../src/frameworks/services/machine/changes/secrets.ts";
 import { SimulatedCluster } from "./driver.ts";
 
 const ALICE = { owner: { principal: "alice" }, force: true };

@@ -1,6 +1,6 @@
 import test from "ava";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
-import { purge, restore, wipe } from "../../../src/frameworks/services/machine/volume-commands.ts";
+import { purge, restore, wipe } from "../../../src/frameworks/services/machine/volumes/volume-commands.ts";
 import { destroyVolumeOperation, growVolumeOperation, reserveOperation, TaskState } from "../../../src/sdk/index.ts";
 import { SimulatedCluster } from "./driver.ts";
 

@@ -3,7 +3,7 @@ import { type ApiRequest, type ApiResponse, MesarchError, systemClock } from "..
 import { pacer } from "../../common/machine-runner.ts";
 import { json } from "../../common/routes.ts";
 import type { DrainReport } from "../drain-views.ts";
-import type { DetailedImpact } from "../machine/drain-impact.ts";
+import type { DetailedImpact } from "../machine/placement/drain-impact.ts";
 import { type ApiContext, visibleServices } from "./access.ts";
 
 const MAX_AGENTS = 200;

@@ -7,7 +7,7 @@ import { type Cause, type Explanation, withRemedy } from "../../common/waiting/e
 import { type Shortfall, Trial } from "../../common/waiting/trial.ts";
 import { usesHostNetwork } from "../definitions/app.ts";
 import { withHealth } from "../health.ts";
-import type { Finding } from "../machine/demands.ts";
+import type { Finding } from "../machine/placement/demands.ts";
 import type { Notice, ServiceChange, ServiceView, Waiting } from "../views.ts";
 import { type ApiContext, visibleServices } from "./access.ts";
 

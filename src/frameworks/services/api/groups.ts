@@ -9,7 +9,7 @@ import { ancestorsOf, isWithin, parentOf, resolveId, ROOT } from "../definitions
 import { limits } from "../definitions/limits.ts";
 import type { Definitions } from "../definitions/read-definitions.ts";
 import { versionTime } from "../definitions/saved-app.ts";
-import type { Queries } from "../machine/queries.ts";
+import type { Queries } from "../machine/views/queries.ts";
 import { type ApiContext, applyAs, changeAs, requireVisible, visibleServices } from "./access.ts";
 import { deployed } from "./apps.ts";
 import { servicesWithin } from "./hidden-names.ts";

@@ -2,7 +2,7 @@
 import { MesarchError, type OwnedTarget, type User } from "../../../sdk/index.ts";
 import { HIDDEN } from "../../common/redaction.ts";
 import { ancestorsOf } from "../definitions/ids.ts";
-import type { Queries } from "../machine/queries.ts";
+import type { Queries } from "../machine/views/queries.ts";
 
 /** An absolute id, without the punctuation that follows it. */
 const ID = /(?<![\w./-])\/[a-z0-9./-]*[a-z0-9]/g;

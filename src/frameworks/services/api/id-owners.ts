@@ -3,7 +3,7 @@ import type { Owner } from "../../../sdk/index.ts";
 import { ancestorsOf, ROOT } from "../definitions/ids.ts";
 import type { Definitions } from "../definitions/read-definitions.ts";
 import { taskName } from "../launch/task-info.ts";
-import type { Queries } from "../machine/queries.ts";
+import type { Queries } from "../machine/views/queries.ts";
 
 /**
  * An existing service or group has only its own owner. A new one is subject to the nearest group around its id and around its DNS name,

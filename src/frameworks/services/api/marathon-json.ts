@@ -1,7 +1,7 @@
 /** Writes services, instances and deployments as Marathon does. Some clients reject any field that Marathon does not have. */
 import type { App } from "../definitions/app.ts";
 import { EXTENSION_FIELDS, type Json, writeAppWithLegacyFields } from "../definitions/write-app.ts";
-import type { Queries } from "../machine/queries.ts";
+import type { Queries } from "../machine/views/queries.ts";
 import type { Action, ChangeResult, DeploymentView, Failure, InstanceView } from "../views.ts";
 import type { Visible } from "./access.ts";
 

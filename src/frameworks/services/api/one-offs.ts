@@ -7,7 +7,7 @@ import { inTurns, takeTurn } from "../../common/turns.ts";
 import { limits } from "../definitions/limits.ts";
 import { oneOffAppOf, type OneOffCommand } from "../launch/one-off.ts";
 import { launchRequestOf } from "../launch/task-info.ts";
-import { parseOneOffTaskId } from "../machine/task-ids.ts";
+import { parseOneOffTaskId } from "../machine/instances/task-ids.ts";
 import { type ApiContext, notFound, requireOnServices, targetOf, visibleService } from "./access.ts";
 import { flag } from "./requests.ts";
 

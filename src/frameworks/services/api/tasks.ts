@@ -4,7 +4,7 @@ import { json, jsonList, type Routes } from "../../common/routes.ts";
 import { resolveId } from "../definitions/ids.ts";
 import { limits } from "../definitions/limits.ts";
 import type { Json } from "../definitions/write-app.ts";
-import type { Queries } from "../machine/queries.ts";
+import type { Queries } from "../machine/views/queries.ts";
 import type { InstanceView } from "../views.ts";
 import { type ApiContext, changeAs, requireOnServices, type Visible, visibleService, visibleServices } from "./access.ts";
 import { deployed } from "./apps.ts";

@@ -4,17 +4,17 @@ import type { App } from "../definitions/app.ts";
 import { ROOT } from "../definitions/ids.ts";
 import { limits } from "../definitions/limits.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, ServiceChange } from "../views.ts";
-import { change } from "./commit.ts";
-import { dependenciesOf, leaveDeployment } from "./deployments.ts";
-import { recordEvent } from "./history.ts";
-import { instanceView } from "./instance-view.ts";
-import { forgetInstance, stopInstance } from "./instances.ts";
-import type { Edit } from "./proposal.ts";
+import { change } from "./changes/commit.ts";
+import { dependenciesOf, leaveDeployment } from "./rollout/deployments.ts";
+import { recordEvent } from "./views/history.ts";
+import { instanceView } from "./views/instance-view.ts";
+import { forgetInstance, stopInstance } from "./instances/instances.ts";
+import type { Edit } from "./changes/proposal.ts";
 import type { VersionRecord } from "./records.ts";
-import { removalKeyOf } from "./removals.ts";
-import { isStopped, needsStep } from "./rollout-view.ts";
+import { removalKeyOf } from "./volumes/removals.ts";
+import { isStopped, needsStep } from "./rollout/rollout-view.ts";
 import { currentVersion, type Instance, isDeploying, isRemoving, type Service, type State, updateService } from "./state.ts";
-import { retireVolume } from "./volumes.ts";
+import { retireVolume } from "./volumes/volumes.ts";
 
 export function scale(state: State, id: string, instances: number, options: ChangeOptions): ChangeResult {
   if (!Number.isInteger(instances) || instances < 0 || instances > limits.instances) {

@@ -2,11 +2,11 @@
 import { type LaunchOrigin, MesarchError } from "../../../sdk/index.ts";
 import { earliestOrigin } from "../../common/tracking.ts";
 import type { Failure } from "../views.ts";
-import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./catalog.ts";
-import { awaitDependencies, joinDeployment } from "./deployments.ts";
+import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./changes/catalog.ts";
+import { awaitDependencies, joinDeployment } from "./rollout/deployments.ts";
 import { rememberSlot } from "./every-host/slots.ts";
-import { loadHistory } from "./history.ts";
-import { addInstance, reviewInstance } from "./instances.ts";
+import { loadHistory } from "./views/history.ts";
+import { addInstance, reviewInstance } from "./instances/instances.ts";
 import type {
   AcmeRecord,
   CertificateRecord,
@@ -21,17 +21,17 @@ import type {
   VersionRecord,
   VolumeRecord,
 } from "./records.ts";
-import { adoptStep } from "./release-steps.ts";
-import { addRemoval, purgeRemoval, transferVolumes } from "./removals.ts";
-import { indexesRunning } from "./rollout-rules.ts";
+import { adoptStep } from "./rollout/release-steps.ts";
+import { addRemoval, purgeRemoval, transferVolumes } from "./volumes/removals.ts";
+import { indexesRunning } from "./rollout/rollout-rules.ts";
 import { rememberCertificate } from "./routing/acme-orders.ts";
 import { indexRoutes } from "./routing/claims.ts";
 import { beginDrain } from "./routing/ingresses.ts";
-import { rememberSecret } from "./secrets.ts";
+import { rememberSecret } from "./changes/secrets.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
-import { readVersion } from "./stored-versions.ts";
-import { parseTaskId, predatesRestore } from "./task-ids.ts";
-import { attachVolume, beginRelease } from "./volumes.ts";
+import { readVersion } from "./changes/stored-versions.ts";
+import { parseTaskId, predatesRestore } from "./instances/task-ids.ts";
+import { attachVolume, beginRelease } from "./volumes/volumes.ts";
 
 const utf8 = new TextDecoder();
 

@@ -3,26 +3,34 @@ import type { PipelineChange, SchedulerEvent, TrackerCall } from "../../../sdk/i
 import type { Call } from "../../common/machine-runner.ts";
 import { drainTracker } from "../../common/tracking.ts";
 import type { ServicesEvent } from "../views.ts";
-import { converge } from "./converge.ts";
-import { answerInverseOffers, awaitRenewals, forgetAgent, markDisplaced, receiveInverseOffer, rescindInverseOffer, reviewAgent } from "./draining.ts";
+import { converge } from "./rollout/converge.ts";
+import {
+  answerInverseOffers,
+  awaitRenewals,
+  forgetAgent,
+  markDisplaced,
+  receiveInverseOffer,
+  rescindInverseOffer,
+  reviewAgent,
+} from "./placement/draining.ts";
 import { fillOfferedHost } from "./every-host/launches.ts";
 import { receiveAgents, selectHosts } from "./every-host/selection.ts";
-import { reviewHealth, scheduleReview } from "./health-review.ts";
-import { reviewInstance } from "./instances.ts";
+import { reviewHealth, scheduleReview } from "./views/health-review.ts";
+import { reviewInstance } from "./instances/instances.ts";
 import { finishLoading, loadEntry } from "./load.ts";
-import { expireOneOff } from "./one-offs.ts";
-import { killOrphans } from "./orphans.ts";
-import { Queries } from "./queries.ts";
-import { purgeRemoval } from "./removals.ts";
-import { replaceBatch } from "./replacements.ts";
+import { expireOneOff } from "./instances/one-offs.ts";
+import { killOrphans } from "./instances/orphans.ts";
+import { Queries } from "./views/queries.ts";
+import { purgeRemoval } from "./volumes/removals.ts";
+import { replaceBatch } from "./instances/replacements.ts";
 import { pruneCertificates } from "./routing/acme-orders.ts";
 import type { Settings } from "./settings.ts";
-import { declineIfSilent, followHosts, reviewHosts } from "./silent-hosts.ts";
+import { declineIfSilent, followHosts, reviewHosts } from "./instances/silent-hosts.ts";
 import { type DeadlineKey, State } from "./state.ts";
-import { applyTaskChange } from "./task-changes.ts";
-import { isProbeAnswer, probeAgent, probeWhileWaiting, receiveProbeAnswer } from "./volume-agents.ts";
-import { prepareVolumes } from "./volume-waits.ts";
-import { endRelease, releaseOffered } from "./volumes.ts";
+import { applyTaskChange } from "./instances/task-changes.ts";
+import { isProbeAnswer, probeAgent, probeWhileWaiting, receiveProbeAnswer } from "./volumes/volume-agents.ts";
+import { prepareVolumes } from "./volumes/volume-waits.ts";
+import { endRelease, releaseOffered } from "./volumes/volumes.ts";
 
 /** Store the writes in order. Only then make the calls, publish the events, and answer the commands. */
 export interface Output {

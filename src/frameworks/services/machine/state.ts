@@ -9,7 +9,7 @@ import type { Diagnosis } from "../launch/diagnosis.ts";
 import type { Failure, HistoryEvent, InstanceView, OneOffView, ServicesEvent } from "../views.ts";
 import { Roster } from "./every-host/roster.ts";
 import { Counter, IdTree, MultiMap } from "./indexes.ts";
-import { InverseOffers } from "./inverse-offers.ts";
+import { InverseOffers } from "./placement/inverse-offers.ts";
 import {
   type GroupRecord,
   type InstanceRecord,
@@ -19,7 +19,7 @@ import {
   type VersionRecord,
   type VolumeRecord,
 } from "./records.ts";
-import { ReplacementQueue } from "./replacement-queue.ts";
+import { ReplacementQueue } from "./instances/replacement-queue.ts";
 import { RoutingState } from "./routing/routing-state.ts";
 import type { Settings } from "./settings.ts";
 import { Usage } from "./usage.ts";

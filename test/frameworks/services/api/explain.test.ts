@@ -1,7 +1,7 @@
 /** Why instances wait or fail, as the API explains it from the state of a master. */
 import test from "ava";
 import { readSnapshot } from "../../../../src/frameworks/common/waiting/snapshot.ts";
-import { apply } from "../../../../src/frameworks/services/machine/apply.ts";
+import { apply } from "../../../../src/frameworks/services/machine/changes/apply.ts";
 import { TaskState, TaskStatus_Reason } from "../../../../src/sdk/index.ts";
 import { ListQuery } from "../../../../src/wire/gen/mesarch/v1/lists.ts";
 import { updateQuotaRequest } from "../../../../src/sdk/operator/quota.ts";

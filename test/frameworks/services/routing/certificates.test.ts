@@ -7,7 +7,7 @@ import {
   nextOrder,
   orderDueAt,
 } from "../../../../src/frameworks/services/machine/routing/acme-orders.ts";
-import { putSecret, removeSecret } from "../../../../src/frameworks/services/machine/secrets.ts";
+import { putSecret, removeSecret } from "../../../../src/frameworks/services/machine/changes/secrets.ts";
 import { SimulatedCluster } from "../driver.ts";
 import { DAY_MS, selfSigned } from "./self-signed.ts";
 import { TableReader } from "./table-reader.ts";

@@ -5,9 +5,9 @@
  * available. For example, 30 hosts have a batch of 3. If the new version crashes or does not fit, those 3 never leave the batch, and
  * the other 27 keep the old version. A host that was already full, silent or draining never enters it, so it holds nothing up.
  */
-import { forgetInstance, stopInstance } from "../instances.ts";
-import { isStopped } from "../rollout-view.ts";
-import { capacityOf } from "../rollout.ts";
+import { forgetInstance, stopInstance } from "../instances/instances.ts";
+import { isStopped } from "../rollout/rollout-view.ts";
+import { capacityOf } from "../rollout/rollout.ts";
 import { currentVersion, type Instance, isDeploying, type Service, type State } from "../state.ts";
 import { fillSlot } from "./launches.ts";
 import type { Coverage, Slot } from "./roster.ts";

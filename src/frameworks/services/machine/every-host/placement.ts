@@ -3,7 +3,7 @@ import type { AgentTraits, Placement, Spend } from "../../../../sdk/index.ts";
 import { networkRefusal } from "../../../common/cluster-network.ts";
 import { regionRefusal } from "../../../common/regions.ts";
 import type { App } from "../../definitions/app.ts";
-import { otherRefusal } from "../placement.ts";
+import { otherRefusal } from "../placement/placement.ts";
 import type { Instance, State } from "../state.ts";
 
 export function selectsAgent(state: State, { constraints, networks }: App, agent: AgentTraits, spend: Spend): boolean {

@@ -4,7 +4,7 @@ import type { App } from "../../definitions/app.ts";
 import { ANY_HOST, claimedName, type Route, routeKey, routesOf } from "../../definitions/routes.ts";
 import type { ChangeOptions } from "../../views.ts";
 import { Counter, MultiMap } from "../indexes.ts";
-import { readSecret } from "../secrets.ts";
+import { readSecret } from "../changes/secrets.ts";
 import type { State } from "../state.ts";
 import { granteeOf } from "./grants.ts";
 import type { Claim } from "./routing-state.ts";

@@ -1,6 +1,6 @@
 /** Takes routes away from a service on an admin's request. */
 import { type Route, routeKey } from "../../definitions/routes.ts";
-import { change } from "../commit.ts";
+import { change } from "../changes/commit.ts";
 import { currentVersion, type State } from "../state.ts";
 
 /** Stores a version without these routes, which restarts no instance. */

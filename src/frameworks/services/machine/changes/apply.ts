@@ -1,0 +1,50 @@
+/** Creates and updates the services and groups of a document. It throws before it changes anything. The caller checks permissions. */
+import { MesarchError, type Owner } from "../../../../sdk/index.ts";
+import type { App, Group } from "../../definitions/app.ts";
+import { ancestorsOf, ROOT } from "../../definitions/ids.ts";
+import type { Definitions, GroupUpdate } from "../../definitions/read-definitions.ts";
+import type { ChangeOptions, ChangeResult } from "../../views.ts";
+import { removalOf } from "../commands.ts";
+import { change } from "./commit.ts";
+import type { Edit } from "./proposal.ts";
+import { currentVersion, type State } from "../state.ts";
+
+export interface ApplyOptions extends ChangeOptions {
+  /** The owner of the services and groups that are new. Existing ones keep theirs. */
+  readonly owner: Owner;
+  /** The document is complete: services, subgroups and dependencies of its groups that it does not list are removed. Default false. */
+  readonly prune?: boolean | undefined;
+  /** As in Marathon, a group's `apps` replace its own services, and its `groups` its subgroups. An omitted list stays. Default false. */
+  readonly replaceLists?: boolean | undefined;
+  /** Fails with "conflict" if one of the services or groups exists. Default false. */
+  readonly createOnly?: boolean | undefined;
+}
+
+export function apply(state: State, { apps, groups, rollbacks, scalings }: Definitions, options: ApplyOptions): ChangeResult {
+  const taken = options.createOnly === true ? [...apps, ...groups].find(({ id }) => id !== ROOT && state.tree.has(id)) : undefined;
+  if (taken !== undefined) throw new MesarchError("conflict", `${taken.id} already exists`, { remedy: "Update it, or use another id." });
+  const listed = new Set([...apps, ...groups].flatMap(({ id }) => [id, ...ancestorsOf(id)]));
+  const below = groups.flatMap((group) => replacedChildren(state, group, listed, options)).flatMap((id) => [...state.tree.subtree(id)]);
+  const removal = removalOf(state, new Set(below).difference(listed));
+  const editOf = (app: App): Edit =>
+    repeatedEdit(state, app.id, options) ?? { id: app.id, app, resumes: scalings?.has(app.id) !== true, isRollback: rollbacks?.has(app.id) === true };
+  const edits = [...apps.map(editOf), ...removal.edits];
+  const defined = groups.map(({ id, dependencies, omitted = [] }): [string, Group | undefined] => {
+    const kept = omitted.includes("dependencies") && options.prune !== true ? state.groups.get(id)?.dependencies : undefined;
+    return [id, { id, dependencies: kept ?? dependencies }];
+  });
+  return change(state, { edits, groups: new Map([...defined, ...removal.groups]), owner: options.owner }, options);
+}
+
+/** A service that this request has changed already stays as it is, even if its rollout has failed or was rolled back since. */
+function repeatedEdit(state: State, id: string, { requestId }: ApplyOptions): Edit | undefined {
+  const service = state.services.get(id);
+  if (requestId === undefined || service?.record.deployment?.requestId !== requestId) return undefined;
+  return { id, app: currentVersion(service).app };
+}
+
+function replacedChildren(state: State, { id, omitted = [] }: GroupUpdate, listed: ReadonlySet<string>, options: ApplyOptions): string[] {
+  if (options.prune === true) return [...state.tree.children(id)];
+  if (options.replaceLists !== true) return [];
+  return [...state.tree.children(id)].filter((child) => !listed.has(child) && !omitted.includes(state.services.has(child) ? "apps" : "groups"));
+}

@@ -1,0 +1,103 @@
+/** Adds and removes services, versions and groups, and keeps the indexes and the usage in step with them. */
+import type { App } from "../../definitions/app.ts";
+import { type GroupRecord, keys, type ServiceRecord, type VersionRecord } from "../records.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
+
+/** The caller adds its versions, and then calls `countCurrent`. */
+export function addService(state: State, record: ServiceRecord): Service {
+  const service: Service = {
+    record,
+    versions: new Map(),
+    instances: new Map(),
+    volumes: new Map(),
+    backoffs: new Map(),
+    placements: new Map(),
+    spreads: new Map(),
+    healthRestarts: new Map(),
+    readyCount: 0,
+    lastFailure: undefined,
+    failureSeries: new Map(),
+    history: { events: [], restarts: 0, restartsByIndex: new Map(), health: "healthy", isChanged: false },
+  };
+  state.services.set(record.id, service);
+  state.tree.add(record.id);
+  state.usage.add(record.owner.principal, { objects: 1 });
+  state.dirty.add(service);
+  return service;
+}
+
+/** The service must have no instances or volumes left. */
+export function deleteService(state: State, service: Service): void {
+  const { id, owner, version } = service.record;
+  state.events.push({ type: "service", change: "removed", id, owner, version, app: currentVersion(service).app });
+  countCurrent(state, service, -1);
+  state.services.delete(id);
+  state.tree.delete(id);
+  state.usage.add(owner.principal, { objects: -1 });
+  state.deadlines.clear(`service:${id}`);
+  state.reviews.clear(id);
+  state.dirty.delete(service);
+  state.delete(keys.service(id));
+  state.delete(keys.failure(id));
+  state.delete(keys.history(id));
+  for (const each of service.versions.keys()) deleteVersion(state, service, each);
+}
+
+/** Counts or uncounts the instances and service ports of the current version. */
+export function countCurrent(state: State, service: Service, sign: 1 | -1): void {
+  const { app } = currentVersion(service);
+  state.usage.add(service.record.owner.principal, { instances: sign * app.instances, everyHost: app.everyHost ? sign : 0 });
+  for (const { servicePort } of app.ports) state.servicePorts.add(servicePort, sign);
+}
+
+export function addVersion(state: State, service: Service, record: VersionRecord, bytes: number): void {
+  const replaced = service.versions.get(record.version)?.bytes ?? 0;
+  service.versions.set(record.version, { ...record, bytes });
+  state.usage.add(service.record.owner.principal, { bytes: bytes - replaced });
+  state.lastVersionAt = Math.max(state.lastVersionAt, Date.parse(record.version));
+}
+
+export function storedBytes(app: App): number {
+  return new TextEncoder().encode(JSON.stringify(app)).length;
+}
+
+/** Deletes old versions, except those that instances run or that a rollback would return to. */
+export function pruneVersions(state: State, service: Service): void {
+  const { versions, record, instances } = service;
+  const old = [...versions.keys()].slice(0, -state.settings.keptVersions);
+  if (old.length === 0) return;
+  const pinned = new Set([
+    ...record.proven,
+    record.deployment?.previousVersion,
+    record.deployment?.rollbackTo,
+    ...instances.values().map((each) => each.record.runVersion),
+  ]);
+  const kept = [...versions.values()].filter(({ version }, position) => position >= old.length || pinned.has(version));
+  const needed = new Set(kept.flatMap(({ version, runVersion }) => [version, runVersion]));
+  for (const version of old) if (!needed.has(version)) deleteVersion(state, service, version);
+}
+
+function deleteVersion(state: State, service: Service, version: string): void {
+  state.usage.add(service.record.owner.principal, { bytes: -service.versions.get(version)!.bytes });
+  service.versions.delete(version);
+  service.placements.delete(version);
+  service.spreads.delete(version);
+  state.delete(keys.version(service.record.id, version));
+}
+
+export function setGroup(state: State, id: string, record: GroupRecord | undefined): void {
+  const old = state.groups.get(id);
+  if (old !== undefined) {
+    state.groups.delete(id);
+    state.tree.delete(id);
+    state.usage.add(old.owner.principal, { objects: -1, bytes: -groupBytes(old) });
+  }
+  if (record === undefined) return;
+  state.groups.set(id, record);
+  state.tree.add(id);
+  state.usage.add(record.owner.principal, { objects: 1, bytes: groupBytes(record) });
+}
+
+export function groupBytes({ dependencies }: Pick<GroupRecord, "dependencies">): number {
+  return dependencies.join().length;
+}

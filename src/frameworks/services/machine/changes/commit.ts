@@ -1,0 +1,150 @@
+/** Carries out a change of definitions as one deployment. */
+import type { Owner } from "../../../../sdk/index.ts";
+import type { App } from "../../definitions/app.ts";
+import type { Action, ChangeOptions, ChangeResult, ServiceChange } from "../../views.ts";
+import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
+import { summarizeChange } from "./change-summary.ts";
+import { awaitDependencies, emitDeployment, joinDeployment, leaveDeployment } from "../rollout/deployments.ts";
+import { recordEvent } from "../views/history.ts";
+import { forgetInstance, reviewInstance, stopInstance } from "../instances/instances.ts";
+import { renewOwner } from "./owners.ts";
+import { onlyScalesDown, type Proposed, propose, type Request } from "./proposal.ts";
+import { type DeploymentPart, keys } from "../records.ts";
+import { transferVolumes } from "../volumes/removals.ts";
+import { attemptFor, pendingStepsAfter } from "../rollout/rollout-attempts.ts";
+import { stopAbandonedDependents } from "../rollout/rollout-failures.ts";
+import { isHalted, rulesFor } from "../rollout/rollout-rules.ts";
+import { indexRoutes } from "../routing/claims.ts";
+import { indexesFor } from "./scaling.ts";
+import { currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
+import { dropWaitingStep } from "../rollout/step-launches.ts";
+import { writeVersion } from "./stored-versions.ts";
+import { Usage } from "../usage.ts";
+
+/** Throws before it changes anything. */
+export function change(state: State, request: Request, options: ChangeOptions): ChangeResult {
+  const proposal = propose(state, request, options);
+  const result = { ...proposal, changes: proposal.changes.map((proposed) => changeView(state, proposed)) };
+  if (options.dryRun === true) return result;
+  if (options.renewedOwner !== undefined) renewOwner(state, options.renewedOwner);
+  for (const [id, group] of request.groups ?? []) {
+    const record = group && { ...group, owner: state.groups.get(id)?.owner ?? request.owner! };
+    setGroup(state, id, record);
+    if (record === undefined) state.delete(keys.group(id));
+    else state.put(record.owner.principal, keys.group(id), record);
+  }
+  stopAbandonedDependents(state, proposal.changes);
+  const deploymentId = state.newId();
+  // A large change takes several writes. With dependencies first, no prefix of them starts a service too early.
+  for (const proposed of proposal.changes)
+    commit(state, proposed, { id: deploymentId, version: proposal.version, requestId: options.requestId }, request.owner);
+  for (const proposed of proposal.changes.filter(({ action }) => action !== "none")) {
+    recordEvent(state, state.services.get(proposed.id)!, { kind: "rollout", message: summarizeChange(proposed), author: options.author });
+  }
+  const deployment = state.deployments.get(deploymentId);
+  if (deployment === undefined) return { ...result, ...unchanged(state, result, deploymentId) };
+  emitDeployment(state, deployment, "started");
+  return { ...result, deploymentId };
+}
+
+function changeView(state: State, proposed: Proposed): ServiceChange {
+  const { edit: _edit, runVersion, ...view } = proposed;
+  const isRollout = view.action === "start" || view.action === "restart";
+  return isRollout && pendingStepsAfter(state.services.get(view.id), proposed)?.includes(runVersion) ? { ...view, runsStep: true } : view;
+}
+
+/** A repeated command gets the deployment and the version of the first one, so a client can retry after a lost response. */
+function unchanged(state: State, { changes, version }: ChangeResult, newId: string): Pick<ChangeResult, "deploymentId" | "version"> {
+  const services = changes.map(({ id }) => state.services.get(id)!);
+  const { record } = services.find(isDeploying) ?? services[0] ?? {};
+  return { deploymentId: record?.deployment?.id ?? newId, version: record?.version ?? version };
+}
+
+function commit(
+  state: State,
+  proposed: Proposed,
+  { id, version, requestId }: Pick<DeploymentPart, "id" | "version" | "requestId">,
+  creator: Owner | undefined,
+): void {
+  const { action, after, runVersion, edit } = proposed;
+  const existing = state.services.get(proposed.id);
+  if (action === "none") return confirm(state, existing!, requestId);
+  const service = existing ?? addService(state, { id: proposed.id, owner: creator!, version, createdAt: version, indexes: [], proven: [] });
+  // The removal may not have stopped them yet, and they run on the volumes that it keeps.
+  if (isRemoving(service)) for (const instance of service.instances.values()) stopInstance(state, instance, "removed");
+  const previousVersion = existing?.record.version;
+  const needsRollout = after !== undefined && runVersion !== service.record.proven[0];
+  const wasBlocked = service.record.deployment?.phase === "blocked";
+  const waits = needsRollout && (action === "start" || action === "restart" || wasBlocked);
+  const restored = state.removals.get(edit.restores ?? "")?.record.indexes;
+  const indexes = after === undefined ? [] : (restored ?? indexesFor(existing, after, edit.dropped));
+  const rules = existing && after && rulesFor(state, existing, { app: after, runVersion, indexes, isRollback: edit.isRollback === true });
+  const pendingSteps = pendingStepsAfter(service, proposed);
+  const isStepPending = after !== undefined && pendingSteps?.includes(runVersion) === true;
+  const deployment: DeploymentPart = {
+    ...rules,
+    ...attemptFor(state, service, proposed, isStepPending),
+    // An autoscaler can act between an apply and its repetition, which must still be recognized.
+    requestId: action === "scale" && edit.resumes !== true ? service.record.deployment?.requestId : requestId,
+    isHalted: action !== "restart" && isHalted(service),
+    removedIndexes: after === undefined ? service.record.indexes : undefined,
+    restores: edit.restores,
+    id,
+    version,
+    previousVersion,
+    action: actionOf(proposed, service),
+    phase: waits || isStepPending ? "blocked" : "rolling",
+  };
+  dropWaitingStep(state, service);
+  leaveDeployment(state, service, "superseded");
+  if (after === undefined) updateService(state, service, { deployment, indexes });
+  else {
+    if (existing !== undefined) countCurrent(state, service, -1);
+    const stored = onlyScalesDown(proposed) && !hasRoomFor(state, service, after) ? service.record.version : version;
+    const record = { version: stored, runVersion, app: after };
+    addVersion(state, service, record, storedBytes(after));
+    writeVersion(state, service, record, isStepPending);
+    updateService(state, service, { version: stored, deployment, pendingSteps, indexes });
+    countCurrent(state, service, 1);
+    pruneVersions(state, service);
+    service.backoffs.clear();
+    state.events.push({ type: "service", change: "defined", id: proposed.id, owner: service.record.owner, app: after, version });
+  }
+  indexRoutes(state, service);
+  joinDeployment(state, service);
+  awaitDependencies(state, service);
+  reviewInstances(state, service);
+  transferVolumes(state, service);
+  state.dirty.add(service);
+}
+
+/** A user who asks for the definition that an automatic rollback has restored accepts that rollback. */
+function confirm(state: State, service: Service, requestId: string | undefined): void {
+  const { deployment } = service.record;
+  const isRepeated = requestId !== undefined && requestId === deployment?.requestId;
+  if (deployment?.rolledBack !== undefined && !isRepeated) updateService(state, service, { deployment: { ...deployment, rolledBack: undefined } });
+  // The dependencies of its group may have changed.
+  state.dirty.add(service);
+}
+
+/** An offer may arrive before the service is next converged, so launches that are no longer wanted are dropped here. */
+function reviewInstances(state: State, service: Service): void {
+  const { runVersion } = currentVersion(service);
+  const indexes = new Set(service.record.indexes);
+  for (const instance of service.instances.values()) {
+    if (instance.phase !== "waiting") reviewInstance(state, instance);
+    else if (instance.record.runVersion !== runVersion || !indexes.has(instance.record.index)) forgetInstance(state, instance);
+  }
+}
+
+/** Marathon reports a change that leaves the instances alone as scaling. */
+function actionOf({ action }: Proposed, service: Service): Action {
+  if (action !== "update" && action !== "none") return action;
+  return isDeploying(service) ? service.record.deployment!.action : "scale";
+}
+
+function hasRoomFor(state: State, { record }: Service, app: App): boolean {
+  const growth = new Usage();
+  growth.add(record.owner.principal, { bytes: storedBytes(app) });
+  return state.usage.exceededBy(growth, state.settings) === undefined;
+}

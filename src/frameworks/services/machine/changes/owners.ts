@@ -1,0 +1,34 @@
+/** Bounds the roles of an owner, and keeps the default user of its services current. */
+import { MesarchError, type Owner } from "../../../../sdk/index.ts";
+import { roleOf } from "../../definitions/app.ts";
+import type { ServiceChange } from "../../views.ts";
+import { currentVersion, type State, updateService } from "../state.ts";
+
+/** The masters let a framework have 1,000 roles, and the services of all owners need a part of them. */
+const MAX_ROLES_PER_OWNER = 100;
+
+/** Throws "exhausted" if the changes give an owner too many roles. The owner "" of an open cluster has no limit of its own. */
+export function checkRoles(state: State, changes: readonly ServiceChange[], creator: Owner | undefined): void {
+  const roles = new Map<string, Set<string>>();
+  for (const { owner = creator, before, after } of changes) {
+    const { principal } = owner!;
+    if (principal === "" || after === undefined || roleOf(after) === (before === undefined ? "*" : roleOf(before))) continue;
+    roles.set(principal, (roles.get(principal) ?? new Set<string>()).add(roleOf(after)));
+  }
+  if (roles.size === 0) return;
+  for (const service of state.services.values()) roles.get(service.record.owner.principal)?.add(roleOf(currentVersion(service).app));
+  for (const [principal, { size }] of roles) {
+    if (size <= MAX_ROLES_PER_OWNER) continue;
+    throw new MesarchError("exhausted", `the services of principal '${principal}' may have at most ${MAX_ROLES_PER_OWNER} roles`, {
+      remedy: "Let services share a role.",
+    });
+  }
+}
+
+/** The masters judge all launches of an owner by its latest credential, which may no longer list the earlier default user. */
+export function renewOwner(state: State, owner: Owner): void {
+  for (const service of state.services.values()) {
+    const { principal, defaultUser } = service.record.owner;
+    if (principal === owner.principal && defaultUser !== owner.defaultUser) updateService(state, service, { owner });
+  }
+}

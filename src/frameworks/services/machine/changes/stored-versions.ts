@@ -1,0 +1,16 @@
+/**
+ * Writes and reads version records. Release e87e5cc9 knows no release steps, and may take over during an upgrade. So a version whose step
+ * is pending is stored with a dependency on its own service, which no user can define. That release then waits instead of rolling it out.
+ */
+import { keys, type VersionRecord } from "../records.ts";
+import type { Service, State } from "../state.ts";
+
+export function writeVersion(state: State, service: Service, { version, runVersion, app }: VersionRecord, isStepPending: boolean): void {
+  const stored = isStepPending ? { ...app, dependencies: [...app.dependencies, app.id] } : app;
+  state.put(service.record.owner.principal, keys.version(app.id, version), { version, runVersion, app: stored }, { secret: true });
+}
+
+export function readVersion(stored: VersionRecord): VersionRecord {
+  const { app } = stored;
+  return { ...stored, app: { ...app, dependencies: app.dependencies.filter((id) => id !== app.id) } };
+}

@@ -1,0 +1,214 @@
+/** Creates, stops and forgets instances, and makes the changes that time brings to one. */
+import { TaskState } from "../../../../sdk/index.ts";
+import { isStateful } from "../../definitions/app.ts";
+import { healthChecksOf } from "../../launch/checks.ts";
+import type { InstanceChange, StopReason } from "../../views.ts";
+import { recordInstanceEvent } from "../views/history.ts";
+import { healthOf, instanceView } from "../views/instance-view.ts";
+import { appearsUnreachable, isListed } from "./listing.ts";
+import { uncountLocations } from "../placement/placement.ts";
+import { type InstanceRecord, keys } from "../records.ts";
+import { availableAt } from "../rollout/rollout-rules.ts";
+import { backendsChanged } from "../routing/claims.ts";
+import { beginDrain, isDraining } from "../routing/ingresses.ts";
+import { currentVersion, type Instance, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
+import { confirmVolume, retireVolume } from "../volumes/volumes.ts";
+
+const DRAIN_CHECK_MS = 250;
+/** With `everyHost`, an instance continues if its unreachable host returns within this time. */
+const HOST_RETURN_MS = 86_400_000;
+
+export function addInstance(state: State, service: Service, record: InstanceRecord): Instance {
+  const instance: Instance = {
+    record,
+    service,
+    app: service.versions.get(record.runVersion)!.app,
+    phase: record.launch === undefined ? "waiting" : "unconfirmed",
+    status: undefined,
+    addresses: [],
+    isHealthy: undefined,
+    isCheckPassed: undefined,
+    checkFailingSince: undefined,
+    healthFailures: 0,
+    needsRestart: false,
+    isPassing: false,
+    isReady: false,
+    published: { isListed: false, appearsUnreachable: false },
+    readinessSince: state.now,
+    wasReady: false,
+    isAvailable: false,
+    unreachableSince: undefined,
+    silence: undefined,
+    returnedAt: record.isReplaced === true ? state.now : 0,
+    isLost: false,
+    killAt: undefined,
+  };
+  service.instances.set(record.taskId, instance);
+  state.instances.set(record.taskId, instance);
+  if (record.launch !== undefined) state.instancesByAgent.add(record.launch.agentId, instance);
+  return instance;
+}
+
+/** The tracker kills its task if that is still alive, now or when its agent returns. */
+export function forgetInstance(state: State, instance: Instance): void {
+  const { service, record } = instance;
+  // An unreachable task may have written to its volume without reporting its start.
+  if (instance.phase === "unreachable") confirmVolume(state, instance);
+  instance.phase = "ended";
+  instance.isPassing = false;
+  setReady(state, instance, false);
+  publishListing(state, instance);
+  service.instances.delete(record.taskId);
+  state.instances.delete(record.taskId);
+  state.unconfirmed.delete(instance);
+  state.deadlines.clear(`instance:${record.taskId}`);
+  state.tracker.remove(record.taskId);
+  state.dirty.add(service);
+  if (record.launch === undefined) return;
+  emitInstance(state, instance, "status");
+  // The operations of this launch may not have been applied, so its volume cannot be waited for.
+  if (service.volumes.get(record.index)?.isConfirmed === false) retireVolume(state, service, record.index);
+  state.instancesByAgent.delete(record.launch.agentId, instance);
+  state.delete(keys.instance(record.taskId));
+  uncountLocations(state, service);
+}
+
+/** Takes the instance out of discovery, and kills it when clients have had time to notice. */
+export function stopInstance(state: State, instance: Instance, stopReason: StopReason): void {
+  if (instance.phase === "waiting") return forgetInstance(state, instance);
+  const earlier = instance.record.stopReason;
+  // A user's reason replaces any other, because it also gives up an unreachable instance.
+  if (earlier === stopReason || earlier === "removed") return;
+  const mayHaveClients = instance.wasReady || instance.isPassing || instance.phase === "unconfirmed";
+  if (earlier === undefined) instance.killAt = state.now + (mayHaveClients ? state.settings.deregistrationMs : 0);
+  updateInstance(state, instance, { stopReason });
+  state.dirty.add(instance.service);
+  reviewInstance(state, instance);
+  if (earlier === undefined && mayHaveClients) beginDrain(state, instance);
+}
+
+/** Applies the changes that are due, and sets the deadline for the next one. */
+export function reviewInstance(state: State, instance: Instance): void {
+  let next = Infinity;
+  const isDue = (at: number | undefined): boolean => {
+    if (at !== undefined && at > state.now) next = Math.min(next, at);
+    return at !== undefined && at <= state.now;
+  };
+  const { taskId, stopReason } = instance.record;
+  updateSilence(state, instance);
+  const isSilent = instance.silence !== undefined;
+  instance.needsRestart = stopReason === undefined && !isSilent && (hasFailedPrimaryCheck(instance) || isDue(secondaryCheckDeadline(instance)));
+  if (instance.needsRestart) state.dirty.add(instance.service);
+  instance.isPassing = stopReason === undefined && isDue(readyAt(state, instance));
+  setReady(state, instance, instance.isPassing && !isSilent);
+  // Whether a silent instance is listed depends on the others, so `converge` publishes that.
+  if (isSilent) state.dirty.add(instance.service);
+  else publishListing(state, instance);
+  setAvailable(state, instance, isDue(availableAt(instance)));
+  if (isDue(instance.killAt) && isDraining(state, instance)) instance.killAt = state.now + DRAIN_CHECK_MS;
+  if (isDue(instance.killAt)) {
+    instance.killAt = undefined;
+    state.tracker.kill(taskId);
+  }
+  const { lostAt, expungeAt } = unreachableDeadlines(instance);
+  const isLost = isDue(lostAt) || (instance.record.isReplaced === true && (isSilent || instance.phase === "unreachable"));
+  const holdsUpRemoval = isLost && stopReason === "removed" && instance.phase !== "unconfirmed";
+  if (isLost && !instance.isLost && stopReason === undefined) recordLoss(state, instance);
+  if (isDue(expungeAt) || holdsUpRemoval) return forgetInstance(state, instance);
+  if (isLost !== instance.isLost) {
+    instance.isLost = isLost;
+    if (!isLost) instance.returnedAt = state.now;
+    uncountLocations(state, instance.service);
+    state.dirty.add(instance.service);
+  }
+  if (next === Infinity) state.deadlines.clear(`instance:${taskId}`);
+  else state.deadlines.set(`instance:${taskId}`, next);
+}
+
+export function emitInstance(state: State, instance: Instance, change: InstanceChange): void {
+  state.events.push({ type: "instance", change, owner: instance.service.record.owner, instance: instanceView(instance) });
+}
+
+/** Emits the events for a change in what discovery shows of the instance. */
+export function publishListing(state: State, instance: Instance): void {
+  const { published, phase } = instance;
+  if (published.appearsUnreachable !== appearsUnreachable(instance)) {
+    published.appearsUnreachable = !published.appearsUnreachable;
+    if (phase === "staging" || phase === "running") emitInstance(state, instance, "silence");
+  }
+  if (published.isListed === isListed(instance)) return;
+  published.isListed = !published.isListed;
+  instance.wasReady = true;
+  backendsChanged(state, instance.service);
+  emitInstance(state, instance, "readiness");
+}
+
+function recordLoss(state: State, instance: Instance): void {
+  const { phase, record, service } = instance;
+  // After a takeover, lost instances become lost again, but they have their replacements already.
+  if (phase === "unconfirmed" || service.history.events.some(({ kind, taskId }) => kind === "move" && taskId === record.taskId)) return;
+  recordInstanceEvent(state, instance, "move", `replaced, because ${record.launch?.host} is ${phase === "unreachable" ? "unreachable" : "silent"}`);
+}
+
+function updateSilence(state: State, instance: Instance): void {
+  const { launch } = instance.record;
+  const silence = launch === undefined || instance.phase === "unreachable" ? undefined : state.hosts.get(launch.agentId);
+  if (silence === instance.silence) return;
+  instance.silence = silence;
+  if (silence === undefined) instance.returnedAt = state.now;
+  state.dirty.add(instance.service);
+}
+
+function setReady(state: State, instance: Instance, isReady: boolean): void {
+  if (instance.isReady === isReady) return;
+  const { service, record } = instance;
+  instance.isReady = isReady;
+  instance.readinessSince = state.now;
+  service.readyCount += isReady ? 1 : -1;
+  if (isReady) service.healthRestarts.delete(record.index);
+  state.dirty.add(service);
+}
+
+function setAvailable(state: State, instance: Instance, isAvailable: boolean): void {
+  const { service, record } = instance;
+  if (instance.isAvailable !== isAvailable) state.dirty.add(service);
+  instance.isAvailable = isAvailable;
+  const [latest] = service.record.proven;
+  if (isAvailable && record.runVersion !== latest && record.runVersion === currentVersion(service).runVersion) {
+    updateService(state, service, { proven: latest === undefined ? [record.runVersion] : [record.runVersion, latest] });
+  }
+}
+
+function readyAt(state: State, instance: Instance): number | undefined {
+  const { healthChecks, readinessChecks } = instance.app;
+  if (instance.phase !== "running" || instance.status?.state !== TaskState.TASK_RUNNING) return undefined;
+  if (healthChecks.length + readinessChecks.length === 0) return instance.record.startedAt! + state.settings.startupMs;
+  const isPassing = (healthChecks.length === 0 || healthOf(instance) === true) && (readinessChecks.length === 0 || instance.isCheckPassed === true);
+  return isPassing ? state.now : undefined;
+}
+
+function hasFailedPrimaryCheck({ app, phase, healthFailures }: Instance): boolean {
+  return phase === "running" && healthFailures >= (healthChecksOf(app).primary?.maxConsecutiveFailures || Infinity);
+}
+
+/** The agent reports only changes of a `check`, so consecutive failures are counted by their intervals. */
+function secondaryCheckDeadline({ app, phase, record, isCheckPassed, checkFailingSince, returnedAt }: Instance): number | undefined {
+  const { secondary } = healthChecksOf(app);
+  if (secondary === undefined || secondary.maxConsecutiveFailures === 0 || phase !== "running" || isCheckPassed === true) return undefined;
+  const { intervalSeconds, maxConsecutiveFailures, delaySeconds, gracePeriodSeconds } = secondary;
+  const since = checkFailingSince ?? record.startedAt! + Math.max(delaySeconds, gracePeriodSeconds) * 1_000;
+  return Math.max(since, returnedAt) + maxConsecutiveFailures * intervalSeconds * 1_000;
+}
+
+function unreachableDeadlines({ app, service, record, unreachableSince }: Instance): { lostAt?: number; expungeAt?: number } {
+  if (unreachableSince === undefined) return {};
+  if (runsOnEveryHost(service) && record.stopReason !== "removed" && record.stopReason !== "requested") {
+    return { lostAt: unreachableSince, expungeAt: unreachableSince + HOST_RETURN_MS };
+  }
+  // No other instance takes its place, or the user has asked for that.
+  const isUnwanted = record.stopReason === "removed" || (!isStateful(app) && (record.stopReason === "scaled" || record.stopReason === "requested"));
+  if (isUnwanted) return { expungeAt: unreachableSince };
+  const strategy = isStateful(app) ? "disabled" : currentVersion(service).app.unreachableStrategy;
+  if (strategy === "disabled") return {};
+  return { lostAt: unreachableSince + strategy.inactiveAfterSeconds * 1_000, expungeAt: unreachableSince + strategy.expungeAfterSeconds * 1_000 };
+}

@@ -1,0 +1,223 @@
+/** Describes a new instance to the task tracker, and builds its task when an offer fits. */
+import {
+  type DesiredTask,
+  type TaskClaim,
+  forOwner,
+  type LaunchContext,
+  type LaunchPlan,
+  type Placement,
+  type Resource,
+  scalarResource,
+  type TaskInfo,
+} from "../../../../sdk/index.ts";
+import { scalarsOf } from "../../../common/task-parts.ts";
+import { type App, isStateful, persistentVolumes, roleOf } from "../../definitions/app.ts";
+import { assignHostPorts, type Launch, wantedHostPorts } from "../../launch/launch.ts";
+import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
+import { searchDomainOf } from "../../launch/tenant.ts";
+import { chooseDisks } from "../volumes/disks.ts";
+import { isNeededOn } from "../placement/drain-capacity.ts";
+import { pinnedPlacementOf } from "../every-host/placement.ts";
+import { addInstance, emitInstance } from "./instances.ts";
+import { portKey, readPeer, withReservedPorts } from "../volumes/peers.ts";
+import { checkAvailability, countLocation, locationOf, placementOf } from "../placement/placement.ts";
+import type { Location, VolumeRecord } from "../records.ts";
+import { needsGrowth } from "../volumes/reservation-plan.ts";
+import { needRole } from "../placement/roles.ts";
+import { readSecret } from "../changes/secrets.ts";
+import { spreadOf } from "../placement/spread.ts";
+import { currentVersion, type Instance, type Service, type State, updateInstance } from "../state.ts";
+import { newTaskId } from "./task-ids.ts";
+import { awaitAgent } from "../volumes/volume-agents.ts";
+import { createOperations, reservedPorts, reservedScalar, volumeResources } from "../volumes/volume-resources.ts";
+import { saveVolume } from "../volumes/volumes.ts";
+import { claimOf } from "../placement/claims.ts";
+
+/** Estimated microseconds to render one character of a template. */
+const TEMPLATE_COST = 0.1;
+
+type Requirements = Pick<DesiredTask, "resources" | "ports" | "agentId" | "placement" | "spread" | "claim" | "build">;
+
+/** With `reservesOnly`, the task creates the volumes of a new index, and exits without running the service. */
+export function launchInstance(
+  state: State,
+  service: Service,
+  index: number,
+  runVersion: string,
+  reservesOnly: boolean,
+  pinnedTo?: string,
+): Instance {
+  const { id: serviceId } = service.record;
+  const current = currentVersion(service);
+  const taskId = newTaskId(state, serviceId);
+  const version = current.runVersion === runVersion ? current.version : runVersion;
+  const instance = addInstance(state, service, { taskId, serviceId, index, version, runVersion });
+  instance.pinnedTo = pinnedTo;
+  requestOffer(state, instance, reservesOnly);
+  return instance;
+}
+
+export function requestOffer(state: State, instance: Instance, reservesOnly: boolean): void {
+  const { app, service, record } = instance;
+  const volume = service.volumes.get(record.index);
+  const requirements = !isStateful(app)
+    ? stateless(state, instance)
+    : volume
+      ? onVolume(state, instance, volume)
+      : withNewVolume(state, instance, reservesOnly);
+  needRole(state, roleOf(app));
+  state.tracker.add({
+    key: record.taskId,
+    owner: service.record.owner.principal,
+    role: roleOf(app),
+    priority: app.priority,
+    ports: wantedHostPorts(app),
+    buildCost: buildCostOf(app),
+    // An instance on a volume has its resources reserved.
+    claim: volume && isStateful(app) ? undefined : (): TaskClaim | undefined => claimOf(state, service, app, record.runVersion),
+    relaunch: "never",
+    ...requirements,
+  });
+}
+
+export function buildCostOf({ templates = [] }: App): number {
+  return TEMPLATE_COST * templates.reduce((length, { text }) => length + text.length, 0);
+}
+
+function stateless(state: State, instance: Instance): Requirements {
+  const { app, service, record } = instance;
+  return {
+    resources: scalarsOf(app).map((resource) => restricted(app, resource)),
+    ...(instance.pinnedTo === undefined
+      ? { placement: placementOf(state, service, record.runVersion), spread: spreadOf(instance) }
+      : { placement: pinnedPlacementOf(state, instance), agentId: instance.pinnedTo, claim: () => claimOf(state, service, app) }),
+    build: (context) => {
+      const task = place(state, instance, context);
+      countLocation(service, record.runVersion, instance.record.launch!);
+      return task;
+    },
+  };
+}
+
+/** Reserves the instance's scalars and ports with its volumes, so that there is room for it when it returns. */
+function withNewVolume(state: State, instance: Instance, reservesOnly: boolean): Requirements {
+  const { app, service, record } = instance;
+  const scalars = scalarsOf(app);
+  const onRootDisk = persistentVolumes(app).flatMap(({ persistent: { type, size } }) => (type === "root" ? [scalarResource("disk", size)] : []));
+  const build = (context: LaunchContext): LaunchPlan => {
+    const { disks, claim } = chooseDisks(app, context.offer)!;
+    const ports = context.resources.filter(({ name }) => name === "ports");
+    // Ports that an operator has reserved for the role cannot be reserved for it again.
+    const canReservePorts = ports.every(({ reservations }) => reservations.length === 0);
+    const volume: VolumeRecord = {
+      ...locationOf(app, context.offer),
+      token: state.newId(),
+      serviceId: record.serviceId,
+      index: record.index,
+      role: roleOf(app),
+      principal: state.settings.principal,
+      owner: service.record.owner.principal,
+      amounts: Object.fromEntries(scalars.map(({ name, scalar }) => [name, scalar!.value])),
+      ports: canReservePorts ? portsByKey(app, context.ports) : undefined,
+      disks,
+      runVersion: record.runVersion,
+      isConfirmed: false,
+      isUnused: reservesOnly || undefined,
+    };
+    const task = place(state, instance, context, volume);
+    claim();
+    countLocation(service, record.runVersion, volume);
+    const resources = [...resourcesOn(volume, app), ...(canReservePorts ? [] : ports)];
+    return { operations: createOperations(volume, app), task: { ...task, resources } };
+  };
+  const resources = [...scalars, ...onRootDisk].map((resource) => ({ ...resource, role: "*" }));
+  return { resources, placement: placementOf(state, service, record.runVersion), spread: spreadOf(instance), build };
+}
+
+function portsByKey(app: App, taken: readonly number[]): Record<string, number> {
+  const hostPorts = assignHostPorts(app, taken);
+  return Object.fromEntries(
+    app.ports.flatMap((port, position) => (hostPorts[position] === null ? [] : [[portKey(port, position), hostPorts[position]!]])),
+  );
+}
+
+function onVolume(state: State, instance: Instance, volume: VolumeRecord): Requirements {
+  const { app } = instance;
+  const build = (context: LaunchContext): LaunchPlan => {
+    const task = place(state, instance, context, {
+      ...volume,
+      ...locationOf(app, context.offer),
+      runVersion: instance.record.runVersion,
+      isUnused: undefined,
+    });
+    // The offer has the volumes with the mode that they were created with.
+    const others = context.resources.filter(({ disk }) => disk?.persistence === undefined);
+    return { operations: [], task: { ...task, resources: [...others, ...volumeResources(volume, app)] } };
+  };
+  const reserved = new Set(Object.values(volume.ports ?? {}));
+  const ports = wantedHostPorts(withReservedPorts(app, volume)).filter((port) => !reserved.has(port));
+  const placement: Placement = (offer) => {
+    if (needsGrowth(volume, app) && state.now < (instance.volumeWait?.waitsUntil ?? 0)) return "it has no room to grow the volume";
+    return (offer.unavailability !== undefined && isNeededOn(instance.service, volume)) || checkAvailability(state, offer);
+  };
+  awaitAgent(state, instance, volume.agentId);
+  return { resources: resourcesOn(volume, app), ports, agentId: volume.agentId, placement, build };
+}
+
+/** If the service has grown since the reservation was made, the rest comes from the agent's other resources. */
+function resourcesOn(volume: VolumeRecord, app: App): Resource[] {
+  const scalars = scalarsOf(app).flatMap(({ name = "", scalar }) => {
+    const reserved = Math.min(scalar!.value!, volume.amounts[name] ?? 0);
+    const rest = Math.round((scalar!.value! - reserved) * 1_000) / 1_000;
+    return [...(reserved > 0 ? [reservedScalar(volume, name, reserved)] : []), ...(rest > 0 ? [scalarResource(name, rest)] : [])];
+  });
+  return [...scalars, ...reservedPorts(volume, wantedHostPorts(withReservedPorts(app, volume))), ...volumeResources(volume, app)];
+}
+
+/** Applies `acceptedResourceRoles`. A resource without a role is taken from the role's reservations or from unreserved resources. */
+export function restricted(app: App, resource: Resource): Resource {
+  const role = roleOf(app);
+  const accepted = app.acceptedResourceRoles ?? [role, "*"];
+  if (role === "*" || (accepted.includes(role) && accepted.includes("*"))) return resource;
+  return { ...resource, role: accepted.includes(role) ? role : "*" };
+}
+
+/** The part of a launch that is the same for instances and release steps. */
+export function launchContextOf(
+  state: State,
+  service: Service,
+  { host, hostAddress }: Location,
+): Pick<Launch, "host" | "hostAddress" | "dnsServer" | "searchDomain" | "readSecret"> {
+  const { id, owner } = service.record;
+  return {
+    host,
+    hostAddress,
+    dnsServer: state.settings.dnsServer,
+    searchDomain: searchDomainOf(id, owner, (group) => state.groups.get(group)?.owner, state.settings.dnsDomain),
+    readSecret: (source) => readSecret(state, owner, source),
+  };
+}
+
+/** Records the launch. It throws before it changes anything if a secret or a value for a template is missing. */
+function place(state: State, instance: Instance, { offer, ports }: LaunchContext, volume?: VolumeRecord): TaskInfo {
+  const { app, service, record } = instance;
+  const { owner } = service.record;
+  const location = locationOf(app, offer);
+  const hostPorts = assignHostPorts(withReservedPorts(app, volume), ports);
+  const reservesOnly = volume?.isUnused === true;
+  const task = (reservesOnly ? reservingTaskOf : taskInfoOf)({
+    ...record,
+    app,
+    ...launchContextOf(state, service, location),
+    hostPorts,
+    readPeer: (reference) => readPeer(state, instance, volume, reference),
+  });
+  if (volume !== undefined) saveVolume(state, service, volume);
+  instance.phase = "staging";
+  const launch = { ...location, hostPorts, stagedAt: state.now };
+  const origin = { offerId: offer.id?.value ?? "", frameworkId: offer.frameworkId?.value ?? "" };
+  updateInstance(state, instance, { launch, origin, ...(reservesOnly && { stopReason: "reserving" }) });
+  state.instancesByAgent.add(location.agentId, instance);
+  emitInstance(state, instance, "status");
+  return forOwner(task, owner);
+}

@@ -1,0 +1,132 @@
+/**
+ * Launches the commands of `mesarch service run`. Nothing is stored: a command that still waits is lost in a takeover, so it starts at
+ * most once, and the next term recognizes a running one by its task id.
+ */
+import { exitStatus, forOwner, MesarchError, type TaskChange, taskStateName } from "../../../../sdk/index.ts";
+import { scalarsOf } from "../../../common/task-parts.ts";
+import { briefReason } from "../../../common/waiting/brief-reason.ts";
+import { type App, roleOf } from "../../definitions/app.ts";
+import { assignHostPorts, wantedHostPorts } from "../../launch/launch.ts";
+import { oneOffTaskOf } from "../../launch/one-off.ts";
+import type { OneOffView } from "../../views.ts";
+import { claimOf } from "../placement/claims.ts";
+import { buildCostOf, launchContextOf, restricted } from "./launches.ts";
+import { readPeer } from "../volumes/peers.ts";
+import { locationOf, stepPlacementOf } from "../placement/placement.ts";
+import { needRole } from "../placement/roles.ts";
+import { servingVersion } from "../rollout/rollout-view.ts";
+import { isRemoving, type Service, type State } from "../state.ts";
+import { newOneOffTaskId, parseOneOffTaskId } from "./task-ids.ts";
+
+export interface OneOffRequest {
+  /** The result of `oneOffAppOf` for this version of the service. */
+  readonly app: App;
+  readonly version: string;
+  readonly timeLimitSeconds: number;
+}
+
+/** A command that waits or has ended is forgotten when its client has not asked about it for this long. */
+const LEASE_MS = 15_000;
+const MAX_PER_OWNER = 100;
+const MAX_TOTAL = 2_000;
+
+export function startOneOff(state: State, { app, version, timeLimitSeconds }: OneOffRequest): OneOffView {
+  const service = state.services.get(app.id);
+  if (service === undefined || isRemoving(service) || ![servingVersion(service), service.record.version].includes(version)) {
+    throw new MesarchError("conflict", `${app.id} has changed, or is being removed`, { remedy: "Repeat the command." });
+  }
+  const { owner } = service.record;
+  checkCount(state, owner.principal);
+  const taskId = newOneOffTaskId(state, app.id);
+  state.oneOffs.set(taskId, { service, role: roleOf(app) });
+  needRole(state, roleOf(app));
+  state.tracker.add({
+    key: taskId,
+    owner: owner.principal,
+    role: roleOf(app),
+    priority: app.priority,
+    resources: scalarsOf(app).map((resource) => restricted(app, resource)),
+    ports: wantedHostPorts(app),
+    placement: stepPlacementOf(state, service, app),
+    claim: () => claimOf(state, service, app),
+    buildCost: buildCostOf(app),
+    relaunch: "never",
+    build: ({ offer, ports }) => {
+      const launch = {
+        ...launchContextOf(state, service, locationOf(app, offer)),
+        app,
+        taskId,
+        version,
+        index: 0,
+        hostPorts: assignHostPorts(app, ports),
+      };
+      const task = oneOffTaskOf({ ...launch, readPeer: (reference) => readPeer(state, { service, app }, undefined, reference) }, timeLimitSeconds);
+      return forOwner(task, owner);
+    },
+  });
+  return renewOneOff(state, taskId);
+}
+
+/** Returns the command's state, and extends its lease. */
+export function renewOneOff(state: State, taskId: string): OneOffView {
+  const oneOff = state.oneOffs.get(taskId);
+  if (oneOff === undefined) throw new MesarchError("not_found", "there is no such command");
+  state.deadlines.set(`oneOff:${taskId}`, state.now + LEASE_MS);
+  if (oneOff.result !== undefined) return oneOff.result;
+  const task = state.tracker.get(taskId);
+  if (task?.phase === "waiting") return { taskId, state: "waiting", message: briefReason(state.tracker, taskId)?.message };
+  return { taskId, state: task?.hasStarted === true ? "running" : "starting", host: task?.hostname };
+}
+
+export function killOneOff(state: State, taskId: string): void {
+  if (state.oneOffs.has(taskId)) state.tracker.kill(taskId);
+}
+
+/** Call it when the service is removed, so that a later owner of its id finds none of them. */
+export function dropOneOffs(state: State, service: Service): void {
+  for (const [taskId, oneOff] of state.oneOffs) if (oneOff.service === service) drop(state, taskId);
+}
+
+/** The deadline `oneOff`. A command that was launched continues without its client. */
+export function expireOneOff(state: State, taskId: string): void {
+  if (state.oneOffs.get(taskId)!.result !== undefined || state.tracker.get(taskId)?.phase === "waiting") drop(state, taskId);
+}
+
+/** Returns whether the change was about a one-off command. */
+export function applyOneOffChange(state: State, change: TaskChange): boolean {
+  if (change.type === "orphan") return adopt(state, change.status.taskId?.value ?? "");
+  const { key: taskId, hostname: host } = change.task;
+  const oneOff = state.oneOffs.get(taskId);
+  if (oneOff === undefined || change.type !== "ended") return oneOff !== undefined;
+  const { status, error } = change;
+  const message = error instanceof Error ? error.message : status && (status.message ?? taskStateName(status.state));
+  oneOff.result = { taskId, state: "ended", host, hasRun: change.task.hasStarted || (status && exitStatus(status)) !== undefined, message };
+  state.deadlines.set(`oneOff:${taskId}`, state.now + LEASE_MS);
+  return true;
+}
+
+function adopt(state: State, taskId: string): boolean {
+  const serviceId = parseOneOffTaskId(taskId);
+  if (serviceId === undefined) return false;
+  if (state.tracker.get(taskId) !== undefined || state.oneOffs.has(taskId)) return true;
+  state.tracker.adopt(taskId, { taskId });
+  const service = state.services.get(serviceId);
+  // Without its service, as after a restore, it runs until its time limit.
+  if (service !== undefined) state.oneOffs.set(taskId, { service });
+  return true;
+}
+
+/** The tracker kills its task, if that is alive. */
+function drop(state: State, taskId: string): void {
+  state.oneOffs.delete(taskId);
+  state.deadlines.clear(`oneOff:${taskId}`);
+  state.tracker.remove(taskId);
+}
+
+function checkCount({ oneOffs }: State, principal: string): void {
+  const owned = [...oneOffs.values()].filter(({ service }) => service.record.owner.principal === principal);
+  if (owned.length < MAX_PER_OWNER && oneOffs.size < MAX_TOTAL) return;
+  throw new MesarchError("exhausted", `one owner may have ${MAX_PER_OWNER} one-off commands at a time, and all owners ${MAX_TOTAL}`, {
+    remedy: "Wait for some to end, or stop them with mesarch task kill.",
+  });
+}

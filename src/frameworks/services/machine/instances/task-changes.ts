@@ -1,0 +1,165 @@
+/** Applies what the task tracker reports to the instances. */
+import { HOST_ADDRESS_LABEL, labelOf } from "../../../../core/model/labels.ts";
+import { showsNoRecord } from "../../../../core/model/reconciliation.ts";
+import { wasDroppedByAgent } from "../../../../core/model/task-state.ts";
+import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason } from "../../../../sdk/index.ts";
+import { backoffMs } from "../../../../util/base/backoff.ts";
+import { causeOf } from "../../health.ts";
+import { isCheckPassed } from "../../launch/checks.ts";
+import { diagnosisOf } from "../../launch/diagnosis.ts";
+import { isLoopbackOnly } from "../../launch/loopback.ts";
+import { failureRemedy } from "../views/failure-remedy.ts";
+import { checkResultsOf } from "../views/check-results.ts";
+import { recordFailedChecks, recordFailure, recordInstanceEvent, recordRestart } from "../views/history.ts";
+import { healthOf, stateName } from "../views/instance-view.ts";
+import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
+import { applyOneOffChange } from "./one-offs.ts";
+import { addOrphan, forgetOrphan } from "./orphans.ts";
+import { millisecondsOf } from "../placement/placement.ts";
+import { applyStepChange } from "../rollout/release-steps.ts";
+import { backendsChanged } from "../routing/claims.ts";
+import { countFailure } from "./stability.ts";
+import { backoffKey, currentVersion, type Instance, runsOnEveryHost, type State, updateInstance } from "../state.ts";
+import { confirmVolume, saveVolume } from "../volumes/volumes.ts";
+
+const MAX_MESSAGE_LENGTH = 1_000;
+/** A failover drops the launches that are in flight, so a few drops in a row are retried without a delay. */
+const IMMEDIATE_DROPS = 3;
+/** Keeps a service without a backoff from occupying the masters. */
+const MIN_DELAY_MS = 250;
+/** Any other state shows that the task had its volume, and may have written to it while no framework was listening. */
+const MAY_NOT_HAVE_LAUNCHED: ReadonlySet<TaskState | undefined> = new Set([
+  undefined,
+  TaskState.TASK_STAGING,
+  TaskState.TASK_DROPPED,
+  TaskState.TASK_ERROR,
+  TaskState.TASK_UNKNOWN,
+  TaskState.TASK_UNREACHABLE,
+]);
+/** The instance did nothing wrong, so its replacement is not delayed. */
+const EVICTIONS: ReadonlySet<TaskStatus_Reason | undefined> = new Set([
+  TaskStatus_Reason.REASON_AGENT_DRAINING,
+  TaskStatus_Reason.REASON_CONTAINER_PREEMPTED,
+]);
+
+export function applyTaskChange(state: State, change: TaskChange): void {
+  if (applyOneOffChange(state, change) || applyStepChange(state, change)) return;
+  if (change.type === "orphan") return addOrphan(state, change.status.taskId?.value ?? "");
+  if (change.type !== "updated" && change.type !== "ended") return;
+  const instance = state.instances.get(change.task.key);
+  if (instance === undefined) return change.type === "ended" ? forgetOrphan(state, change.task.key) : undefined;
+  const hasLaunched = !MAY_NOT_HAVE_LAUNCHED.has(change.status?.state) && !wasNeverSent(state, instance, change.status);
+  if (change.task.hasStarted || hasLaunched) confirmVolume(state, instance);
+  if (change.type === "updated") update(state, instance, change.status);
+  else end(state, instance, change.status, change.error);
+}
+
+/**
+ * Decides a launch that the master answers with "unknown" (10.10). The master forgets a task that ran only after its updates were
+ * acknowledged, and the volume is stored as confirmed before that. After a restore, load.ts confirms the volume instead.
+ */
+function wasNeverSent({ settings }: State, { record: { origin } }: Instance, status: TaskStatus | undefined): boolean {
+  const isSameFramework = origin === undefined || origin.frameworkId === settings.term?.frameworkId;
+  return isSameFramework && status !== undefined && showsNoRecord(status);
+}
+
+function update(state: State, instance: Instance, status: TaskStatus): void {
+  const [before, wasHealthy] = [instance.status?.state, healthOf(instance)];
+  const checksBefore = checkResultsOf(instance);
+  const isReconciled = state.unconfirmed.delete(instance);
+  const isUnreachable = status.state === TaskState.TASK_UNREACHABLE;
+  if (status.state === TaskState.TASK_RUNNING && instance.record.startedAt === undefined)
+    updateInstance(state, instance, { startedAt: state.now, origin: undefined });
+  // A host that has rebooted reports its tasks as running just before it reports them as gone, so surplus.ts decides which instance stays.
+  if (instance.phase === "unreachable" && instance.isLost && !isUnreachable && !runsOnEveryHost(instance.service))
+    updateInstance(state, instance, { isReplaced: true });
+  instance.phase = isUnreachable ? "unreachable" : instance.record.startedAt === undefined ? "staging" : "running";
+  instance.status = { state: status.state, message: status.message?.slice(0, MAX_MESSAGE_LENGTH) };
+  instance.unreachableSince = isUnreachable
+    ? (instance.unreachableSince ?? Math.min(state.now, millisecondsOf(status.unreachableTime) ?? state.now))
+    : undefined;
+  const addresses = status.containerStatus?.networkInfos.flatMap(({ ipAddresses }) => ipAddresses.flatMap(({ ipAddress }) => ipAddress ?? [])) ?? [];
+  if (instance.published.isListed && addresses.length > 0 && addresses[0] !== instance.addresses[0]) backendsChanged(state, instance.service);
+  if (addresses.length > 0) instance.addresses = addresses;
+  followHostAddress(state, instance, labelOf(status, HOST_ADDRESS_LABEL));
+  const loopbackOnly = isLoopbackOnly(status) ?? instance.record.isLoopbackOnly;
+  if (loopbackOnly !== instance.record.isLoopbackOnly) updateInstance(state, instance, { isLoopbackOnly: loopbackOnly });
+  instance.diagnosis = diagnosisOf(status) ?? instance.diagnosis;
+  instance.isHealthy = status.healthy ?? instance.isHealthy;
+  if (status.healthy === true) instance.healthFailures = 0;
+  else if (status.healthy === false && status.reason === TaskStatus_Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED) {
+    instance.healthFailures += 1;
+    instance.healthMessage = instance.status.message;
+  }
+  if (status.checkStatus !== undefined) {
+    const isPassed = isCheckPassed(instance.app, status.checkStatus);
+    if (isPassed || instance.isCheckPassed === true) instance.checkFailingSince = isPassed ? undefined : state.now;
+    instance.isCheckPassed = isPassed;
+  }
+  if (before !== status.state) {
+    state.dirty.add(instance.service);
+    emitInstance(state, instance, "status");
+  }
+  if (!isReconciled) recordFailedChecks(state, instance, checksBefore);
+  if (wasHealthy !== healthOf(instance)) emitInstance(state, instance, "health");
+  reviewInstance(state, instance);
+}
+
+/** Names, routes and the templates of later launches get the host's new address. */
+function followHostAddress(state: State, instance: Instance, hostAddress: string | undefined): void {
+  const { service, record } = instance;
+  if (hostAddress === undefined || record.launch === undefined || hostAddress === record.launch.hostAddress) return;
+  updateInstance(state, instance, { launch: { ...record.launch, hostAddress } });
+  const volume = service.volumes.get(record.index);
+  if (volume?.agentId === record.launch.agentId) saveVolume(state, service, { ...volume, hostAddress });
+  backendsChanged(state, service);
+  emitInstance(state, instance, "status");
+}
+
+/** There is no status if the task could not be built. */
+function end(state: State, instance: Instance, status: TaskStatus | undefined, error: unknown): void {
+  const { service, record } = instance;
+  const taskState = status?.state ?? TaskState.TASK_ERROR;
+  const cause = record.stopReason === "unhealthy" ? healthFailureOf(instance) : error instanceof Error ? error.message : status?.message;
+  instance.status = { state: taskState, message: cause?.slice(0, MAX_MESSAGE_LENGTH) };
+  instance.silence = undefined;
+  const hasFailed =
+    record.stopReason === "reserving" ? service.volumes.get(record.index)?.isConfirmed !== true : (record.stopReason ?? "unhealthy") === "unhealthy";
+  const wasIntended = !hasFailed || EVICTIONS.has(status?.reason);
+  if (!wasIntended) fail(state, instance, status, record.stopReason === undefined ? failureRemedy(instance.app, status, error) : undefined);
+  else if (record.stopReason === "requested") recordInstanceEvent(state, instance, "restart", "stopped at a user's request");
+  else if (hasFailed || record.stopReason === "drained")
+    recordInstanceEvent(state, instance, "move", `left ${record.launch?.host} for a drain or maintenance`);
+  forgetInstance(state, instance);
+}
+
+function healthFailureOf(instance: Instance): string {
+  const { isHealthy, healthMessage, diagnosis } = instance;
+  const failing = diagnosis && checkResultsOf(instance).find(({ kind, isPassing }) => kind === "health" && !isPassing);
+  if (failing !== undefined) return `its health check failed repeatedly: ${failing.result}`;
+  return (isHealthy === false && healthMessage) || "a health check failed repeatedly";
+}
+
+/** The first failure of an index is retried immediately. */
+function fail(state: State, instance: Instance, final: TaskStatus | undefined, remedy: string | undefined): void {
+  const taskState = final?.state ?? TaskState.TASK_ERROR;
+  const isForgotten = final !== undefined && showsNoRecord(final);
+  const { service, record, status, wasReady } = instance;
+  const { taskId, index, version, runVersion, launch, startedAt } = record;
+  const key = backoffKey(index, runVersion);
+  const wasStable = wasReady && state.now - startedAt! >= state.settings.stableMs;
+  const failures = wasStable ? 1 : (service.backoffs.get(key)?.failures ?? 0) + 1;
+  const isDropped = startedAt === undefined && (isForgotten || taskState === TaskState.TASK_DROPPED || taskState === TaskState.TASK_UNKNOWN);
+  const isImmediate = failures <= (isDropped ? IMMEDIATE_DROPS : 1);
+  const { backoffSeconds, backoffFactor, maxLaunchDelaySeconds } = currentVersion(service).app;
+  const grownMs = backoffMs(failures - 2, backoffSeconds * 1_000, maxLaunchDelaySeconds * 1_000, backoffFactor);
+  const delayMs = isImmediate ? 0 : Math.max(MIN_DELAY_MS, grownMs);
+  service.backoffs.set(key, { failures, until: state.now + delayMs });
+  const isEarlyDrop = isDropped && isImmediate;
+  if (isEarlyDrop && !wasDroppedByAgent(final!)) return;
+  const [agentId, host, message] = [launch?.agentId ?? "", launch?.host ?? "", status?.message ?? ""];
+  const failure = { taskId, index, state: stateName(taskState), message, ...(remedy && { remedy }), agentId, host, version, at: state.now };
+  recordFailure(state, service, isEarlyDrop ? { ...failure, isEarlyDrop } : failure);
+  countFailure(state, instance);
+  recordRestart(state, instance, causeOf(failure));
+}

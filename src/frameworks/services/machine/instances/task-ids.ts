@@ -1,0 +1,41 @@
+/** Task ids have Marathon's form: `shop_web.<uuid>` belongs to `/shop/web`. The UUID begins with the lineage of the store. */
+import { segmentsOf } from "../../definitions/ids.ts";
+import type { State } from "../state.ts";
+
+export const LINEAGE_LENGTH = 8;
+
+export function newTaskId(state: State, serviceId: string): string {
+  return `${segmentsOf(serviceId).join("_")}.${state.newId()}`;
+}
+
+export function parseTaskId(taskId: string): { readonly serviceId: string; readonly uuid: string } {
+  const dot = taskId.lastIndexOf(".");
+  return { serviceId: `/${taskId.slice(0, dot).replaceAll("_", "/")}`, uuid: taskId.slice(dot + 1) };
+}
+
+/** In `shop_web_.release-<uuid>`, release e87e5cc9 finds neither a service nor its own lineage, so it leaves the task running. */
+const STEP_MARK = "_.release-";
+
+export function newStepTaskId(state: State, serviceId: string): string {
+  return `${segmentsOf(serviceId).join("_")}${STEP_MARK}${state.newId()}`;
+}
+
+export function parseStepTaskId(taskId: string): ReturnType<typeof parseTaskId> | undefined {
+  return taskId.includes(STEP_MARK) ? parseTaskId(taskId.replace(STEP_MARK, ".")) : undefined;
+}
+
+const ONE_OFF_MARK = "_.run-";
+
+export function newOneOffTaskId(state: State, serviceId: string): string {
+  return `${segmentsOf(serviceId).join("_")}${ONE_OFF_MARK}${state.newId()}`;
+}
+
+/** Returns the id of the service, or undefined for any other kind of task. */
+export function parseOneOffTaskId(taskId: string): string | undefined {
+  return taskId.includes(ONE_OFF_MARK) ? parseTaskId(taskId.replace(ONE_OFF_MARK, ".")).serviceId : undefined;
+}
+
+/** Whether the store may have lost writes since this id was created. */
+export function predatesRestore({ settings }: State, uuid: string): boolean {
+  return !uuid.startsWith(settings.idPrefix.slice(0, LINEAGE_LENGTH));
+}

@@ -1,0 +1,146 @@
+/** Describes instances to a trial placement, which explains why they wait or would wait. */
+import { type Offer, scalarResource } from "../../../../sdk/index.ts";
+import type { Steps } from "../../../common/steps.ts";
+import { scalarsOf } from "../../../common/task-parts.ts";
+import { constraintObstacle, type Demand, type Obstacle } from "../../../common/waiting/demand.ts";
+import type { Needs, Outcome, Shortfall, Trial } from "../../../common/waiting/trial.ts";
+import { type App, isStateful, persistentVolumes, roleOf } from "../../definitions/app.ts";
+import { wantedHostPorts } from "../../launch/launch.ts";
+import { stepAppOf } from "../../launch/release-step.ts";
+import type { ServiceChange } from "../../views.ts";
+import { canClaim } from "./claims.ts";
+import { isNeededOn } from "./drain-capacity.ts";
+import { addLocation, checkAvailability, countSpreads, locationOf, otherRefusal } from "./placement.ts";
+import type { VolumeRecord } from "../records.ts";
+import { capacityOf } from "../rollout/rollout.ts";
+import { currentVersion, type Instance, type Service, type State } from "../state.ts";
+
+export interface Finding<Result extends Outcome = Outcome> {
+  readonly outcome: Result;
+  /** Set if the instance must run where its volume is. */
+  readonly volumeHost?: string | undefined;
+  /** The instance needs room beside the one that it replaces. */
+  readonly overlaps: boolean;
+}
+
+interface Subject {
+  readonly app: App;
+  readonly principal: string;
+  /** Undefined if it does not exist yet. */
+  readonly service: Service | undefined;
+  /** Undefined for a version that does not exist yet. */
+  readonly runVersion: string | undefined;
+}
+
+/** Tries to place the waiting instances with these indexes. Returns undefined if they no longer wait. */
+export function* tryWaiting(state: State, trial: Trial, id: string, indexes: readonly number[]): Steps<Finding | undefined> {
+  const service = state.services.get(id);
+  const wanted = new Set(indexes);
+  const instances = [...(service?.instances.values() ?? [])].filter(({ record }) => wanted.has(record.index));
+  const waiting = instances.filter(({ phase }) => phase === "waiting");
+  if (service === undefined || waiting.length === 0) return undefined;
+  const { app, record, pinnedTo } = waiting[0]!;
+  // The reason of a pinned instance already names its host.
+  if (pinnedTo !== undefined) return { outcome: "unknown", overlaps: false };
+  const volume = service.volumes.get(record.index);
+  const demand = demandOf(state, { app, principal: service.record.owner.principal, service, runVersion: record.runVersion }, volume);
+  const overlaps = instances.some((each) => each.isReady && each.record.runVersion !== record.runVersion);
+  return { outcome: yield* trial.place(demand, waiting.length), volumeHost: volume?.host, overlaps };
+}
+
+export function tryStep(state: State, trial: Trial, app: App, principal: string): Steps<Outcome> {
+  return trial.place(demandOf(state, { app: stepAppOf(app), principal, service: undefined, runVersion: undefined }), 0);
+}
+
+/** Applies a change to the trial. Returns why its instances would wait, if they would. */
+export function* tryChange(state: State, trial: Trial, change: ServiceChange, caller: string): Steps<Finding<Shortfall> | undefined> {
+  const { id, action, after: app } = change;
+  const service = state.services.get(id);
+  const launched = [...(service?.instances.values() ?? [])].filter(({ record }) => record.launch !== undefined);
+  if (app === undefined) return yield* release(trial, launched);
+  const runVersion = service === undefined || action === "restart" ? undefined : currentVersion(service).runVersion;
+  const subject = { app, principal: change.owner?.principal ?? caller, service, runVersion };
+  const step = change.runsStep === true ? yield* tryStep(state, trial, app, subject.principal) : "fits";
+  if (typeof step !== "string") return { outcome: step, overlaps: false };
+  const old = launched.filter(({ record }) => record.runVersion !== runVersion);
+  const overlap = mustOverlap(app, old) ? yield* trial.place(demandOf(state, subject), 0) : "fits";
+  yield* release(trial, old);
+
+  const kept = new Set(launched.filter(({ record }) => record.runVersion === runVersion).map(({ record }) => record.index));
+  const missing = Math.max(0, app.instances - kept.size);
+  const volumes = [...(service?.volumes.values() ?? [])].filter(({ index }) => !kept.has(index)).slice(0, missing);
+  for (const volume of volumes) {
+    const outcome = yield* trial.place(demandOf(state, subject, volume), 1);
+    if (typeof outcome !== "string") return { outcome: { ...outcome, placed: app.instances - 1 }, volumeHost: volume.host, overlaps: false };
+  }
+  const count = missing - volumes.length;
+  const outcome = count === 0 ? "fits" : yield* trial.place(demandOf(state, subject), count);
+  if (typeof outcome !== "string") return { outcome: { ...outcome, placed: app.instances - count + outcome.placed }, overlaps: false };
+  return typeof overlap === "string" ? undefined : { outcome: overlap, overlaps: true };
+}
+
+/** Whether the rollout may stop no old instance before a new one is ready. */
+function mustOverlap(app: App, old: readonly Instance[]): boolean {
+  const { minReady } = capacityOf(app.instances, app.upgradeStrategy, isStateful(app));
+  const isAllServing = old.every(({ isReady }) => isReady);
+  return !isStateful(app) && app.everyHost !== true && old.length > 0 && old.length <= minReady && isAllServing;
+}
+
+function* release(trial: Trial, instances: readonly Instance[]): Steps<undefined> {
+  for (const { app, service, record } of instances) {
+    trial.release(record.launch!.agentId, needsOf(app, service.volumes.get(record.index)));
+    yield;
+  }
+  return undefined;
+}
+
+/** An instance with a volume needs only what exceeds its reservation. */
+function needsOf(app: App, volume: VolumeRecord | undefined): Needs {
+  const role = roleOf(app);
+  if (volume === undefined) {
+    const disks = persistentVolumes(app).flatMap(({ persistent: { type, size } }) => (type === "root" ? [scalarResource("disk", size)] : []));
+    return { role, priority: app.priority, scalars: [...scalarsOf(app), ...disks], ports: wantedHostPorts(app) };
+  }
+  const excess = scalarsOf(app).map(({ name = "", scalar }) => [name, scalar!.value! - (volume.amounts[name] ?? 0)]);
+  const reserved = new Set([0, ...Object.values(volume.ports ?? {})]);
+  return { role, scalars: scalarsOf(Object.fromEntries(excess)), ports: wantedHostPorts(app).filter((port) => !reserved.has(port)) };
+}
+
+function demandOf(state: State, subject: Subject, volume?: VolumeRecord): Demand {
+  const { app, principal, service, runVersion } = subject;
+  const inMaintenance = (offer: Offer): Obstacle | undefined => (checkAvailability(state, offer) === true ? undefined : { code: "maintenance" });
+  if (volume !== undefined) {
+    const rules = (offer: Offer): Obstacle | undefined => (inMaintenance(offer) && isNeededOn(service!, volume) ? undefined : inMaintenance(offer));
+    return { ...needsOf(app, volume), agentId: volume.agentId, rules };
+  }
+  const spreads = countSpreads(service, runVersion, app);
+  const chosen = new Set<string | undefined>();
+  return {
+    ...needsOf(app, undefined),
+    makesClaim: canClaim(app),
+    onlyFrom: onlyRoleOf(app),
+    rules: (offer) => {
+      const violated = state.constraints.violated(app.constraints, offer, () => {}, spreads, app.instances);
+      if (violated !== undefined) return constraintObstacle(violated, offer);
+      const refusal = otherRefusal(state, principal, app, offer);
+      return inMaintenance(offer) ?? (refusal === undefined ? undefined : { code: "placement", subject: refusal });
+    },
+    onPlaced: (offer) => {
+      chosen.add(offer.agentId?.value);
+      addLocation(spreads, locationOf(app, offer));
+    },
+    portHolder: (agentId, port) => {
+      const here = state.instancesByAgent.get(agentId).values();
+      const holder = here.find((each) => each.service === service && each.record.launch?.hostPorts.includes(port) === true);
+      if (chosen.has(agentId)) return "port_held_by_sibling";
+      return holder && (holder.record.runVersion === runVersion ? "port_held_by_sibling" : "port_held_by_old_instance");
+    },
+  };
+}
+
+/** New volumes are made from unreserved resources. */
+function onlyRoleOf(app: App): string | undefined {
+  const accepted = app.acceptedResourceRoles;
+  if (isStateful(app) || accepted?.includes(roleOf(app)) === false) return "*";
+  return accepted?.includes("*") === false ? roleOf(app) : undefined;
+}

@@ -1,0 +1,122 @@
+/** Fails a rollout that makes no progress, and rolls it back if its definition asks for that. */
+import { MesarchError } from "../../../../sdk/index.ts";
+import { briefReason } from "../../../common/waiting/brief-reason.ts";
+import { change } from "../changes/commit.ts";
+import { noticesOf } from "../views/notices.ts";
+import { giveUpStep } from "./release-steps.ts";
+import { clearFailure, failRollout } from "./rollout-failures.ts";
+import { attemptOf, failureOf, isStopped, liveStep, needsStep, rollsBack, stepView } from "./rollout-view.ts";
+import { backoffKey, currentVersion, type Service, type State, updateService } from "../state.ts";
+
+const DEFAULT_DEADLINE_SECONDS = 600;
+const CRASH_LOOP_FAILURES = 5;
+
+/** Only a new best counts as progress, so instances that become ready and fail again do not postpone the deadline. */
+export function watchProgress(state: State, service: Service): void {
+  const { app } = currentVersion(service);
+  const score = progressOf(service);
+  const progress = (service.progress ??= { best: service.record.deployment!.failedAtProgress ?? score, at: state.now });
+  if (score > progress.best) {
+    progress.best = score;
+    progress.at = state.now;
+    clearFailure(state, service, "deadline");
+  }
+  if (failureOf(service) !== undefined) return;
+  // The default deadline would delay an obvious rollback by ten minutes.
+  if (rollsBack(service) && app.progressDeadlineSeconds === undefined && isCrashLooping(service)) {
+    const message = `an instance failed ${CRASH_LOOP_FAILURES} times in a row: ${causeOf(state, service)}`;
+    return failRollout(state, service, { code: "crash_loop", message, isStopped: true });
+  }
+  const seconds = app.progressDeadlineSeconds ?? DEFAULT_DEADLINE_SECONDS;
+  // Nothing can progress without a leader, so the deadline begins again with each subscription.
+  const since = Math.max(progress.at, state.subscribedAt ?? state.now);
+  progress.deadlineAt = since + seconds * 1_000 + plannedWaitMs(state, service);
+  if (progress.deadlineAt > state.now) state.deadlines.setEarlier(`service:${app.id}`, progress.deadlineAt);
+  else expire(state, service, seconds);
+}
+
+function isCrashLooping(service: Service): boolean {
+  const { runVersion } = currentVersion(service);
+  return service.record.indexes.some((index) => (service.backoffs.get(backoffKey(index, runVersion))?.failures ?? 0) >= CRASH_LOOP_FAILURES);
+}
+
+/** Rises when the step starts, when a new instance becomes available, and when one that has to leave is gone. */
+function progressOf(service: Service): number {
+  if (needsStep(service)) return liveStep(service)?.state === "running" ? 1 : 0;
+  const { runVersion } = currentVersion(service);
+  const indexes = new Set(service.record.indexes);
+  let score = 0;
+  for (const { record, isAvailable } of service.instances.values()) {
+    if (record.runVersion !== runVersion || !indexes.has(record.index)) score -= 1;
+    else if (isAvailable) score += 1;
+  }
+  return score;
+}
+
+/** The waits that are under way, and that the definition or the settings ask for. They extend the deadline. */
+function plannedWaitMs({ settings }: State, service: Service): number {
+  const { runVersion } = currentVersion(service);
+  if (needsStep(service)) {
+    const step = liveStep(service);
+    return step?.state === "running" ? step.timeoutMs! + settings.drainMs : 0;
+  }
+  let waitMs = 0;
+  for (const { record, isReady, isAvailable, app } of service.instances.values()) {
+    if (record.stopReason === "updated" || record.stopReason === "scaled")
+      waitMs = Math.max(waitMs, settings.drainMs + (app.taskKillGracePeriodSeconds ?? 0) * 1_000);
+    else if (record.runVersion === runVersion && isReady && !isAvailable) waitMs = Math.max(waitMs, service.record.deployment!.minReadyMs ?? 0);
+  }
+  return waitMs;
+}
+
+/** Marathon's rollouts never give up, so one stops only if its definition has the newer fields, and an earlier version can serve. */
+function expire(state: State, service: Service, seconds: number): void {
+  const { progressDeadlineSeconds, autoRollback } = currentVersion(service).app;
+  const step = needsStep(service) ? liveStep(service) : undefined;
+  if (step !== undefined) {
+    const message = step.state === "starting" ? `it has not started within ${seconds} s` : `${step.host} has not reported its end`;
+    giveUpStep(state, service, message);
+    if (step.attemptId === attemptOf(service)) return;
+  }
+  const stops = (progressDeadlineSeconds ?? autoRollback) !== undefined && service.record.deployment!.rollbackTo !== undefined;
+  const message = `no progress for ${seconds} s: ${causeOf(state, service)}`;
+  failRollout(state, service, { code: "deadline", message, isStopped: stops || needsStep(service) });
+}
+
+/** The cause is stored, because stopping the rollout removes the instances that show it. */
+function causeOf(state: State, service: Service): string {
+  const { runVersion } = currentVersion(service);
+  const { lastFailure, record } = service;
+  const isCurrent = lastFailure !== undefined && lastFailure.at >= Date.parse(record.deployment!.version) && lastFailure.version >= runVersion;
+  if (needsStep(service)) {
+    const cause = isCurrent && lastFailure.isStep === true ? lastFailure.message : stepView(state, service)?.message;
+    return `the release step cannot start: ${cause || "an earlier one has not ended"}`;
+  }
+  if (isCurrent && lastFailure.isStep !== true) return lastFailure.message || lastFailure.state;
+  const late = service.instances.values().find((each) => each.record.runVersion === runVersion && !each.isAvailable);
+  if (late === undefined) return "an old instance has not stopped";
+  const { index, taskId } = late.record;
+  const notice = noticesOf(service).find(({ indexes }) => indexes.includes(index));
+  const cause = briefReason(state.tracker, taskId)?.message ?? notice?.message ?? late.healthMessage;
+  return cause ?? `instance ${index} ${late.phase === "running" ? "does not pass its checks" : `is ${late.phase}`}`;
+}
+
+/** Returns whether a rollback has begun. It restores the number of instances too, unless the service was scaled in the meantime. */
+export function rollBackIfAsked(state: State, service: Service): boolean {
+  const { app } = currentVersion(service);
+  if (!isStopped(service) || !rollsBack(service)) return false;
+  const part = service.record.deployment!;
+  const target = service.versions.get(part.rollbackTo ?? "");
+  if (target === undefined) return false;
+  const { instances } = part.attemptId === undefined ? target.app : app;
+  const edit = { id: app.id, app: { ...target.app, instances }, runVersion: target.runVersion, isRollback: true, rolledBack: part.failure };
+  try {
+    change(state, { edits: [edit] }, { force: true, requestId: part.requestId });
+    return true;
+  } catch (error) {
+    if (!(error instanceof MesarchError)) throw error;
+    const failure = { ...part.failure!, message: `${part.failure!.message}. It cannot be rolled back: ${error.message}` };
+    updateService(state, service, { deployment: { ...part, failure, rollbackTo: undefined } });
+    return false;
+  }
+}

@@ -1,0 +1,37 @@
+/** Suggests what to change in a definition whose instance has failed. */
+import { exitStatus, MesarchError, TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../../../sdk/index.ts";
+import type { App } from "../../definitions/app.ts";
+
+const BY_REASON: ReadonlyMap<Reason | undefined, string> = new Map([
+  [Reason.REASON_CONTAINER_LIMITATION_MEMORY, "Raise mem, which is in MiB, or make the program use less memory."],
+  [Reason.REASON_CONTAINER_LIMITATION_DISK, "Raise disk, which is in MiB, or make the program write less."],
+]);
+const BY_EXIT_STATUS: ReadonlyMap<number | undefined, string> = new Map([
+  [126, "Make the program executable for the service's user."],
+  [127, "Correct the program's name, or install it on the host or in the image."],
+]);
+
+/** `error` is set if the task could not be built. Returns undefined if only the program's output shows the cause. */
+export function failureRemedy(app: App, status: TaskStatus | undefined, error: unknown): string | undefined {
+  if (status === undefined) return error instanceof MesarchError ? error.remedy : undefined;
+  if (status.state === TaskState.TASK_FINISHED) {
+    return "A service must keep running: start the program in the foreground. For a command that ends, use mesarch cron or mesarch run.";
+  }
+  if (status.state === TaskState.TASK_FAILED && status.reason === Reason.REASON_CONTAINER_LAUNCH_FAILED) return launchRemedy(app, status);
+  if (status.state === TaskState.TASK_ERROR && status.reason !== Reason.REASON_TASK_UNAUTHORIZED)
+    return "Correct the definition or the host, and apply it again.";
+  return BY_REASON.get(status.reason) ?? BY_EXIT_STATUS.get(exitStatus(status));
+}
+
+/** Lists the parts of this definition that an agent needs before it can start the program. */
+function launchRemedy({ container, fetch, user }: App, { message = "" }: TaskStatus): string | undefined {
+  if (message.includes("this agent does not support container images")) {
+    return "Start the agent, or mesarch dev, as root on a host that can run containers, or choose other hosts with constraints.";
+  }
+  const parts = [
+    container?.docker !== undefined && "the image's name, tag and credentials",
+    fetch.length > 0 && "the URIs in fetch",
+    user !== undefined && "that the user exists on the host or in the image",
+  ].filter((part) => part !== false);
+  return parts.length === 0 ? undefined : `Check ${parts.join(", and ")}.`;
+}

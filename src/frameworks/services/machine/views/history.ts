@@ -1,0 +1,102 @@
+/**
+ * A service's events and restart counts. No decision depends on them, so they are stored with a delay, in one record for each service.
+ * A crash of the framework can lose the last seconds.
+ */
+import type { CheckResult, Failure, HistoryEvent } from "../../views.ts";
+import { checkResultsOf } from "./check-results.ts";
+import { type HistoryRecord, keys } from "../records.ts";
+import type { Instance, Service, State } from "../state.ts";
+
+export const MAX_EVENTS = 50;
+/** The events of a busy service are stored together after this time. */
+export const REVIEW_DELAY_MS = 2_000;
+const MAX_MESSAGE_LENGTH = 300;
+const MAX_INDEXES = 10;
+/** An event that recurs within this time is counted instead of listed again. */
+const MERGE_WINDOW_MS = 900_000;
+/** All services share this equally, so each keeps fewer events if there are thousands. */
+const SHARED_BYTES = 4 * 1024 * 1024;
+const MAX_BYTES = 16 * 1024;
+const MIN_EVENTS = 2;
+
+export function recordEvent(state: State, service: Service, given: Omit<HistoryEvent, "at">): void {
+  const { events } = service.history;
+  const message = given.message.length > MAX_MESSAGE_LENGTH ? `${given.message.slice(0, MAX_MESSAGE_LENGTH).toWellFormed()}…` : given.message;
+  const event = { at: state.now, ...given, message };
+  const position = events.findLastIndex((earlier) => repeats(event, earlier));
+  const isRepeated = position > events.findLastIndex(isRollout);
+  events.push(isRepeated ? merged(events.splice(position, 1)[0]!, event) : event);
+  if (events.length > MAX_EVENTS) dropOldest(events);
+  service.history.isChanged = true;
+  state.reviews.setEarlier(service.record.id, state.now + (isRollout(event) ? 0 : REVIEW_DELAY_MS));
+}
+
+export function recordInstanceEvent(state: State, { service, record }: Instance, kind: HistoryEvent["kind"], message: string): void {
+  recordEvent(state, service, { kind, message, indexes: [record.index], taskId: record.launch && record.taskId });
+}
+
+export function recordFailure(state: State, service: Service, failure: Failure): void {
+  service.lastFailure = failure;
+  state.put(service.record.owner.principal, keys.failure(service.record.id), failure, { secret: true });
+}
+
+export function recordRestart(state: State, instance: Instance, cause: string): void {
+  const { history } = instance.service;
+  const { index } = instance.record;
+  history.restarts += 1;
+  history.restartsByIndex.set(index, (history.restartsByIndex.get(index) ?? 0) + 1);
+  recordInstanceEvent(state, instance, "restart", cause);
+}
+
+/** Checks also fail while a program starts or stops. Before it is ready, only results that point to a mistake are recorded. */
+export function recordFailedChecks(state: State, instance: Instance, before: readonly CheckResult[]): void {
+  if (instance.record.stopReason !== undefined) return;
+  for (const { kind, isPassing, result, remedy } of checkResultsOf(instance)) {
+    if (isPassing || before.some((each) => each.kind === kind && each.result === result)) continue;
+    if (instance.wasReady || remedy !== undefined) recordInstanceEvent(state, instance, "check", `the ${kind} check failed: ${result}`);
+  }
+}
+
+export function storeHistory(state: State, { record, history }: Service): void {
+  const { id, owner, createdAt, indexes } = record;
+  const { events, restarts, restartsByIndex, health } = history;
+  if (!history.isChanged || state.isStoreFull) return;
+  history.isChanged = false;
+  const wanted = new Set(indexes);
+  for (const index of restartsByIndex.keys()) if (!wanted.has(index)) restartsByIndex.delete(index);
+  let excess = bytesOf(events) - Math.min(MAX_BYTES, SHARED_BYTES / state.services.size);
+  while (excess > 0 && events.length > MIN_EVENTS) excess -= bytesOf(dropOldest(events));
+  const stored: HistoryRecord = { owner: owner.principal, createdAt, events, restarts, restartsByIndex: [...restartsByIndex], health };
+  state.put(owner.principal, keys.history(id), stored, { secret: true });
+}
+
+/** Returns false if the record is of an earlier service with the same id, which release e87e5cc9 has removed. */
+export function loadHistory(service: Service, { owner, createdAt, events, restarts, restartsByIndex, health }: HistoryRecord): boolean {
+  if (owner !== service.record.owner.principal || createdAt !== service.record.createdAt) return false;
+  service.history = { events: [...events], restarts, restartsByIndex: new Map(restartsByIndex), health, isChanged: false };
+  return true;
+}
+
+function isRollout({ kind }: HistoryEvent): boolean {
+  return kind === "rollout";
+}
+
+function repeats(event: HistoryEvent, earlier: HistoryEvent): boolean {
+  const isAlike = event.kind === earlier.kind && event.state === earlier.state && event.message === earlier.message;
+  return isAlike && event.at - earlier.at < MERGE_WINDOW_MS;
+}
+
+function merged(earlier: HistoryEvent, event: HistoryEvent): HistoryEvent {
+  const indexes = event.indexes && [...new Set([...event.indexes, ...(earlier.indexes ?? [])])].slice(0, MAX_INDEXES).sort((a, b) => a - b);
+  return { ...event, indexes, count: (earlier.count ?? 1) + 1, firstAt: earlier.firstAt ?? earlier.at };
+}
+
+/** Rollouts may keep half of the list, so that failures do not displace the change that caused them. */
+function dropOldest(events: HistoryEvent[]): HistoryEvent {
+  const keepsRollouts = 2 * events.filter(isRollout).length <= events.length;
+  return events.splice(keepsRollouts ? events.findIndex((event) => !isRollout(event)) : 0, 1)[0]!;
+}
+
+function bytesOf(value: object): number {
+  return Buffer.byteLength(JSON.stringify(value));
+}

@@ -1,0 +1,49 @@
+import { TaskState, taskStateName, type TaskStateName } from "../../../../sdk/index.ts";
+import { containerPortOf } from "../../launch/launch.ts";
+import type { InstancePort, InstanceView } from "../../views.ts";
+import { checkResultsOf } from "./check-results.ts";
+import { appearsUnreachable, isListed } from "../instances/listing.ts";
+import type { Instance } from "../state.ts";
+import { persistenceId } from "../volumes/volume-resources.ts";
+
+export function instanceView(instance: Instance): InstanceView {
+  const { record, phase, status, addresses, silence } = instance;
+  const { taskId, serviceId, index, version, runVersion, launch, startedAt, stopReason } = record;
+  const volume = instance.service.volumes.get(index);
+  const checks = checkResultsOf(instance);
+  const location = launch ?? volume;
+  const taskState = status?.state ?? (startedAt === undefined ? TaskState.TASK_STAGING : TaskState.TASK_RUNNING);
+  return {
+    ...{ taskId, serviceId, index, version, runVersion, phase, addresses, startedAt, isReady: isListed(instance), stopReason },
+    state: launch && stateName(appearsUnreachable(instance) ? TaskState.TASK_UNREACHABLE : taskState),
+    message: status?.message ?? "",
+    agentId: location?.agentId ?? "",
+    host: location?.host ?? "",
+    ...(silence && { hostState: silence.state }),
+    hostAddress: location?.hostAddress,
+    ports: portsOf(instance),
+    restarts: instance.service.history.restartsByIndex.get(index) ?? 0,
+    stagedAt: launch?.stagedAt,
+    healthy: healthOf(instance),
+    ...(checks.length > 0 && { checks }),
+    volumes: volume?.disks.map(({ containerPath }, position) => ({ containerPath, persistenceId: persistenceId(volume, position) })) ?? [],
+  };
+}
+
+export function stateName(state: TaskState): TaskStateName {
+  return taskStateName(state) as TaskStateName;
+}
+
+/** Combines the results of the service's health checks. */
+export function healthOf({ app, isHealthy, isCheckPassed, checkFailingSince }: Instance): boolean | undefined {
+  if (app.healthChecks.length < 2 || isHealthy === false || isCheckPassed === true) return isHealthy;
+  return checkFailingSince === undefined ? undefined : false;
+}
+
+function portsOf({ app, record: { launch } }: Instance): InstancePort[] {
+  if (launch === undefined) return [];
+  const { hostPorts } = launch;
+  return app.ports.map(({ name, protocol, servicePort }, index) => {
+    return { name, protocol, servicePort, hostPort: hostPorts[index] ?? undefined, containerPort: containerPortOf({ app, hostPorts }, index) };
+  });
+}

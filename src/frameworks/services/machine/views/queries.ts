@@ -1,0 +1,315 @@
+/** Read-only views of the state. Ids must be absolute; see `resolveId`. The caller filters the results by its user's permissions. */
+import { isUnhealthy } from "../../../../core/model/workload-health.ts";
+import type { Owner, RejectedOffer } from "../../../../sdk/index.ts";
+import type { AccessRequest, ServiceAccess } from "../../../common/service-access.ts";
+import type { Steps } from "../../../common/steps.ts";
+import { briefReason } from "../../../common/waiting/brief-reason.ts";
+import type { Outcome, Shortfall, Trial } from "../../../common/waiting/trial.ts";
+import type { App } from "../../definitions/app.ts";
+import { withHealth } from "../../health.ts";
+import type {
+  AcmeView,
+  DeploymentView,
+  GrantView,
+  GroupView,
+  HistoryEvent,
+  InstanceCounts,
+  InstanceView,
+  RemovalView,
+  RouteView,
+  ServiceChange,
+  ServiceView,
+  VolumeView,
+  Waiting,
+} from "../../views.ts";
+import { type Finding, tryChange, tryStep, tryWaiting } from "../placement/demands.ts";
+import { blockerOf, dependenciesOf, deploymentView } from "../rollout/deployments.ts";
+import { type DetailedImpact, drainImpact, servicesOn } from "../placement/drain-impact.ts";
+import { describeHostWait, hostNotices } from "../every-host/notices.ts";
+import { healthOf, instanceView } from "./instance-view.ts";
+import { jobAccess } from "../changes/job-access.ts";
+import { appearsUnreachable, isListed } from "../instances/listing.ts";
+import { noticesOf } from "./notices.ts";
+import { unplacedPeers } from "../volumes/peers.ts";
+import { checkAvailability } from "../placement/placement.ts";
+import { keys, type RemovalRecord } from "../records.ts";
+import { removalView } from "../volumes/removals.ts";
+import { failureOf, rolloutView, servingVersion, stepView } from "../rollout/rollout-view.ts";
+import { acmeCounts, routeViews } from "../routing/route-views.ts";
+import { silenceNotices } from "./silence-notices.ts";
+import { unstableIndexes } from "../instances/stability.ts";
+import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
+import { volumesOf } from "../volumes/storage-changes.ts";
+import { volumeProblem } from "../volumes/volume-waits.ts";
+
+/** Bounds the search for unhealthy dependencies. */
+const MAX_GROUP_MEMBERS = 500;
+
+export class Queries {
+  readonly #state: State;
+
+  constructor(state: State) {
+    this.#state = state;
+  }
+
+  /** In ascending order, including services that are being removed. */
+  serviceIds(): string[] {
+    return [...this.#state.services.keys()].sort();
+  }
+
+  /** Takes time in proportion to the service's instances. */
+  service(id: string): ServiceView | undefined {
+    const service = this.#state.services.get(id);
+    if (service === undefined) return undefined;
+    const { app, version, runVersion } = currentVersion(service);
+    const { record, lastFailure } = service;
+    const counts = countsOf(service);
+    const deploymentId = isDeploying(service) ? record.deployment!.id : undefined;
+    const waiting = waitingOf(this.#state, service);
+    return withHealth({
+      id,
+      owner: record.owner,
+      app,
+      version,
+      runVersion,
+      status: statusOf(service, counts),
+      desired: record.indexes.length,
+      restarts: service.history.restarts,
+      unstable: unstableIndexes(this.#state, service),
+      deploymentId,
+      counts,
+      waiting,
+      lastFailure,
+      notices: [...hostNotices(this.#state, service), ...silenceNotices(this.#state, service), ...noticesOf(service)],
+      routes: routeViews(this.#state, id),
+      rollout: rolloutView(service),
+      releaseStep: stepView(this.#state, service),
+    });
+  }
+
+  /** Oldest first. */
+  events(id: string): HistoryEvent[] {
+    return [...(this.#state.services.get(id)?.history.events ?? [])];
+  }
+
+  /** Takes constant time. Without a version, returns the current one. */
+  definition(id: string, version?: string): { readonly owner: Owner; readonly version: string; readonly app: App } | undefined {
+    const service = this.#state.services.get(id);
+    const found = service?.versions.get(version ?? service.record.version);
+    return found && { owner: service!.record.owner, version: found.version, app: found.app };
+  }
+
+  servingVersion(id: string): string | undefined {
+    const service = this.#state.services.get(id);
+    return service && servingVersion(service);
+  }
+
+  createdAt(id: string): string | undefined {
+    return this.#state.services.get(id)?.record.createdAt;
+  }
+
+  /** Newest first. */
+  versions(id: string): string[] {
+    return [...(this.#state.services.get(id)?.versions.keys() ?? [])].reverse();
+  }
+
+  /** Ordered by index, and then oldest first. */
+  instances(id: string): InstanceView[] {
+    return Array.from(this.#state.services.get(id)?.instances.values() ?? [], instanceView).sort((a, b) => a.index - b.index);
+  }
+
+  instance(taskId: string): InstanceView | undefined {
+    const instance = this.#state.instances.get(taskId);
+    return instance && instanceView(instance);
+  }
+
+  /** The instances that discovery lists. Undefined if there is no such service. */
+  readyInstances(id: string): InstanceView[] | undefined {
+    const service = this.#state.services.get(id);
+    return service && [...service.instances.values()].filter(isListed).map(instanceView);
+  }
+
+  /** The root `/` always exists. */
+  group(id: string): GroupView | undefined {
+    const { tree, services, groups } = this.#state;
+    if (!tree.has(id) || services.has(id)) return undefined;
+    const children = [...tree.children(id)].sort();
+    const { owner, dependencies = [] } = groups.get(id) ?? {};
+    return {
+      id,
+      owner,
+      dependencies,
+      services: children.filter((each) => services.has(each)),
+      groups: children.filter((each) => !services.has(each)),
+    };
+  }
+
+  /** Takes constant time. Undefined unless the group was defined explicitly. */
+  groupOwner(id: string): Owner | undefined {
+    return this.#state.groups.get(id)?.owner;
+  }
+
+  /** Those in progress, oldest first. */
+  deployments(): DeploymentView[] {
+    return Array.from(this.#state.deployments.values(), deploymentView).sort((a, b) => (a.version < b.version ? -1 : 1));
+  }
+
+  deployment(id: string): DeploymentView | undefined {
+    const deployment = this.#state.deployments.get(id);
+    return deployment && deploymentView(deployment);
+  }
+
+  /** Including those of indexes that are scaled down. */
+  volumes(id: string): VolumeView[] {
+    const service = this.#state.services.get(id);
+    return service === undefined ? [] : volumesOf(service);
+  }
+
+  /** The removed services whose volumes are kept. Default: those of all ids. */
+  removals(id?: string): RemovalRecord[] {
+    const { removals, removalsById } = this.#state;
+    return Array.from(id === undefined ? removals.values() : removalsById.get(id), ({ record }) => record);
+  }
+
+  removal(id: string, version: string): RemovalView | undefined {
+    const removal = this.#state.removals.get(keys.removal(id, version));
+    return removal && removalView(this.#state, removal);
+  }
+
+  get volumeRetentionMs(): number {
+    return this.#state.settings.volumeRetentionMs;
+  }
+
+  /** Has an id for each instance on the agent. */
+  servicesOn(agentId: string): string[] {
+    return servicesOn(this.#state, agentId);
+  }
+
+  drainImpact(id: string, agentIds: ReadonlySet<string>): DetailedImpact | undefined {
+    return drainImpact(this.#state, id, agentIds);
+  }
+
+  /** The last offers that did not fit the service's first waiting instances, one for each agent. */
+  rejectedOffers(id: string): (RejectedOffer & { readonly isInMaintenance: boolean })[] {
+    const state = this.#state;
+    const waiting = [...(state.services.get(id)?.instances.values() ?? [])].filter(({ phase }) => phase === "waiting").slice(0, 10);
+    const rejected = waiting.flatMap(({ record }) => state.tracker.rejectedOffers(record.taskId));
+    const byAgent = new Map(rejected.map((each) => [each.offer.agentId?.value, each]));
+    return Array.from(byAgent.values(), (each) => ({ ...each, isInMaintenance: checkAvailability(state, each.offer) !== true }));
+  }
+
+  tryWaiting(trial: Trial, id: string, indexes: readonly number[]): Steps<Finding | undefined> {
+    return tryWaiting(this.#state, trial, id, indexes);
+  }
+
+  tryStep(trial: Trial, app: App, principal: string): Steps<Outcome> {
+    return tryStep(this.#state, trial, app, principal);
+  }
+
+  tryChange(trial: Trial, change: ServiceChange, caller: string): Steps<Finding<Shortfall> | undefined> {
+    return tryChange(this.#state, trial, change, caller);
+  }
+
+  /** The services that it or its groups depend on. A group stands for those of its services that were unhealthy at their last review. */
+  dependencies(id: string): string[] {
+    const { services, tree } = this.#state;
+    const service = services.get(id);
+    const ids = service === undefined ? [] : dependenciesOf(this.#state, service);
+    const members = ids.values().flatMap((each) => tree.subtree(each));
+    const unhealthy = members.take(MAX_GROUP_MEMBERS).filter((each) => isUnhealthy(services.get(each)?.history.health ?? "healthy"));
+    return [...new Set([...unhealthy, ...ids.filter((each) => services.has(each))])];
+  }
+
+  routes(id: string): RouteView[] {
+    return routeViews(this.#state, id) ?? [];
+  }
+
+  grants(): GrantView[] {
+    const grants = Array.from(this.#state.routing.grants.values(), ({ target, principal }) => ({ target, principal }));
+    return grants.sort((a, b) => (a.target < b.target ? -1 : 1));
+  }
+
+  acme(): AcmeView {
+    const { directory, email } = this.#state.routing.acme ?? {};
+    return { isEnabled: directory !== undefined, directory, email };
+  }
+
+  /** The result has the values of secrets. */
+  jobAccess(request: AccessRequest): ServiceAccess {
+    return jobAccess(this.#state, request);
+  }
+
+  secretNames(principal: string): string[] {
+    return [...(this.#state.secrets.get(principal)?.keys() ?? [])].sort();
+  }
+
+  /** For metrics. */
+  *counts(): Generator<readonly [kind: string, state: string, count: number]> {
+    const { services, deployments, instances } = this.#state;
+    yield ["service", "defined", services.size];
+    yield ["deployment", "active", deployments.size];
+    const byState = { waiting: 0, unconfirmed: 0, staging: 0, running: 0, unreachable: 0, ended: 0, ready: 0, silent: 0 };
+    for (const { phase, isReady, silence } of instances.values()) byState[isReady ? "ready" : silence === undefined ? phase : "silent"] += 1;
+    for (const [state, count] of Object.entries(byState)) if (state !== "ended") yield ["instance", state, count];
+    for (const [state, count] of Object.entries(acmeCounts(this.#state))) yield ["certificate", state, count];
+  }
+}
+
+function statusOf(service: Service, { ready }: InstanceCounts): ServiceView["status"] {
+  const wanted = service.record.indexes.length;
+  if (isRemoving(service)) return "removing";
+  if (isDeploying(service)) return failureOf(service) === undefined ? "deploying" : "degraded";
+  return currentVersion(service).app.instances === 0 ? "suspended" : ready < wanted ? "degraded" : "running";
+}
+
+function countsOf(service: Service): InstanceCounts {
+  const { runVersion } = currentVersion(service);
+  const counts = { staged: 0, running: 0, healthy: 0, unhealthy: 0, ready: 0, updated: 0, unreachable: 0, stopping: 0 };
+  for (const instance of service.instances.values()) {
+    const { isReady, record } = instance;
+    const phase = appearsUnreachable(instance) ? "unreachable" : instance.phase;
+    const health = phase === "running" ? healthOf(instance) : undefined;
+    if (phase === "staging") counts.staged += 1;
+    if (phase === "running" || phase === "unreachable") counts[phase] += 1;
+    if (health !== undefined) counts[health ? "healthy" : "unhealthy"] += 1;
+    if (isReady) counts.ready += 1;
+    if (isReady && record.runVersion === runVersion) counts.updated += 1;
+    if (record.stopReason !== undefined && record.stopReason !== "reserving") counts.stopping += 1;
+  }
+  return counts;
+}
+
+function waitingOf(state: State, service: Service): Waiting[] {
+  const { indexes } = service.record;
+  const blocker = failureOf(service)?.isStopped === true ? undefined : blockerOf(state, service);
+  const waiting: Waiting[] = blocker === undefined ? [] : [{ code: "dependency", message: `waiting for the deployment of ${blocker}`, indexes }];
+  const unplaced = unplacedPeers(service, currentVersion(service).app);
+  const present = new Set(service.instances.values().map(({ record }) => record.index));
+  const held = blocker !== undefined || unplaced.size === 0 ? [] : indexes.filter((index) => !present.has(index) && !unplaced.has(index));
+  if (held.length > 0) {
+    waiting.push({ code: "dependency", message: `a template names instance ${Math.min(...unplaced)}, which has no address yet`, indexes: held });
+  }
+  const versions = [currentVersion(service).runVersion, ...service.record.proven.slice(0, 1)];
+  const untilOf = (index: number): number => Math.max(...versions.map((each) => service.backoffs.get(backoffKey(index, each))?.until ?? 0));
+  const delayed = service.backoffs.size === 0 ? [] : indexes.filter((index) => untilOf(index) > state.now);
+  if (delayed.length > 0) {
+    const message = `backing off after repeated failures: ${service.lastFailure?.message ?? "the launches were dropped"}`;
+    waiting.push({ code: "backoff", message, indexes: delayed, until: Math.min(...delayed.map(untilOf)) });
+  }
+  const byMessage = new Map<string, Waiting & { indexes: number[] }>();
+  for (const instance of service.instances.values()) {
+    const { phase, record } = instance;
+    const problem = volumeProblem(state, instance);
+    if (problem !== undefined) waiting.push({ code: "volume", message: problem, indexes: [record.index] });
+    const reason = phase === "waiting" && problem === undefined ? briefReason(state.tracker, record.taskId) : undefined;
+    if (reason === undefined) continue;
+    const host = service.volumes.get(record.index)?.host;
+    const hint = reason.code === "no_offers" ? "; is that agent drained or deactivated?" : "";
+    const withoutVolume = instance.pinnedTo === undefined ? reason.message : describeHostWait(state, instance.pinnedTo, reason, byMessage.size);
+    const message = host === undefined ? withoutVolume : `waiting for its volume on ${host}: ${reason.message}${hint}`;
+    const entry = byMessage.get(message) ?? { code: "offers", message, indexes: [], rejected: reason.rejected };
+    entry.indexes.push(record.index);
+    byMessage.set(message, entry);
+  }
+  return [...waiting, ...byMessage.values()];
+}

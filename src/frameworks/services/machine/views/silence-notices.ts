@@ -1,0 +1,49 @@
+/** Explains what happens to a service's instances on silent hosts, and why. */
+import type { Notice } from "../../views.ts";
+import { isListed } from "../instances/listing.ts";
+import { beyondLimit, type Exclusivity, exclusivityOf, MAX_REPLACED_PER_INDEX, silentInstances } from "../instances/replacements.ts";
+import type { Instance, Service, State } from "../state.ts";
+
+const NOT_REPLACED: Readonly<Record<Exclusivity, string>> = {
+  everyHost: "no replacement starts, because each host has its own instance",
+  volumes: "no replacement starts, because the persistent volumes are there",
+  disabled: "no replacement starts, because unreachableStrategy is disabled. If the host is off for good, mark its agent as gone",
+  delay: "no replacement starts until the agent has been unreachable for the inactiveAfterSeconds of unreachableStrategy",
+  capacity: "no replacement starts until the masters declare the agent unreachable, because maximumOverCapacity is 0",
+};
+
+export function silenceNotices(state: State, service: Service): Notice[] {
+  const silent = silentInstances(service);
+  const excluded = beyondLimit(silent);
+  const notices: Notice[] = [];
+  const add = (code: Notice["code"], instances: readonly Instance[], message: string): void => {
+    const indexes = [...new Set(instances.map(({ record }) => record.index))].sort((a, b) => a - b);
+    if (indexes.length > 0) notices.push({ code, message, indexes });
+  };
+  const byMessage = Map.groupBy(silent, (instance) => {
+    const cause = instance.silence!.state === "silent" ? "the host is silent" : "the agent has exceeded its ping timeout";
+    return `${cause}; ${outlookOf(state, instance, excluded.has(instance))}`;
+  });
+  for (const [message, instances] of byMessage) add("host_silent", instances, message);
+  add("listed_while_silent", silent.filter(isListed), "still in discovery, because no instance on another host is ready");
+  if (exclusivityOf(service) !== undefined) return notices;
+  add(
+    "surplus",
+    [...service.instances.values()].filter(({ record, isLost }) => record.isReplaced === true && !isLost),
+    `a silent host has returned; the extra instance stops when the host has responded for ${state.settings.hostStableMs / 1_000} s and enough others are ready`,
+  );
+  return notices;
+}
+
+function outlookOf({ settings, isStoreFull, now }: State, { service, record, silence }: Instance, isBeyondLimit: boolean): string {
+  if (record.stopReason !== undefined) return "the instance stops when the agent returns";
+  if (record.isReplaced === true) return "another instance takes over the index";
+  const exclusivity = exclusivityOf(service);
+  if (exclusivity !== undefined) return NOT_REPLACED[exclusivity];
+  if (isBeyondLimit) {
+    return `no further replacement starts, because the hosts of ${MAX_REPLACED_PER_INDEX} replacements went silent too. Check whether the program takes its host down`;
+  }
+  if (isStoreFull) return "no replacement starts, because the framework's store is full; see `mesarch store list`";
+  const isDue = (silence?.since ?? Infinity) + settings.silenceMs <= now;
+  return isDue ? "the replacement is queued behind others" : `a replacement starts after ${settings.silenceMs / 1_000} s`;
+}

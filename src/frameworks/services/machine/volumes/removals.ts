@@ -1,0 +1,80 @@
+/** Keeps the volumes of a removed service, until they expire, are purged, or return to the restored service. */
+import type { RemovalView } from "../../views.ts";
+import { uncountLocations } from "../placement/placement.ts";
+import { keys, type RemovalRecord } from "../records.ts";
+import { currentVersion, isRemoving, type Removal, type Service, type State } from "../state.ts";
+import { volumesOf } from "./storage-changes.ts";
+import { predatesRestore } from "../instances/task-ids.ts";
+import { beginRelease, detachVolume, retire, saveVolume } from "./volumes.ts";
+
+/**
+ * Moves the volumes of a service that is being removed or restored. Each takes one write, and the service's record is stored before
+ * them, so the next term can finish the work by calling this again.
+ */
+export function transferVolumes(state: State, service: Service): void {
+  if (isRemoving(service)) return keepVolumes(state, service);
+  const removal = state.removals.get(service.record.deployment?.restores ?? "");
+  if (removal === undefined) return;
+  for (const volume of removal.volumes.values()) {
+    detachVolume(state, removal, volume.index);
+    saveVolume(state, service, { ...volume, serviceId: service.record.id });
+  }
+  uncountLocations(state, service);
+  purgeRemoval(state, removal);
+}
+
+/** A volume that is not confirmed stays with its instance, whose end shows whether it exists. */
+function keepVolumes(state: State, service: Service): void {
+  for (const volume of service.volumes.values()) {
+    if (!volume.isConfirmed) continue;
+    const removal = state.removals.get(removalKeyOf(service)) ?? storeRemoval(state, service);
+    const kept = { ...volume, serviceId: removal.key };
+    detachVolume(state, service, volume.index);
+    saveVolume(state, removal, kept);
+    beginRelease(state, kept);
+    uncountLocations(state, service);
+  }
+}
+
+/** For a service that is being removed. */
+export function removalKeyOf({ record }: Service): string {
+  return keys.removal(record.id, record.deployment!.version);
+}
+
+function storeRemoval(state: State, service: Service): Removal {
+  const { owner, deployment } = service.record;
+  const { id: deploymentId, version, removedIndexes: indexes } = deployment!;
+  const record = { app: currentVersion(service).app, owner, deploymentId, version, indexes, keptUntil: state.now + state.settings.volumeRetentionMs };
+  state.put(owner.principal, removalKeyOf(service), record, { secret: true });
+  return addRemoval(state, record);
+}
+
+export function addRemoval(state: State, record: RemovalRecord): Removal {
+  const removal: Removal = { key: keys.removal(record.app.id, record.version), record, volumes: new Map() };
+  state.removals.set(removal.key, removal);
+  state.removalsById.add(record.app.id, removal);
+  state.lastVersionAt = Math.max(state.lastVersionAt, Date.parse(record.version));
+  const expiry = expiryOf(state, record);
+  if (expiry !== undefined) state.deadlines.set(`removal:${removal.key}`, expiry);
+  return removal;
+}
+
+/** A removal in a backup does not expire, because its owner may have restored the service after the backup was made. */
+function expiryOf(state: State, { deploymentId, keptUntil }: RemovalRecord): number | undefined {
+  return predatesRestore(state, deploymentId) ? undefined : keptUntil;
+}
+
+/** Destroys the volumes that the removal still has, and deletes it. */
+export function purgeRemoval(state: State, removal: Removal): void {
+  const { id } = removal.record.app;
+  for (const volume of removal.volumes.values()) retire(state, removal, { ...volume, serviceId: id });
+  state.removals.delete(removal.key);
+  state.removalsById.delete(id, removal);
+  state.deadlines.clear(`removal:${removal.key}`);
+  state.delete(removal.key);
+}
+
+export function removalView(state: State, removal: Removal): RemovalView {
+  const { app, owner, version } = removal.record;
+  return { id: app.id, owner, version, keptUntil: expiryOf(state, removal.record), volumes: volumesOf(removal) };
+}

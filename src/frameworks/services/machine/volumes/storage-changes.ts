@@ -1,0 +1,66 @@
+/** Checks and describes what a change of definitions does to persistent volumes. */
+import { MesarchError, type Owner, sameContent } from "../../../../sdk/index.ts";
+import { type App, persistentVolumes, roleOf } from "../../definitions/app.ts";
+import type { ServiceChange, VolumeView } from "../../views.ts";
+import { currentVersion, isRemoving, type Service, type State, type VolumeHolder } from "../state.ts";
+import { persistenceId } from "./volume-resources.ts";
+
+/** Throws "invalid" unless the service's volumes can serve the new definition. A rollback leaves them as large as they have grown. */
+export function checkStorageChange(service: Service, after: App, isRollback: boolean): void {
+  if (service.volumes.size === 0) return;
+  const before = currentVersion(service).app;
+  if (!sameContent(fixedPartOf(before), fixedPartOf(after))) {
+    throw new MesarchError(
+      "invalid",
+      `${after.id} has persistent volumes, so its role, the size of a mount disk, and the names and types of these volumes cannot change`,
+      { remedy: "Define a new service and copy the data, or remove this one first." },
+    );
+  }
+  if (isRollback) return;
+  for (const [position, { containerPath, persistent }] of persistentVolumes(after).entries()) {
+    const largest = Math.max(...service.volumes.values().map(({ disks }) => disks[position]!.size));
+    if (persistent.size >= Math.min(largest, persistentVolumes(before)[position]!.persistent.size)) continue;
+    throw new MesarchError("invalid", `the volume ${containerPath} of ${after.id} has ${largest} MiB, and cannot shrink`, {
+      remedy: `Set its size to ${largest} or more, or define a new service and copy the data.`,
+    });
+  }
+}
+
+function fixedPartOf(app: App): unknown {
+  const volumes = persistentVolumes(app).map(({ containerPath, persistent }) => [
+    containerPath,
+    persistent.type === "mount" ? persistent : persistent.type,
+  ]);
+  return [roleOf(app), volumes];
+}
+
+/** Ordered by index. */
+export function volumesOf({ volumes }: VolumeHolder): VolumeView[] {
+  const records = [...volumes.values()].sort((a, b) => a.index - b.index);
+  return records.flatMap((record) => {
+    const { index, host } = record;
+    return record.disks.map(({ containerPath, size }, position) => ({
+      index,
+      host,
+      containerPath,
+      size,
+      persistenceId: persistenceId(record, position),
+    }));
+  });
+}
+
+/** Warns an owner that defines a removed service again, because it may expect its data. */
+export function keptVolumeWarnings(state: State, changes: readonly ServiceChange[], creator: Owner | undefined): string[] {
+  const recreated = changes.filter(({ id, after }) => {
+    const service = state.services.get(id);
+    const isNew = after !== undefined && (service === undefined || isRemoving(service));
+    return (
+      isNew &&
+      state.removalsById
+        .get(id)
+        .values()
+        .some(({ record }) => record.owner.principal === creator?.principal)
+    );
+  });
+  return recreated.slice(0, 50).map(({ id }) => `${id} starts without the data that is kept from its removal; see mesarch service removed`);
+}

@@ -1,0 +1,70 @@
+/**
+ * Finds out what has become of an agent that has volumes. The masters answer the reconciliation of an unknown task with the state of
+ * its agent, so this works without a running instance. A task's own TASK_GONE_BY_OPERATOR proves less: a drain that will mark the agent
+ * gone sends it early, and can still be cancelled.
+ */
+import { TaskState, type TaskStatus } from "../../../../sdk/index.ts";
+import { forgetInstance } from "../instances/instances.ts";
+import { uncountLocations } from "../placement/placement.ts";
+import { keys } from "../records.ts";
+import { purgeRemoval } from "./removals.ts";
+import type { Instance, State } from "../state.ts";
+import { detachVolume, endRelease } from "./volumes.ts";
+
+/** No instance has such an id, because the id of a service has no capitals. */
+const PROBE_PREFIX = "AgentProbe.";
+/** Most instances get their offer before this. */
+const FIRST_PROBE_MS = 1_000;
+const PROBE_INTERVAL_MS = 10_000;
+
+/** Probes the agent for as long as the instance waits. */
+export function awaitAgent(state: State, instance: Instance, agentId: string): void {
+  instance.volumeWait ??= {};
+  state.waitingByAgent.add(agentId, instance);
+  state.deadlines.setEarlier(`probe:${agentId}`, state.now + FIRST_PROBE_MS);
+}
+
+/** The instances that wait for their volumes on this agent. */
+export function waitingOn({ waitingByAgent }: State, agentId: string): Instance[] {
+  for (const instance of waitingByAgent.get(agentId)) if (instance.phase !== "waiting") waitingByAgent.delete(agentId, instance);
+  return [...waitingByAgent.get(agentId)];
+}
+
+export function probeWhileWaiting(state: State, agentId: string): void {
+  const [instance] = waitingOn(state, agentId);
+  if (instance === undefined) return;
+  if (state.tracker.whyWaiting(instance.record.taskId)?.code !== "disconnected") probeAgent(state, agentId);
+  state.deadlines.set(`probe:${agentId}`, state.now + PROBE_INTERVAL_MS);
+}
+
+export function probeAgent(state: State, agentId: string): void {
+  if (state.volumesByAgent.get(agentId).size + state.releasesByAgent.get(agentId).size === 0) return;
+  state.calls.push({ type: "reconcile", tasks: [{ taskId: `${PROBE_PREFIX}${agentId}`, agentId }] });
+}
+
+export function isProbeAnswer({ taskId }: TaskStatus): boolean {
+  return taskId?.value?.startsWith(PROBE_PREFIX) === true;
+}
+
+export function receiveProbeAnswer(state: State, status: TaskStatus): void {
+  const agentId = status.taskId!.value!.slice(PROBE_PREFIX.length);
+  if (status.state === TaskState.TASK_GONE_BY_OPERATOR) return forgetVolumesOn(state, agentId);
+  const agent = status.state === TaskState.TASK_UNREACHABLE ? "unreachable" : status.state === TaskState.TASK_UNKNOWN ? "unknown" : undefined;
+  for (const { volumeWait } of waitingOn(state, agentId)) volumeWait!.agent = agent;
+}
+
+/** An agent that is gone never returns, so there is nothing to destroy. Its indexes get new volumes elsewhere. */
+function forgetVolumesOn(state: State, agentId: string): void {
+  for (const instance of waitingOn(state, agentId)) forgetInstance(state, instance);
+  for (const { record } of state.releasesByAgent.get(agentId)) endRelease(state, record.token);
+  for (const { serviceId, index, token } of state.volumesByAgent.get(agentId)) {
+    const service = state.services.get(serviceId);
+    const removal = state.removals.get(serviceId);
+    detachVolume(state, service ?? removal!, index);
+    state.delete(keys.volume(token));
+    if (removal?.volumes.size === 0) purgeRemoval(state, removal);
+    if (service === undefined) continue;
+    uncountLocations(state, service);
+    state.dirty.add(service);
+  }
+}

@@ -1,0 +1,86 @@
+/** The Mesos resources and offer operations of a `VolumeRecord`. */
+import {
+  createVolumeOperation,
+  destroyVolumeOperation,
+  type Offer,
+  type Offer_Operation,
+  type Resource,
+  Resource_DiskInfo_Source_Type as SourceType,
+  Resource_ReservationInfo_Type as ReservationType,
+  reserveOperation,
+  scalarResource,
+  unreserveOperation,
+  Value_Type,
+} from "../../../../sdk/index.ts";
+import { type App, persistentVolumes } from "../../definitions/app.ts";
+import { labelsOf, volumeMode } from "../../launch/container.ts";
+import type { Disk, VolumeRecord } from "../records.ts";
+
+const TOKEN_LABEL = "mesarch.services.reservation";
+
+export function persistenceId({ token }: VolumeRecord, position: number): string {
+  return `${token}-${position}`;
+}
+
+/** The volumes as a task of `app` mounts them. */
+export function volumeResources(record: VolumeRecord, app: App): Resource[] {
+  const modes = new Map(persistentVolumes(app).map(({ containerPath, mode }) => [containerPath, mode]));
+  return record.disks.map((disk, position) => {
+    const space = diskSpace(record, disk);
+    const volume = { containerPath: disk.containerPath, mode: volumeMode(modes.get(disk.containerPath) ?? "RW") };
+    return { ...space, disk: { ...space.disk, persistence: { id: persistenceId(record, position), principal: record.principal }, volume } };
+  });
+}
+
+export function reservedScalar(record: VolumeRecord, name: string, amount: number): Resource {
+  const { token, role, principal, owner, serviceId } = record;
+  const labels = labelsOf({ [TOKEN_LABEL]: token, "mesarch.services.id": serviceId, ...(owner !== "" && { "mesarch.owner": owner }) });
+  return { ...scalarResource(name, amount), allocationInfo: { role }, reservations: [{ type: ReservationType.DYNAMIC, role, principal, labels }] };
+}
+
+/** Those of `ports` that the record has reserved. */
+export function reservedPorts(record: VolumeRecord, ports: readonly number[] = Object.values(record.ports ?? {})): Resource[] {
+  const reserved = new Set(Object.values(record.ports ?? {})).intersection(new Set(ports));
+  if (reserved.size === 0) return [];
+  const range = Array.from(reserved, (port) => ({ begin: BigInt(port), end: BigInt(port) }));
+  return [{ ...reservedScalar(record, "ports", 0), type: Value_Type.RANGES, scalar: undefined, ranges: { range } }];
+}
+
+export function createOperations(record: VolumeRecord, app: App): Offer_Operation[] {
+  const scalars = Object.entries(record.amounts).map(([name, amount]) => reservedScalar(record, name, amount));
+  const resources = [...scalars, ...reservedPorts(record), ...record.disks.map((disk) => diskSpace(record, disk))];
+  return [reserveOperation(resources), ...volumeResources(record, app).map((volume) => createVolumeOperation(writable(volume)))];
+}
+
+/** The resources of the offer that are reserved for this record. */
+export function offeredFor({ token }: VolumeRecord, offer: Offer): Resource[] {
+  return offer.resources.filter(({ reservations }) =>
+    reservations.at(-1)?.labels?.labels.some(({ key, value }) => key === TOKEN_LABEL && value === token),
+  );
+}
+
+/** In the order of the record's disks. Undefined unless the offer has all of them. */
+export function offeredVolumes(record: VolumeRecord, offer: Offer): Resource[] | undefined {
+  const byId = new Map(offeredFor(record, offer).map((resource) => [resource.disk?.persistence?.id, resource]));
+  const volumes = record.disks.flatMap((_, position) => byId.get(persistenceId(record, position)) ?? []);
+  return volumes.length === record.disks.length ? volumes : undefined;
+}
+
+/** Frees what the offer has of this record, but its volumes only if it is retired. Empty if there is nothing to free. */
+export function releaseOperations(record: VolumeRecord, offer: Offer): Offer_Operation[] {
+  const ours = offeredFor(record, offer).filter(({ disk }) => record.isRetired === true || disk?.persistence === undefined);
+  if (ours.length === 0) return [];
+  const volumes = ours.filter(({ disk }) => disk?.persistence !== undefined);
+  const resources = ours.map((resource) => ({ ...resource, disk: resource.disk?.source && { source: resource.disk.source } }));
+  return [...volumes.map((volume) => destroyVolumeOperation(volume)), unreserveOperation(resources)];
+}
+
+export function diskSpace(record: VolumeRecord, { size, source }: Disk): Resource {
+  const disk = source && { source: { type: source.type === "path" ? SourceType.PATH : SourceType.MOUNT, [source.type]: { root: source.root } } };
+  return { ...reservedScalar(record, "disk", size), disk };
+}
+
+/** A volume is always created writable, even if its task mounts it read-only. */
+function writable(resource: Resource): Resource {
+  return { ...resource, disk: { ...resource.disk, volume: { ...resource.disk?.volume, mode: volumeMode("RW") } } };
+}

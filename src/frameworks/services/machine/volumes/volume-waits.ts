@@ -1,0 +1,50 @@
+/** Compares offers with the volumes that instances wait for. The offers decide, because operators can resize and destroy volumes too. */
+import { type Offer, sameContent } from "../../../../sdk/index.ts";
+import { requestOffer } from "../instances/launches.ts";
+import { planReservation } from "./reservation-plan.ts";
+import type { Instance, State } from "../state.ts";
+import { waitingOn } from "./volume-agents.ts";
+import { saveVolume } from "./volumes.ts";
+
+/** One offer may have only a part of what is free on its agent. So an instance waits this long for room to grow, and for its old ports. */
+const RESOURCE_WAIT_MS = 10_000;
+/** Operations that the masters reject must not use up every offer of the agent. */
+const RETRY_MS = 2_000;
+/** For a moment, another offer may hold a volume. */
+const ABSENCE_MS = 3_000;
+
+/** Uses the offer to complete the reservation of a waiting instance. Returns false if none needs that. */
+export function prepareVolumes(state: State, offer: Offer): boolean {
+  for (const instance of waitingOn(state, offer.agentId?.value ?? "")) {
+    const { service, record, app } = instance;
+    const volume = service.volumes.get(record.index)!;
+    if (volume.role !== offer.allocationInfo?.role) continue;
+    const wait = instance.volumeWait!;
+    const plan = planReservation(volume, app, offer, state.now >= (wait.waitsUntil ?? Infinity));
+    wait.agent = undefined;
+    wait.absentSince = plan === undefined ? (wait.absentSince ?? state.now) : undefined;
+    if (plan === undefined) continue;
+    wait.waitsUntil ??= state.now + RESOURCE_WAIT_MS;
+    if (!sameContent(plan.record, volume)) {
+      saveVolume(state, service, plan.record);
+      state.tracker.remove(record.taskId);
+      requestOffer(state, instance, false);
+    }
+    if (plan.operations.length === 0 || state.now < (wait.retryAt ?? 0)) continue;
+    wait.retryAt = state.now + RETRY_MS;
+    state.calls.push({ type: "accept", offerId: offer.id?.value ?? "", operations: plan.operations, refuseSeconds: 0 });
+    return true;
+  }
+  return false;
+}
+
+/** Returns why the instance cannot use its volumes, if only a person may be able to change that. */
+export function volumeProblem(state: State, { service, record, phase, volumeWait }: Instance): string | undefined {
+  const host = service.volumes.get(record.index)?.host;
+  if (host === undefined || (phase !== "waiting" && phase !== "unreachable")) return undefined;
+  const remedy = `To start with empty volumes, run mesarch service wipe ${record.serviceId} ${record.index}`;
+  if (phase === "unreachable" || volumeWait?.agent === "unreachable") return `waiting for its volume on ${host}, which is unreachable. ${remedy}`;
+  if (volumeWait?.agent === "unknown") return `its volume is on ${host}, whose agent the masters no longer know. ${remedy}`;
+  if (state.now - (volumeWait?.absentSince ?? Infinity) < ABSENCE_MS) return undefined;
+  return `its volume on ${host} was destroyed, or another task is using it; see mesarch volume list. ${remedy}`;
+}

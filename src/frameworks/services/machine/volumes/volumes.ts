@@ -1,0 +1,100 @@
+/**
+ * The life of the volumes of an index: stored, then created with the first launch, confirmed when a task starts, kept for a time after
+ * its service is removed, and finally retired and destroyed.
+ *
+ * Only a retired record leads to a DESTROY. An unknown volume is left alone, because a restored backup may lack its record.
+ */
+import type { Offer } from "../../../../sdk/index.ts";
+import { uncountLocations } from "../placement/placement.ts";
+import { keys, type VolumeRecord } from "../records.ts";
+import { needRole } from "../placement/roles.ts";
+import type { Instance, Service, State, VolumeHolder } from "../state.ts";
+import { offeredVolumes, releaseOperations } from "./volume-resources.ts";
+
+/** One offer can lack a volume that exists: its task may still be ending, or another offer may hold it. */
+const ABSENCE_MS = 60_000;
+/** A release is given up after this long without an offer of its agent. That is also how long the masters remember an agent. */
+const RELEASE_TIMEOUT_MS = 14 * 86_400_000;
+
+export function saveVolume(state: State, holder: VolumeHolder, record: VolumeRecord): void {
+  attachVolume(state, holder, record);
+  state.put(record.owner, keys.volume(record.token), record);
+}
+
+export function confirmVolume(state: State, { service, record }: Instance): void {
+  const volume = service.volumes.get(record.index);
+  if (volume?.isConfirmed === false) saveVolume(state, service, { ...volume, isConfirmed: true });
+}
+
+export function attachVolume(state: State, holder: VolumeHolder, record: VolumeRecord): void {
+  detachVolume(state, holder, record.index);
+  holder.volumes.set(record.index, record);
+  state.volumesByAgent.add(record.agentId, record);
+}
+
+/** The caller stores or deletes the record. */
+export function detachVolume(state: State, holder: VolumeHolder, index: number): void {
+  const record = holder.volumes.get(index);
+  if (record === undefined) return;
+  holder.volumes.delete(index);
+  state.volumesByAgent.delete(record.agentId, record);
+  endRelease(state, record.token);
+}
+
+export function retireVolume(state: State, service: Service, index: number): void {
+  const record = service.volumes.get(index);
+  if (record === undefined) return;
+  retire(state, service, record);
+  uncountLocations(state, service);
+}
+
+export function retire(state: State, holder: VolumeHolder, volume: VolumeRecord): void {
+  detachVolume(state, holder, volume.index);
+  const record = { ...volume, isRetired: true };
+  state.put(record.owner, keys.volume(record.token), record);
+  beginRelease(state, record);
+}
+
+export function beginRelease(state: State, record: VolumeRecord): void {
+  const { token, agentId, role } = record;
+  const release = { record, absentSince: undefined };
+  state.releases.set(token, release);
+  state.releasesByAgent.add(agentId, release);
+  state.deadlines.set(`release:${token}`, state.now + RELEASE_TIMEOUT_MS);
+  needRole(state, role);
+  // The tracker suppresses offers while no task waits. This one keeps them coming, and accepts none.
+  state.tracker.add({ key: token, owner: record.owner, resources: [], role, agentId, placement: () => false, build: () => ({}) });
+}
+
+/** Uses the offer to release what kept and retired volumes no longer need. Returns false if it has nothing of that. */
+export function releaseOffered(state: State, offer: Offer): boolean {
+  const operations = [];
+  for (const release of state.releasesByAgent.get(offer.agentId?.value ?? "")) {
+    const { record } = release;
+    if (record.role !== offer.allocationInfo?.role || isStillInUse(state, record)) continue;
+    const needed = releaseOperations(record, offer);
+    operations.push(...needed);
+    release.absentSince = needed.length > 0 ? undefined : (release.absentSince ?? state.now);
+    if (release.absentSince === undefined) continue;
+    const isDone = record.isRetired === true ? state.now - release.absentSince >= ABSENCE_MS : offeredVolumes(record, offer) !== undefined;
+    if (isDone) endRelease(state, record.token);
+  }
+  if (operations.length > 0) state.calls.push({ type: "accept", offerId: offer.id?.value ?? "", operations, refuseSeconds: 1 });
+  return operations.length > 0;
+}
+
+/** An instance that was wiped or removed uses its volumes until its grace period is over. */
+function isStillInUse({ instancesByAgent }: State, { agentId, serviceId, index }: VolumeRecord): boolean {
+  const instances = instancesByAgent.get(agentId).values();
+  return instances.some(({ record }) => record.serviceId === serviceId && record.index === index && record.stopReason !== undefined);
+}
+
+export function endRelease(state: State, token: string): void {
+  const release = state.releases.get(token);
+  if (release === undefined) return;
+  state.releases.delete(token);
+  state.releasesByAgent.delete(release.record.agentId, release);
+  state.deadlines.clear(`release:${token}`);
+  state.tracker.remove(token);
+  if (release.record.isRetired === true) state.delete(keys.volume(token));
+}
