@@ -74,8 +74,10 @@ test("removing everything frees all capacity and service ports, and leaves nothi
     cluster.run(90_000);
   }
   const state = cluster.command((all) => all);
-  for (const [name, index] of Object.entries(state)) if (index instanceof Map) t.is(index.size, 0, name);
-  for (const name of ["instancesByAgent", "volumesByAgent", "releasesByAgent"]) t.is(state[name].get("agent0").size, 0, name);
+  for (const part of [state, state.instances, state.rollouts, state.volumes]) {
+    for (const [name, index] of Object.entries(part)) if (index instanceof Map) t.is(index.size, 0, name);
+  }
+  for (const index of [state.instances.byAgent, state.volumes.byAgent, state.volumes.releasesByAgent]) t.is(index.get("agent0").size, 0);
   t.deepEqual([state.deadlines.next(), state.tracker.size, cluster.store.size], [undefined, 0, 0]);
   t.deepEqual([cluster.machine.queries.group("/shop"), cluster.machine.queries.removals("/shop/db")], [undefined, []]);
 });

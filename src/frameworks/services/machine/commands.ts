@@ -5,15 +5,16 @@ import { ROOT } from "../definitions/ids.ts";
 import { limits } from "../definitions/limits.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, ServiceChange } from "../views.ts";
 import { change } from "./changes/commit.ts";
+import type { Edit } from "./changes/proposal.ts";
+import type { Instance } from "./instances/instance-state.ts";
+import { forgetInstance, stopInstance } from "./instances/instances.ts";
+import type { VersionRecord } from "./records.ts";
 import { dependenciesOf, leaveDeployment } from "./rollout/deployments.ts";
+import { isStopped, needsStep } from "./rollout/rollout-view.ts";
+import { currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "./state.ts";
 import { recordEvent } from "./views/history.ts";
 import { instanceView } from "./views/instance-view.ts";
-import { forgetInstance, stopInstance } from "./instances/instances.ts";
-import type { Edit } from "./changes/proposal.ts";
-import type { VersionRecord } from "./records.ts";
 import { removalKeyOf } from "./volumes/removals.ts";
-import { isStopped, needsStep } from "./rollout/rollout-view.ts";
-import { currentVersion, type Instance, isDeploying, isRemoving, type Service, type State, updateService } from "./state.ts";
 import { retireVolume } from "./volumes/volumes.ts";
 
 export function scale(state: State, id: string, instances: number, options: ChangeOptions): ChangeResult {
@@ -70,7 +71,7 @@ export function endDeployment(state: State, deploymentId: string, { dryRun, auth
       remedy: "Cancel the deployment without force, which rolls it back, or apply a corrected definition.",
     });
   }
-  const { version } = state.deployments.get(deploymentId)!;
+  const { version } = state.rollouts.deployments.get(deploymentId)!;
   const changes = services.map((service): ServiceChange => {
     const { app } = currentVersion(service);
     return { id: app.id, action: "update", owner: service.record.owner, before: app, after: app, differences: [] };
@@ -134,7 +135,7 @@ export function removalOf(state: State, subtree: Iterable<string>): { edits: Edi
 
 /** Without the services that a later deployment has taken over. */
 function servicesOf(state: State, deploymentId: string): Service[] {
-  const deployment = state.deployments.get(deploymentId);
+  const deployment = state.rollouts.deployments.get(deploymentId);
   if (deployment === undefined) throw notFound("deployment", deploymentId);
   return [...deployment.parts.keys()].flatMap((id) => state.services.get(id) ?? []).filter(({ record }) => record.deployment?.id === deploymentId);
 }
@@ -159,7 +160,7 @@ function storedVersion({ versions, record }: Service, version: string): VersionR
 
 function instancesOf(state: State, taskIds: readonly string[]): Instance[] {
   return [...new Set(taskIds)].map((taskId) => {
-    const instance = state.instances.get(taskId);
+    const instance = state.instances.byTaskId.get(taskId);
     if (instance === undefined) throw notFound("instance", taskId);
     return instance;
   });

@@ -3,10 +3,11 @@ import { type LaunchOrigin, MesarchError } from "../../../sdk/index.ts";
 import { earliestOrigin } from "../../common/tracking.ts";
 import type { Failure } from "../views.ts";
 import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./changes/catalog.ts";
-import { awaitDependencies, joinDeployment } from "./rollout/deployments.ts";
+import { rememberSecret } from "./changes/secrets.ts";
+import { readVersion } from "./changes/stored-versions.ts";
 import { rememberSlot } from "./every-host/slots.ts";
-import { loadHistory } from "./views/history.ts";
 import { addInstance, reviewInstance } from "./instances/instances.ts";
+import { parseTaskId, predatesRestore } from "./instances/task-ids.ts";
 import type {
   AcmeRecord,
   CertificateRecord,
@@ -21,16 +22,15 @@ import type {
   VersionRecord,
   VolumeRecord,
 } from "./records.ts";
+import { awaitDependencies, joinDeployment } from "./rollout/deployments.ts";
 import { adoptStep } from "./rollout/release-steps.ts";
-import { addRemoval, purgeRemoval, transferVolumes } from "./volumes/removals.ts";
 import { indexesRunning } from "./rollout/rollout-rules.ts";
 import { rememberCertificate } from "./routing/acme-orders.ts";
 import { indexRoutes } from "./routing/claims.ts";
 import { beginDrain } from "./routing/ingresses.ts";
-import { rememberSecret } from "./changes/secrets.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
-import { readVersion } from "./changes/stored-versions.ts";
-import { parseTaskId, predatesRestore } from "./instances/task-ids.ts";
+import { loadHistory } from "./views/history.ts";
+import { addRemoval, purgeRemoval, transferVolumes } from "./volumes/removals.ts";
 import { attachVolume, beginRelease } from "./volumes/volumes.ts";
 
 const utf8 = new TextDecoder();
@@ -82,8 +82,8 @@ const loaders = {
   },
   "silent/": (state, value): Loaded => {
     const record = parse<SilenceRecord>(value);
-    state.hosts.adopt(record.agentId, record.state);
-    state.storedHosts.add(record.agentId);
+    state.instances.silentHosts.adopt(record.agentId, record.state);
+    state.instances.storedHosts.add(record.agentId);
     return "";
   },
   "instance/": (state, value): Loaded => {
@@ -91,10 +91,10 @@ const loaders = {
     const service = state.services.get(record.serviceId);
     if (service?.versions.has(record.runVersion) !== true) return undefined;
     const instance = addInstance(state, service, record);
-    state.unconfirmed.add(instance);
+    state.instances.unconfirmed.add(instance);
     const { taskId, launch, startedAt, stopReason, isDisplaced } = record;
     state.tracker.adopt(taskId, { taskId, agentId: launch!.agentId, origin: originOf(state, record), hasStarted: startedAt !== undefined });
-    if (isDisplaced === true) state.vacatedAgents.add(launch!.agentId);
+    if (isDisplaced === true) state.placement.vacatedAgents.add(launch!.agentId);
     if (stopReason !== undefined) instance.killAt = state.now + state.settings.deregistrationMs;
     reviewInstance(state, instance);
     if (stopReason !== undefined) beginDrain(state, instance);
@@ -106,7 +106,7 @@ const loaders = {
     // A backup may lack the confirmation of a volume that has data by now.
     const record = { ...stored, isConfirmed: stored.isConfirmed || predatesRestore(state, stored.token) };
     const service = state.services.get(record.serviceId);
-    const removal = state.removals.get(record.serviceId);
+    const removal = state.volumes.removals.get(record.serviceId);
     if (removal !== undefined) attachVolume(state, removal, record);
     if (removal !== undefined || record.isRetired === true) beginRelease(state, record);
     // A launch is sent only after its instance is stored, so without one the volume was never created.
@@ -148,14 +148,14 @@ export function loadEntry(state: State, key: string, value: Uint8Array): void {
 
 /** Drops the deployments whose services are all done, and finishes the changes that were stored in part. */
 export function finishLoading(state: State): void {
-  for (const { id, pending } of state.deployments.values()) if (pending === 0) state.deployments.delete(id);
+  for (const { id, pending } of state.rollouts.deployments.values()) if (pending === 0) state.rollouts.deployments.delete(id);
   for (const service of state.services.values()) {
     if (isDeploying(service)) completeRules(service);
     awaitDependencies(state, service);
     adoptStep(state, service);
     transferVolumes(state, service);
   }
-  for (const removal of state.removals.values()) if (removal.volumes.size === 0) purgeRemoval(state, removal);
+  for (const removal of state.volumes.removals.values()) if (removal.volumes.size === 0) purgeRemoval(state, removal);
 }
 
 /** Release e87e5cc9 did not record which instances ran when a rollout began. */

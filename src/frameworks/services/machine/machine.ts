@@ -3,7 +3,15 @@ import type { PipelineChange, SchedulerEvent, TrackerCall } from "../../../sdk/i
 import type { Call } from "../../common/machine-runner.ts";
 import { drainTracker } from "../../common/tracking.ts";
 import type { ServicesEvent } from "../views.ts";
-import { converge } from "./rollout/converge.ts";
+import { fillOfferedHost } from "./every-host/launches.ts";
+import { receiveAgents, selectHosts } from "./every-host/selection.ts";
+import { reviewInstance } from "./instances/instances.ts";
+import { expireOneOff } from "./instances/one-offs.ts";
+import { killOrphans } from "./instances/orphans.ts";
+import { replaceBatch } from "./instances/replacements.ts";
+import { declineIfSilent, followHosts, reviewHosts } from "./instances/silent-hosts.ts";
+import { applyTaskChange } from "./instances/task-changes.ts";
+import { finishLoading, loadEntry } from "./load.ts";
 import {
   answerInverseOffers,
   awaitRenewals,
@@ -13,21 +21,13 @@ import {
   rescindInverseOffer,
   reviewAgent,
 } from "./placement/draining.ts";
-import { fillOfferedHost } from "./every-host/launches.ts";
-import { receiveAgents, selectHosts } from "./every-host/selection.ts";
-import { reviewHealth, scheduleReview } from "./views/health-review.ts";
-import { reviewInstance } from "./instances/instances.ts";
-import { finishLoading, loadEntry } from "./load.ts";
-import { expireOneOff } from "./instances/one-offs.ts";
-import { killOrphans } from "./instances/orphans.ts";
-import { Queries } from "./views/queries.ts";
-import { purgeRemoval } from "./volumes/removals.ts";
-import { replaceBatch } from "./instances/replacements.ts";
+import { converge } from "./rollout/converge.ts";
 import { pruneCertificates } from "./routing/acme-orders.ts";
 import type { Settings } from "./settings.ts";
-import { declineIfSilent, followHosts, reviewHosts } from "./instances/silent-hosts.ts";
 import { type DeadlineKey, State } from "./state.ts";
-import { applyTaskChange } from "./instances/task-changes.ts";
+import { reviewHealth, scheduleReview } from "./views/health-review.ts";
+import { Queries } from "./views/queries.ts";
+import { purgeRemoval } from "./volumes/removals.ts";
 import { isProbeAnswer, probeAgent, probeWhileWaiting, receiveProbeAnswer } from "./volumes/volume-agents.ts";
 import { prepareVolumes } from "./volumes/volume-waits.ts";
 import { endRelease, releaseOffered } from "./volumes/volumes.ts";
@@ -47,13 +47,13 @@ export interface Output {
 const INSTANCES_PER_TAKE = 100;
 
 const deadlineHandlers: Readonly<Record<DeadlineKey extends `${infer Kind}:${string}` ? Kind : never, (state: State, id: string) => void>> = {
-  instance: (state, taskId) => reviewInstance(state, state.instances.get(taskId)!),
+  instance: (state, taskId) => reviewInstance(state, state.instances.byTaskId.get(taskId)!),
   service: (state, id) => void state.dirty.add(state.services.get(id)!),
   vacate: reviewAgent,
   stay: forgetAgent,
   orphans: killOrphans,
   release: endRelease,
-  removal: (state, key) => purgeRemoval(state, state.removals.get(key)!),
+  removal: (state, key) => purgeRemoval(state, state.volumes.removals.get(key)!),
   probe: probeWhileWaiting,
   replacements: replaceBatch,
   selection: selectHosts,
@@ -83,7 +83,7 @@ export class ServicesMachine {
 
   /** Whether the state of every loaded instance is known. */
   get isReconciled(): boolean {
-    return this.#state.unconfirmed.size === 0;
+    return this.#state.instances.unconfirmed.size === 0;
   }
 
   set isStoreFull(isFull: boolean) {
@@ -100,7 +100,7 @@ export class ServicesMachine {
     const state = this.#state;
     state.now = now;
     followHosts(state, event);
-    if (event.type === "subscribed") state.region = event.region;
+    if (event.type === "subscribed") state.placement.region = event.region;
     if (event.type === "subscribed") state.subscribedAt = now;
     if (event.type === "disconnected") state.subscribedAt = undefined;
     if (event.type === "subscribed") awaitRenewals(state);
@@ -149,8 +149,8 @@ export class ServicesMachine {
     reviewHealth(state, this.queries);
     pruneCertificates(state);
     if (this.isReconciled) state.routing.servingSince ??= now;
-    const hasWork = state.dirty.size > 0 || state.changedHosts.size > 0;
-    const dueTimes = [state.deadlines.next(), state.reviews.next(), state.hosts.expiresAt, this.#trackerWakeAt];
+    const hasWork = state.dirty.size > 0 || state.instances.changedHosts.size > 0;
+    const dueTimes = [state.deadlines.next(), state.reviews.next(), state.instances.silentHosts.expiresAt, this.#trackerWakeAt];
     const wakeAt = hasWork ? now : Math.min(...dueTimes.filter((time) => time !== undefined));
     const output = {
       writes: state.writes,

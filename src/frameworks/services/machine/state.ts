@@ -1,38 +1,18 @@
-/** The state of the services machine, and the output that its handlers collect. */
+/** The state of the services machine, and the output that its handlers collect. Each folder defines its own part. */
 import type { HealthState } from "../../../core/model/workload-health.ts";
-import { Deadlines, type PipelineChange, type Placement, type Silence, SilentHosts, TaskTracker, type TaskStatus } from "../../../sdk/index.ts";
-import { ConstraintChecker } from "../../common/constraints.ts";
+import { Deadlines, type PipelineChange, type Placement, TaskTracker } from "../../../sdk/index.ts";
 import type { Call } from "../../common/machine-runner.ts";
-import { Roles } from "../../common/roles.ts";
-import type { App } from "../definitions/app.ts";
-import type { Diagnosis } from "../launch/diagnosis.ts";
-import type { Failure, HistoryEvent, InstanceView, OneOffView, ServicesEvent } from "../views.ts";
+import type { Failure, HistoryEvent, ServicesEvent } from "../views.ts";
 import { Roster } from "./every-host/roster.ts";
-import { Counter, IdTree, MultiMap } from "./indexes.ts";
-import { InverseOffers } from "./placement/inverse-offers.ts";
-import {
-  type GroupRecord,
-  type InstanceRecord,
-  keys,
-  type RemovalRecord,
-  type ServiceRecord,
-  type VersionRecord,
-  type VolumeRecord,
-} from "./records.ts";
-import { ReplacementQueue } from "./instances/replacement-queue.ts";
+import { Counter, IdTree } from "./indexes.ts";
+import { type Instance, InstanceState } from "./instances/instance-state.ts";
+import { PlacementState } from "./placement/placement-state.ts";
+import { type GroupRecord, type InstanceRecord, keys, type ServiceRecord, type VersionRecord } from "./records.ts";
+import { RolloutState } from "./rollout/rollout-state.ts";
 import { RoutingState } from "./routing/routing-state.ts";
 import type { Settings } from "./settings.ts";
 import { Usage } from "./usage.ts";
-
-export interface VolumeHolder {
-  /** By index, without the retired ones. */
-  readonly volumes: Map<number, VolumeRecord>;
-}
-
-export interface Removal extends VolumeHolder {
-  readonly key: string;
-  readonly record: RemovalRecord;
-}
+import { type VolumeHolder, VolumeState } from "./volumes/volume-state.ts";
 
 export interface Service extends VolumeHolder {
   record: ServiceRecord;
@@ -87,93 +67,6 @@ export interface Backoff {
   readonly until: number;
 }
 
-export interface Instance {
-  record: InstanceRecord;
-  readonly service: Service;
-  /** The definition that it runs. */
-  readonly app: App;
-  phase: InstanceView["phase"];
-  status: Pick<TaskStatus, "state" | "message"> | undefined;
-  addresses: readonly string[];
-  /** The latest results of the task's `health_check` and `check`. */
-  isHealthy: boolean | undefined;
-  isCheckPassed: boolean | undefined;
-  /** When a secondary health check began to fail after it had passed. */
-  checkFailingSince: number | undefined;
-  /** How often in a row the primary health check has failed, as far as this term has seen. */
-  healthFailures: number;
-  /** The result of its last failure. */
-  healthMessage?: string | undefined;
-  diagnosis?: Diagnosis | undefined;
-  /** A health check has reached its limit of failures. */
-  needsRestart: boolean;
-  /** By its last status, it could serve clients. */
-  isPassing: boolean;
-  /** It is passing, and its host is not silent. For discovery, see listing.ts. */
-  isReady: boolean;
-  /** The results of listing.ts that events have last reported. */
-  readonly published: { isListed: boolean; appearsUnreachable: boolean };
-  /** When `isReady` last changed, or when this term learned of the instance. */
-  readinessSince: number;
-  wasReady: boolean;
-  /** It is ready, and meets the rules of the rollout. */
-  isAvailable: boolean;
-  unreachableSince: number | undefined;
-  /** Set while its host is silent or its agent overdue, until it is unreachable. */
-  silence: Silence | undefined;
-  /** When it last stopped being silent or lost, or 0. If it is replaced, a takeover sets this too. */
-  returnedAt: number;
-  /** It has been unreachable or silent for so long that it is replaced. */
-  isLost: boolean;
-  /** When it is killed, if it is being stopped and has not been killed yet. */
-  killAt: number | undefined;
-  /** The revision of the routing table that no longer lists it, and until when its kill waits for the ingresses. */
-  drain?: { readonly revision: number; readonly until: number };
-  volumeWait?: VolumeWait;
-  /** With `everyHost`: the agent for which this term created it. */
-  pinnedTo?: string | undefined;
-}
-
-/** A command of `mesarch service run`. */
-export interface OneOff {
-  readonly service: Service;
-  /** Undefined if an earlier term launched it. */
-  readonly role?: string;
-  result?: OneOffView;
-}
-
-export interface Deployment {
-  readonly id: string;
-  readonly version: string;
-  readonly parts: Map<
-    string,
-    { id: string; owner: ServiceRecord["owner"]; action: NonNullable<ServiceRecord["deployment"]>["action"]; isDone: boolean }
-  >;
-  pending: number;
-  isSuperseded: boolean;
-  /** This term has emitted the event `failed`. */
-  hasFailed?: boolean;
-}
-
-/** The known state of the volumes that a waiting instance needs. */
-export interface VolumeWait {
-  /** The masters' latest answer about the agent. */
-  agent?: "unreachable" | "unknown" | undefined;
-  /** Since when the offers of the agent have lacked a volume. */
-  absentSince?: number | undefined;
-  /** Until when the instance waits for room to grow its volumes, and for the ports that it had. */
-  waitsUntil?: number;
-  /** When offer operations may be sent again. */
-  retryAt?: number;
-}
-
-/** A volume whose resources are being released: all if it is retired, and all but the disks if it is kept. */
-export interface Release {
-  readonly record: VolumeRecord;
-  /** Since when the offers of its agent have not had it. */
-  absentSince: number | undefined;
-}
-
 export type DeadlineKey =
   `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphans" | "replacements" | "selection" | "oneOff"}:${string}`;
 
@@ -185,63 +78,28 @@ export class State {
   now: number = 0;
   /** New instances wait while this is set. */
   isStoreFull: boolean = false;
-  /** The region of the masters. */
-  region: string | undefined;
   /** Undefined while the framework is disconnected. */
   subscribedAt: number | undefined;
   readonly tracker = new TaskTracker({ orphans: "report" });
-  readonly constraints: ConstraintChecker = new ConstraintChecker();
   readonly deadlines = new Deadlines<DeadlineKey>();
-  /** By service id; see health-review.ts. */
+  /** By service id; see views/health-review.ts. */
   readonly reviews = new Deadlines<string>();
 
   readonly services = new Map<string, Service>();
   readonly groups = new Map<string, GroupRecord>();
   /** By principal and name. */
   readonly secrets = new Map<string, Map<string, Uint8Array>>();
-  readonly instances = new Map<string, Instance>();
-  /** The loaded instances whose tasks have not been reconciled yet. */
-  readonly unconfirmed = new Set<Instance>();
-  readonly deployments = new Map<string, Deployment>();
-  /** By token. */
-  readonly releases = new Map<string, Release>();
-  /** By key. */
-  readonly removals = new Map<string, Removal>();
-
-  /** Task ids by service id; see orphans.ts. */
-  readonly orphans = new MultiMap<string, string>();
-  readonly orphanSteps = new MultiMap<string, string>();
-
   readonly tree = new IdTree();
   readonly usage = new Usage();
   readonly servicePorts = new Counter<number>();
-  readonly instancesByAgent = new MultiMap<string, Instance>();
-  readonly releasesByAgent = new MultiMap<string, Release>();
-  readonly removalsById = new MultiMap<string, Removal>();
-  /** The volumes of services and removals. */
-  readonly volumesByAgent = new MultiMap<string, VolumeRecord>();
-  /** The instances that wait for their volumes, and some that no longer do; see `waitingOn`. */
-  readonly waitingByAgent = new MultiMap<string, Instance>();
-  /** For each service or group: how many services at or below it are being deployed. */
-  readonly deploying = new Counter<string>();
-  /** How many of those have failed, and how many have also stopped. */
-  readonly failedRollouts = new Counter<string>();
-  readonly stoppedRollouts = new Counter<string>();
-  /** For each service or group: the services to look at when its deployments have ended. */
-  readonly dependents = new Map<string, Set<string>>();
-  readonly inverseOffers = new InverseOffers();
-  readonly vacatedAgents = new Set<string>();
-  readonly hosts: SilentHosts = new SilentHosts();
-  /** The agents whose entry in `hosts` has not been applied to their instances yet. */
-  readonly changedHosts = new Set<string>();
-  /** The agents that have a `SilenceRecord`. */
-  readonly storedHosts = new Set<string>();
-  readonly replacements: ReplacementQueue = new ReplacementQueue();
+
+  readonly instances: InstanceState = new InstanceState();
+  readonly rollouts: RolloutState = new RolloutState();
+  readonly volumes: VolumeState = new VolumeState();
+  readonly placement: PlacementState = new PlacementState();
   readonly roster: Roster = new Roster();
-  /** By task id. */
-  readonly oneOffs = new Map<string, OneOff>();
-  readonly roles: Roles = new Roles();
   readonly routing: RoutingState = new RoutingState();
+
   /** The services whose instances must be compared with their definitions. */
   readonly dirty = new Set<Service>();
   /** The time in the newest version. */

@@ -5,9 +5,9 @@ import { ancestorsOf, ROOT } from "../../definitions/ids.ts";
 import type { Definitions, GroupUpdate } from "../../definitions/read-definitions.ts";
 import type { ChangeOptions, ChangeResult } from "../../views.ts";
 import { removalOf } from "../commands.ts";
+import { currentVersion, type State } from "../state.ts";
 import { change } from "./commit.ts";
 import type { Edit } from "./proposal.ts";
-import { currentVersion, type State } from "../state.ts";
 
 export interface ApplyOptions extends ChangeOptions {
   /** The owner of the services and groups that are new. Existing ones keep theirs. */

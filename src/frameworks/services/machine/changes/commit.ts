@@ -2,24 +2,24 @@
 import type { Owner } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
 import type { Action, ChangeOptions, ChangeResult, ServiceChange } from "../../views.ts";
-import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
-import { summarizeChange } from "./change-summary.ts";
-import { awaitDependencies, emitDeployment, joinDeployment, leaveDeployment } from "../rollout/deployments.ts";
-import { recordEvent } from "../views/history.ts";
 import { forgetInstance, reviewInstance, stopInstance } from "../instances/instances.ts";
-import { renewOwner } from "./owners.ts";
-import { onlyScalesDown, type Proposed, propose, type Request } from "./proposal.ts";
 import { type DeploymentPart, keys } from "../records.ts";
-import { transferVolumes } from "../volumes/removals.ts";
+import { awaitDependencies, emitDeployment, joinDeployment, leaveDeployment } from "../rollout/deployments.ts";
 import { attemptFor, pendingStepsAfter } from "../rollout/rollout-attempts.ts";
 import { stopAbandonedDependents } from "../rollout/rollout-failures.ts";
 import { isHalted, rulesFor } from "../rollout/rollout-rules.ts";
-import { indexRoutes } from "../routing/claims.ts";
-import { indexesFor } from "./scaling.ts";
-import { currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
 import { dropWaitingStep } from "../rollout/step-launches.ts";
-import { writeVersion } from "./stored-versions.ts";
+import { indexRoutes } from "../routing/claims.ts";
+import { currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
 import { Usage } from "../usage.ts";
+import { recordEvent } from "../views/history.ts";
+import { transferVolumes } from "../volumes/removals.ts";
+import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
+import { summarizeChange } from "./change-summary.ts";
+import { renewOwner } from "./owners.ts";
+import { onlyScalesDown, type Proposed, propose, type Request } from "./proposal.ts";
+import { indexesFor } from "./scaling.ts";
+import { writeVersion } from "./stored-versions.ts";
 
 /** Throws before it changes anything. */
 export function change(state: State, request: Request, options: ChangeOptions): ChangeResult {
@@ -41,7 +41,7 @@ export function change(state: State, request: Request, options: ChangeOptions): 
   for (const proposed of proposal.changes.filter(({ action }) => action !== "none")) {
     recordEvent(state, state.services.get(proposed.id)!, { kind: "rollout", message: summarizeChange(proposed), author: options.author });
   }
-  const deployment = state.deployments.get(deploymentId);
+  const deployment = state.rollouts.deployments.get(deploymentId);
   if (deployment === undefined) return { ...result, ...unchanged(state, result, deploymentId) };
   emitDeployment(state, deployment, "started");
   return { ...result, deploymentId };
@@ -76,7 +76,7 @@ function commit(
   const needsRollout = after !== undefined && runVersion !== service.record.proven[0];
   const wasBlocked = service.record.deployment?.phase === "blocked";
   const waits = needsRollout && (action === "start" || action === "restart" || wasBlocked);
-  const restored = state.removals.get(edit.restores ?? "")?.record.indexes;
+  const restored = state.volumes.removals.get(edit.restores ?? "")?.record.indexes;
   const indexes = after === undefined ? [] : (restored ?? indexesFor(existing, after, edit.dropped));
   const rules = existing && after && rulesFor(state, existing, { app: after, runVersion, indexes, isRollback: edit.isRollback === true });
   const pendingSteps = pendingStepsAfter(service, proposed);

@@ -3,8 +3,8 @@ import { MesarchError } from "../../../../sdk/index.ts";
 import { searchDomain } from "../../../common/search-domain.ts";
 import type { AccessRequest, ServiceAccess } from "../../../common/service-access.ts";
 import { tenantOf } from "../../launch/tenant.ts";
-import { readSecret } from "./secrets.ts";
 import type { State } from "../state.ts";
+import { readSecret } from "./secrets.ts";
 
 const MAX_TOTAL_BYTES = 256 * 1024;
 /** The search for one of the owner's services in a group ends after this many ids. */

@@ -6,17 +6,17 @@ import { ancestorsOf } from "../../definitions/ids.ts";
 import { checkLaunchable } from "../../launch/launchable.ts";
 import { stepAppOf } from "../../launch/release-step.ts";
 import type { ChangeOptions, ChangeResult, RolloutFailure, ServiceChange } from "../../views.ts";
-import { groupBytes, storedBytes } from "./catalog.ts";
-import { dependenciesAfter, dependencyOrder, type Overlay } from "./dependency-order.ts";
-import { checkRoles } from "./owners.ts";
 import { isHalted } from "../rollout/rollout-rules.ts";
 import { isStopped } from "../rollout/rollout-view.ts";
 import { RouteAdmission, withServicePorts } from "../routing/admission.ts";
+import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
+import { Usage } from "../usage.ts";
+import { checkStorageChange, keptVolumeWarnings, volumesOf } from "../volumes/storage-changes.ts";
+import { groupBytes, storedBytes } from "./catalog.ts";
+import { dependenciesAfter, dependencyOrder, type Overlay } from "./dependency-order.ts";
+import { checkRoles } from "./owners.ts";
 import { readSecret } from "./secrets.ts";
 import { servicePortAssigner } from "./service-ports.ts";
-import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
-import { checkStorageChange, keptVolumeWarnings, volumesOf } from "../volumes/storage-changes.ts";
-import { Usage } from "../usage.ts";
 
 /** The change that a command requests for one service. */
 export interface Edit {

@@ -1,9 +1,10 @@
 /** Chooses the indexes that a service keeps or gets when it is scaled. */
 import { type App, isStateful } from "../../definitions/app.ts";
 import { Counter } from "../indexes.ts";
-import type { Location } from "../records.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { groupingOf, zoneAt } from "../placement/spread.ts";
-import type { Instance, Service } from "../state.ts";
+import type { Location } from "../records.ts";
+import type { Service } from "../state.ts";
 
 /** New indexes are the lowest free ones, so a stateful service returns to its volumes. `dropped` are given up first. */
 export function indexesFor(service: Service | undefined, app: App, dropped: readonly number[] = []): number[] {

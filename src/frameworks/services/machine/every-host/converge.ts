@@ -5,10 +5,11 @@
  * available. For example, 30 hosts have a batch of 3. If the new version crashes or does not fit, those 3 never leave the batch, and
  * the other 27 keep the old version. A host that was already full, silent or draining never enters it, so it holds nothing up.
  */
+import type { Instance } from "../instances/instance-state.ts";
 import { forgetInstance, stopInstance } from "../instances/instances.ts";
 import { isStopped } from "../rollout/rollout-view.ts";
 import { capacityOf } from "../rollout/rollout.ts";
-import { currentVersion, type Instance, isDeploying, type Service, type State } from "../state.ts";
+import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
 import { fillSlot } from "./launches.ts";
 import type { Coverage, Slot } from "./roster.ts";
 import { reviewCoverage } from "./selection.ts";
@@ -57,7 +58,7 @@ function assignInstances(state: State, { service, slots }: Coverage): { bySlot: 
       continue;
     }
     // An instance from before the service had `everyHost` lacks the label, so its agent is never reported as emptied.
-    const mustLeave = instance.app.everyHost === true ? agentState === "emptied" : state.vacatedAgents.has(agentId);
+    const mustLeave = instance.app.everyHost === true ? agentState === "emptied" : state.placement.vacatedAgents.has(agentId);
     if (mustLeave && isWanted(instance)) stopInstance(state, instance, "drained");
     // A host has several instances only if the service did not have `everyHost` before.
     if (slot === undefined) leftOver.push(instance);

@@ -1,7 +1,8 @@
 /** The agents that the masters have reported (10.12), and the hosts of each service that has `everyHost`. */
 import type { AgentReport } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
-import type { Instance, Service } from "../state.ts";
+import type { Instance } from "../instances/instance-state.ts";
+import type { Service } from "../state.ts";
 
 export interface ListedAgent extends AgentReport {
   /** Rises with each report. */

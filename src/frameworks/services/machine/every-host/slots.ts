@@ -1,7 +1,8 @@
 /** Adds, stores and removes the slots of a service that runs on every host. */
 import { limits } from "../../definitions/limits.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { type HostRecord, keys } from "../records.ts";
-import { backoffKey, type Instance, type State } from "../state.ts";
+import { backoffKey, type State } from "../state.ts";
 import { Usage } from "../usage.ts";
 import type { Coverage, Slot } from "./roster.ts";
 
@@ -50,7 +51,7 @@ export function setSlotVersion(state: State, { service }: Coverage, slot: Slot, 
 }
 
 export function launchedOn(state: State, { service }: Coverage, agentId: string): Instance | undefined {
-  return state.instancesByAgent
+  return state.instances.byAgent
     .get(agentId)
     .values()
     .find((instance) => instance.service === service);

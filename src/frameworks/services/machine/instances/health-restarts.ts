@@ -5,8 +5,8 @@
  * For example, the database of four instances is down. One is restarted, and its replacement fails too. The other three keep running,
  * and are ready again when the database is. If instead all four hang, each replacement that becomes ready lets the next one go.
  */
-import { stopInstance } from "./instances.ts";
 import type { Service, State } from "../state.ts";
+import { stopInstance } from "./instances.ts";
 
 /** The share of a service's instances that may be restarting at one time. */
 const RESTARTING_SHARE = 0.25;

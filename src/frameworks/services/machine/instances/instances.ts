@@ -3,16 +3,17 @@ import { TaskState } from "../../../../sdk/index.ts";
 import { isStateful } from "../../definitions/app.ts";
 import { healthChecksOf } from "../../launch/checks.ts";
 import type { InstanceChange, StopReason } from "../../views.ts";
-import { recordInstanceEvent } from "../views/history.ts";
-import { healthOf, instanceView } from "../views/instance-view.ts";
-import { appearsUnreachable, isListed } from "./listing.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { type InstanceRecord, keys } from "../records.ts";
 import { availableAt } from "../rollout/rollout-rules.ts";
 import { backendsChanged } from "../routing/claims.ts";
 import { beginDrain, isDraining } from "../routing/ingresses.ts";
-import { currentVersion, type Instance, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
+import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
+import { recordInstanceEvent } from "../views/history.ts";
+import { healthOf, instanceView } from "../views/instance-view.ts";
 import { confirmVolume, retireVolume } from "../volumes/volumes.ts";
+import type { Instance } from "./instance-state.ts";
+import { appearsUnreachable, isListed } from "./listing.ts";
 
 const DRAIN_CHECK_MS = 250;
 /** With `everyHost`, an instance continues if its unreachable host returns within this time. */
@@ -44,8 +45,8 @@ export function addInstance(state: State, service: Service, record: InstanceReco
     killAt: undefined,
   };
   service.instances.set(record.taskId, instance);
-  state.instances.set(record.taskId, instance);
-  if (record.launch !== undefined) state.instancesByAgent.add(record.launch.agentId, instance);
+  state.instances.byTaskId.set(record.taskId, instance);
+  if (record.launch !== undefined) state.instances.byAgent.add(record.launch.agentId, instance);
   return instance;
 }
 
@@ -59,8 +60,8 @@ export function forgetInstance(state: State, instance: Instance): void {
   setReady(state, instance, false);
   publishListing(state, instance);
   service.instances.delete(record.taskId);
-  state.instances.delete(record.taskId);
-  state.unconfirmed.delete(instance);
+  state.instances.byTaskId.delete(record.taskId);
+  state.instances.unconfirmed.delete(instance);
   state.deadlines.clear(`instance:${record.taskId}`);
   state.tracker.remove(record.taskId);
   state.dirty.add(service);
@@ -68,7 +69,7 @@ export function forgetInstance(state: State, instance: Instance): void {
   emitInstance(state, instance, "status");
   // The operations of this launch may not have been applied, so its volume cannot be waited for.
   if (service.volumes.get(record.index)?.isConfirmed === false) retireVolume(state, service, record.index);
-  state.instancesByAgent.delete(record.launch.agentId, instance);
+  state.instances.byAgent.delete(record.launch.agentId, instance);
   state.delete(keys.instance(record.taskId));
   uncountLocations(state, service);
 }
@@ -152,7 +153,7 @@ function recordLoss(state: State, instance: Instance): void {
 
 function updateSilence(state: State, instance: Instance): void {
   const { launch } = instance.record;
-  const silence = launch === undefined || instance.phase === "unreachable" ? undefined : state.hosts.get(launch.agentId);
+  const silence = launch === undefined || instance.phase === "unreachable" ? undefined : state.instances.silentHosts.get(launch.agentId);
   if (silence === instance.silence) return;
   instance.silence = silence;
   if (silence === undefined) instance.returnedAt = state.now;

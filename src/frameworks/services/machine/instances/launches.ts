@@ -15,23 +15,24 @@ import { type App, isStateful, persistentVolumes, roleOf } from "../../definitio
 import { assignHostPorts, type Launch, wantedHostPorts } from "../../launch/launch.ts";
 import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
 import { searchDomainOf } from "../../launch/tenant.ts";
-import { chooseDisks } from "../volumes/disks.ts";
-import { isNeededOn } from "../placement/drain-capacity.ts";
-import { pinnedPlacementOf } from "../every-host/placement.ts";
-import { addInstance, emitInstance } from "./instances.ts";
-import { portKey, readPeer, withReservedPorts } from "../volumes/peers.ts";
-import { checkAvailability, countLocation, locationOf, placementOf } from "../placement/placement.ts";
-import type { Location, VolumeRecord } from "../records.ts";
-import { needsGrowth } from "../volumes/reservation-plan.ts";
-import { needRole } from "../placement/roles.ts";
 import { readSecret } from "../changes/secrets.ts";
+import { pinnedPlacementOf } from "../every-host/placement.ts";
+import { claimOf } from "../placement/claims.ts";
+import { isNeededOn } from "../placement/drain-capacity.ts";
+import { checkAvailability, countLocation, locationOf, placementOf } from "../placement/placement.ts";
+import { needRole } from "../placement/roles.ts";
 import { spreadOf } from "../placement/spread.ts";
-import { currentVersion, type Instance, type Service, type State, updateInstance } from "../state.ts";
-import { newTaskId } from "./task-ids.ts";
+import type { Location, VolumeRecord } from "../records.ts";
+import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
+import { chooseDisks } from "../volumes/disks.ts";
+import { portKey, readPeer, withReservedPorts } from "../volumes/peers.ts";
+import { needsGrowth } from "../volumes/reservation-plan.ts";
 import { awaitAgent } from "../volumes/volume-agents.ts";
 import { createOperations, reservedPorts, reservedScalar, volumeResources } from "../volumes/volume-resources.ts";
 import { saveVolume } from "../volumes/volumes.ts";
-import { claimOf } from "../placement/claims.ts";
+import type { Instance } from "./instance-state.ts";
+import { addInstance, emitInstance } from "./instances.ts";
+import { newTaskId } from "./task-ids.ts";
 
 /** Estimated microseconds to render one character of a template. */
 const TEMPLATE_COST = 0.1;
@@ -217,7 +218,7 @@ function place(state: State, instance: Instance, { offer, ports }: LaunchContext
   const launch = { ...location, hostPorts, stagedAt: state.now };
   const origin = { offerId: offer.id?.value ?? "", frameworkId: offer.frameworkId?.value ?? "" };
   updateInstance(state, instance, { launch, origin, ...(reservesOnly && { stopReason: "reserving" }) });
-  state.instancesByAgent.add(location.agentId, instance);
+  state.instances.byAgent.add(location.agentId, instance);
   emitInstance(state, instance, "status");
   return forOwner(task, owner);
 }

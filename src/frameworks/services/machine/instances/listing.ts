@@ -1,5 +1,5 @@
 /** Decides which instances discovery lists. */
-import type { Instance } from "../state.ts";
+import type { Instance } from "./instance-state.ts";
 
 /** Instances on silent hosts stay listed if the service has no others: clients may reach hosts that the masters do not. */
 export function isListed({ isReady, isPassing, service }: Instance): boolean {

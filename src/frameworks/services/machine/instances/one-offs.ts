@@ -10,12 +10,12 @@ import { assignHostPorts, wantedHostPorts } from "../../launch/launch.ts";
 import { oneOffTaskOf } from "../../launch/one-off.ts";
 import type { OneOffView } from "../../views.ts";
 import { claimOf } from "../placement/claims.ts";
-import { buildCostOf, launchContextOf, restricted } from "./launches.ts";
-import { readPeer } from "../volumes/peers.ts";
 import { locationOf, stepPlacementOf } from "../placement/placement.ts";
 import { needRole } from "../placement/roles.ts";
 import { servingVersion } from "../rollout/rollout-view.ts";
 import { isRemoving, type Service, type State } from "../state.ts";
+import { readPeer } from "../volumes/peers.ts";
+import { buildCostOf, launchContextOf, restricted } from "./launches.ts";
 import { newOneOffTaskId, parseOneOffTaskId } from "./task-ids.ts";
 
 export interface OneOffRequest {
@@ -38,7 +38,7 @@ export function startOneOff(state: State, { app, version, timeLimitSeconds }: On
   const { owner } = service.record;
   checkCount(state, owner.principal);
   const taskId = newOneOffTaskId(state, app.id);
-  state.oneOffs.set(taskId, { service, role: roleOf(app) });
+  state.instances.oneOffs.set(taskId, { service, role: roleOf(app) });
   needRole(state, roleOf(app));
   state.tracker.add({
     key: taskId,
@@ -69,7 +69,7 @@ export function startOneOff(state: State, { app, version, timeLimitSeconds }: On
 
 /** Returns the command's state, and extends its lease. */
 export function renewOneOff(state: State, taskId: string): OneOffView {
-  const oneOff = state.oneOffs.get(taskId);
+  const oneOff = state.instances.oneOffs.get(taskId);
   if (oneOff === undefined) throw new MesarchError("not_found", "there is no such command");
   state.deadlines.set(`oneOff:${taskId}`, state.now + LEASE_MS);
   if (oneOff.result !== undefined) return oneOff.result;
@@ -79,24 +79,24 @@ export function renewOneOff(state: State, taskId: string): OneOffView {
 }
 
 export function killOneOff(state: State, taskId: string): void {
-  if (state.oneOffs.has(taskId)) state.tracker.kill(taskId);
+  if (state.instances.oneOffs.has(taskId)) state.tracker.kill(taskId);
 }
 
 /** Call it when the service is removed, so that a later owner of its id finds none of them. */
 export function dropOneOffs(state: State, service: Service): void {
-  for (const [taskId, oneOff] of state.oneOffs) if (oneOff.service === service) drop(state, taskId);
+  for (const [taskId, oneOff] of state.instances.oneOffs) if (oneOff.service === service) drop(state, taskId);
 }
 
 /** The deadline `oneOff`. A command that was launched continues without its client. */
 export function expireOneOff(state: State, taskId: string): void {
-  if (state.oneOffs.get(taskId)!.result !== undefined || state.tracker.get(taskId)?.phase === "waiting") drop(state, taskId);
+  if (state.instances.oneOffs.get(taskId)!.result !== undefined || state.tracker.get(taskId)?.phase === "waiting") drop(state, taskId);
 }
 
 /** Returns whether the change was about a one-off command. */
 export function applyOneOffChange(state: State, change: TaskChange): boolean {
   if (change.type === "orphan") return adopt(state, change.status.taskId?.value ?? "");
   const { key: taskId, hostname: host } = change.task;
-  const oneOff = state.oneOffs.get(taskId);
+  const oneOff = state.instances.oneOffs.get(taskId);
   if (oneOff === undefined || change.type !== "ended") return oneOff !== undefined;
   const { status, error } = change;
   const message = error instanceof Error ? error.message : status && (status.message ?? taskStateName(status.state));
@@ -108,22 +108,22 @@ export function applyOneOffChange(state: State, change: TaskChange): boolean {
 function adopt(state: State, taskId: string): boolean {
   const serviceId = parseOneOffTaskId(taskId);
   if (serviceId === undefined) return false;
-  if (state.tracker.get(taskId) !== undefined || state.oneOffs.has(taskId)) return true;
+  if (state.tracker.get(taskId) !== undefined || state.instances.oneOffs.has(taskId)) return true;
   state.tracker.adopt(taskId, { taskId });
   const service = state.services.get(serviceId);
   // Without its service, as after a restore, it runs until its time limit.
-  if (service !== undefined) state.oneOffs.set(taskId, { service });
+  if (service !== undefined) state.instances.oneOffs.set(taskId, { service });
   return true;
 }
 
 /** The tracker kills its task, if that is alive. */
 function drop(state: State, taskId: string): void {
-  state.oneOffs.delete(taskId);
+  state.instances.oneOffs.delete(taskId);
   state.deadlines.clear(`oneOff:${taskId}`);
   state.tracker.remove(taskId);
 }
 
-function checkCount({ oneOffs }: State, principal: string): void {
+function checkCount({ instances: { oneOffs } }: State, principal: string): void {
   const owned = [...oneOffs.values()].filter(({ service }) => service.record.owner.principal === principal);
   if (owned.length < MAX_PER_OWNER && oneOffs.size < MAX_TOTAL) return;
   throw new MesarchError("exhausted", `one owner may have ${MAX_PER_OWNER} one-off commands at a time, and all owners ${MAX_TOTAL}`, {

@@ -14,20 +14,20 @@ export function addOrphan(state: State, taskId: string): void {
   state.tracker.adopt(taskId, { taskId });
   const { serviceId, uuid } = parseTaskId(taskId);
   if (!predatesRestore(state, uuid)) return state.tracker.remove(taskId);
-  state.orphans.add(serviceId, taskId);
+  state.instances.orphans.add(serviceId, taskId);
   const service = state.services.get(serviceId);
   if (service === undefined) state.abandoned.push(taskId);
   else state.dirty.add(service);
 }
 
 export function forgetOrphan(state: State, taskId: string): void {
-  state.orphans.delete(parseTaskId(taskId).serviceId, taskId);
+  state.instances.orphans.delete(parseTaskId(taskId).serviceId, taskId);
 }
 
 /** Kills the service's orphans when each of its indexes is ready. Those that hold its volumes or its place on a host go first. */
 export function replaceOrphans(state: State, service: Service): void {
   const { id, indexes } = service.record;
-  if (state.orphans.get(id).size === 0) return;
+  if (state.instances.orphans.get(id).size === 0) return;
   const ready = new Set(service.instances.values().flatMap(({ isReady, record }) => (isReady ? [record.index] : [])));
   if (isStateful(currentVersion(service).app) || runsOnEveryHost(service) || indexes.every((index) => ready.has(index))) killOrphans(state, id);
   else state.deadlines.setEarlier(`orphans:${id}`, state.now + REPLACEMENT_MS);
@@ -35,8 +35,8 @@ export function replaceOrphans(state: State, service: Service): void {
 
 export function killOrphans(state: State, serviceId: string): void {
   state.deadlines.clear(`orphans:${serviceId}`);
-  for (const taskId of state.orphans.get(serviceId)) {
-    state.orphans.delete(serviceId, taskId);
+  for (const taskId of state.instances.orphans.get(serviceId)) {
+    state.instances.orphans.delete(serviceId, taskId);
     state.tracker.remove(taskId);
   }
 }

@@ -1,4 +1,5 @@
-import type { Instance, Service } from "../state.ts";
+import type { Service } from "../state.ts";
+import type { Instance } from "./instance-state.ts";
 
 /** The instances on silent hosts that are due for a replacement. Owners take turns (round robin), and so do the services of each owner. */
 export class ReplacementQueue {

@@ -4,8 +4,9 @@
  */
 import { isStateful } from "../../definitions/app.ts";
 import { Counter } from "../indexes.ts";
+import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
+import type { Instance } from "./instance-state.ts";
 import { reviewInstance } from "./instances.ts";
-import { currentVersion, type Instance, type Service, type State, updateInstance } from "../state.ts";
 
 /** The part of a definition that forbids a second instance of an index while the first may be running. */
 export type Exclusivity = "everyHost" | "volumes" | "disabled" | "delay" | "capacity";
@@ -47,14 +48,15 @@ export function queueReplacements(state: State, service: Service, silent: readon
     if (at <= state.now) due.push(instance);
     else state.deadlines.setEarlier(`service:${service.record.id}`, at);
   }
-  state.replacements.set(service, due);
-  if (due.length > 0) state.deadlines.setEarlier("replacements:", Math.max(state.now, state.replacements.nextBatchAt));
+  state.instances.replacements.set(service, due);
+  if (due.length > 0) state.deadlines.setEarlier("replacements:", Math.max(state.now, state.instances.replacements.nextBatchAt));
 }
 
 /** The deadline `replacements`. */
 export function replaceBatch(state: State): void {
-  const { replacements, settings } = state;
-  const size = state.isStoreFull ? 0 : Math.max(settings.replacementsPerSecond, state.instances.size * BATCH_SHARE);
+  const { settings } = state;
+  const { replacements } = state.instances;
+  const size = state.isStoreFull ? 0 : Math.max(settings.replacementsPerSecond, state.instances.byTaskId.size * BATCH_SHARE);
   for (let taken = 0; taken < size && !replacements.isEmpty; taken++) {
     const instance = replacements.take();
     if (replaceAt(state, instance) <= state.now) setReplaced(state, instance, true);

@@ -6,7 +6,8 @@
  * fail before they are ready make a crash loop with the second failure, and end it by becoming ready.
  */
 import type { UnstableIndexes } from "../../views.ts";
-import { currentVersion, type FailureSeries, type Instance, type Service, type State } from "../state.ts";
+import { currentVersion, type FailureSeries, type Service, type State } from "../state.ts";
+import type { Instance } from "./instance-state.ts";
 
 const MAX_PROBATION_MS = 600_000;
 /** Checks usually fail while a program starts, so that is no problem at first. */

@@ -5,9 +5,10 @@
  * A's host has been stable for a while, so that a flapping link needs no second replacement. Then A stops, or B if only A is ready.
  * If B's host is the silent one by then, B is marked as replaced, and A takes its index back without a launch.
  */
+import { currentVersion, type Service, type State } from "../state.ts";
+import type { Instance } from "./instance-state.ts";
 import { stopInstance } from "./instances.ts";
 import { exclusivityOf, setReplaced } from "./replacements.ts";
-import { currentVersion, type Instance, type Service, type State } from "../state.ts";
 
 /** After this many times `hostStableMs`, a surplus instance gives up its room for an index that has found none. */
 const YIELD_FACTOR = 10;
@@ -57,7 +58,7 @@ function surplusOf(state: State, original: Instance, replacement: Instance, isRo
   const [kept, surplus] = replacement.isReady ? [replacement, original] : [original, replacement];
   if (state.now < stableAt(state, original)) return undefined;
   // After a failover, an instance can look ready although its host was lost together with the leader.
-  if (!state.hosts.isResponding(kept.record.launch!.agentId)) return undefined;
+  if (!state.instances.silentHosts.isResponding(kept.record.launch!.agentId)) return undefined;
   if (exclusivityOf(original.service) !== undefined) return surplus;
   if (!kept.isReady) return undefined;
   if (readyCount - Number(surplus.isReady) >= record.indexes.length) return surplus;

@@ -8,19 +8,20 @@ import { causeOf } from "../../health.ts";
 import { isCheckPassed } from "../../launch/checks.ts";
 import { diagnosisOf } from "../../launch/diagnosis.ts";
 import { isLoopbackOnly } from "../../launch/loopback.ts";
-import { failureRemedy } from "../views/failure-remedy.ts";
-import { checkResultsOf } from "../views/check-results.ts";
-import { recordFailedChecks, recordFailure, recordInstanceEvent, recordRestart } from "../views/history.ts";
-import { healthOf, stateName } from "../views/instance-view.ts";
-import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
-import { applyOneOffChange } from "./one-offs.ts";
-import { addOrphan, forgetOrphan } from "./orphans.ts";
 import { millisecondsOf } from "../placement/placement.ts";
 import { applyStepChange } from "../rollout/release-steps.ts";
 import { backendsChanged } from "../routing/claims.ts";
-import { countFailure } from "./stability.ts";
-import { backoffKey, currentVersion, type Instance, runsOnEveryHost, type State, updateInstance } from "../state.ts";
+import { backoffKey, currentVersion, runsOnEveryHost, type State, updateInstance } from "../state.ts";
+import { checkResultsOf } from "../views/check-results.ts";
+import { failureRemedy } from "../views/failure-remedy.ts";
+import { recordFailedChecks, recordFailure, recordInstanceEvent, recordRestart } from "../views/history.ts";
+import { healthOf, stateName } from "../views/instance-view.ts";
 import { confirmVolume, saveVolume } from "../volumes/volumes.ts";
+import type { Instance } from "./instance-state.ts";
+import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
+import { applyOneOffChange } from "./one-offs.ts";
+import { addOrphan, forgetOrphan } from "./orphans.ts";
+import { countFailure } from "./stability.ts";
 
 const MAX_MESSAGE_LENGTH = 1_000;
 /** A failover drops the launches that are in flight, so a few drops in a row are retried without a delay. */
@@ -46,7 +47,7 @@ export function applyTaskChange(state: State, change: TaskChange): void {
   if (applyOneOffChange(state, change) || applyStepChange(state, change)) return;
   if (change.type === "orphan") return addOrphan(state, change.status.taskId?.value ?? "");
   if (change.type !== "updated" && change.type !== "ended") return;
-  const instance = state.instances.get(change.task.key);
+  const instance = state.instances.byTaskId.get(change.task.key);
   if (instance === undefined) return change.type === "ended" ? forgetOrphan(state, change.task.key) : undefined;
   const hasLaunched = !MAY_NOT_HAVE_LAUNCHED.has(change.status?.state) && !wasNeverSent(state, instance, change.status);
   if (change.task.hasStarted || hasLaunched) confirmVolume(state, instance);
@@ -66,7 +67,7 @@ function wasNeverSent({ settings }: State, { record: { origin } }: Instance, sta
 function update(state: State, instance: Instance, status: TaskStatus): void {
   const [before, wasHealthy] = [instance.status?.state, healthOf(instance)];
   const checksBefore = checkResultsOf(instance);
-  const isReconciled = state.unconfirmed.delete(instance);
+  const isReconciled = state.instances.unconfirmed.delete(instance);
   const isUnreachable = status.state === TaskState.TASK_UNREACHABLE;
   if (status.state === TaskState.TASK_RUNNING && instance.record.startedAt === undefined)
     updateInstance(state, instance, { startedAt: state.now, origin: undefined });

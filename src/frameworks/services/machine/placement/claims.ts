@@ -1,8 +1,8 @@
 import type { TaskClaim } from "../../../../sdk/index.ts";
 import { claimTerms, fitsInClaim } from "../../../common/claim-terms.ts";
 import { type App, persistentVolumes } from "../../definitions/app.ts";
-import { spreadsOf } from "./placement.ts";
 import type { Service, State } from "../state.ts";
+import { spreadsOf } from "./placement.ts";
 
 /**
  * The rules of placement.ts as a claim. There is none if the task would reject every offer, or if it needs a PATH or MOUNT disk, which
@@ -15,7 +15,7 @@ export function claimOf(state: State, service: Service, app: App, runVersion?: s
   return claimTerms({
     principal: owner.principal,
     constraints: app.constraints,
-    localRegion: state.region,
+    localRegion: state.placement.region,
     networks: app.networks,
     maintenanceLeadMs: state.settings.maintenanceLeadMs,
     spreads: runVersion === undefined ? undefined : spreadsOf(service, runVersion, app),

@@ -8,12 +8,13 @@ import { type App, isStateful, persistentVolumes, roleOf } from "../../definitio
 import { wantedHostPorts } from "../../launch/launch.ts";
 import { stepAppOf } from "../../launch/release-step.ts";
 import type { ServiceChange } from "../../views.ts";
+import type { Instance } from "../instances/instance-state.ts";
+import type { VolumeRecord } from "../records.ts";
+import { capacityOf } from "../rollout/rollout.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
 import { canClaim } from "./claims.ts";
 import { isNeededOn } from "./drain-capacity.ts";
 import { addLocation, checkAvailability, countSpreads, locationOf, otherRefusal } from "./placement.ts";
-import type { VolumeRecord } from "../records.ts";
-import { capacityOf } from "../rollout/rollout.ts";
-import { currentVersion, type Instance, type Service, type State } from "../state.ts";
 
 export interface Finding<Result extends Outcome = Outcome> {
   readonly outcome: Result;
@@ -120,7 +121,7 @@ function demandOf(state: State, subject: Subject, volume?: VolumeRecord): Demand
     makesClaim: canClaim(app),
     onlyFrom: onlyRoleOf(app),
     rules: (offer) => {
-      const violated = state.constraints.violated(app.constraints, offer, () => {}, spreads, app.instances);
+      const violated = state.placement.constraints.violated(app.constraints, offer, () => {}, spreads, app.instances);
       if (violated !== undefined) return constraintObstacle(violated, offer);
       const refusal = otherRefusal(state, principal, app, offer);
       return inMaintenance(offer) ?? (refusal === undefined ? undefined : { code: "placement", subject: refusal });
@@ -130,7 +131,7 @@ function demandOf(state: State, subject: Subject, volume?: VolumeRecord): Demand
       addLocation(spreads, locationOf(app, offer));
     },
     portHolder: (agentId, port) => {
-      const here = state.instancesByAgent.get(agentId).values();
+      const here = state.instances.byAgent.get(agentId).values();
       const holder = here.find((each) => each.service === service && each.record.launch?.hostPorts.includes(port) === true);
       if (chosen.has(agentId)) return "port_held_by_sibling";
       return holder && (holder.record.runVersion === runVersion ? "port_held_by_sibling" : "port_held_by_old_instance");

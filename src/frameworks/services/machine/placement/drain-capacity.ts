@@ -2,9 +2,10 @@
 import { type Constraint, isHostField } from "../../../common/constraints.ts";
 import { isStateful } from "../../definitions/app.ts";
 import { Counter } from "../indexes.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import type { Location } from "../records.ts";
 import { capacityOf } from "../rollout/rollout.ts";
-import { currentVersion, type Instance, type Service } from "../state.ts";
+import { currentVersion, type Service } from "../state.ts";
 
 /** A snapshot of one service. Creating it takes time in proportion to the service's instances. */
 export class DrainCapacity {

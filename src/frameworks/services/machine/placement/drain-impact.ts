@@ -2,10 +2,11 @@
 import type { Constraint } from "../../../common/constraints.ts";
 import { roleOf } from "../../definitions/app.ts";
 import type { DrainImpact } from "../../drain-views.ts";
-import { countReady, DrainCapacity } from "./drain-capacity.ts";
 import { Counter } from "../indexes.ts";
+import type { Instance } from "../instances/instance-state.ts";
+import { currentVersion, isRemoving, runsOnEveryHost, type Service, type State } from "../state.ts";
+import { countReady, DrainCapacity } from "./drain-capacity.ts";
 import { valueAt } from "./placement.ts";
-import { currentVersion, type Instance, isRemoving, runsOnEveryHost, type Service, type State } from "../state.ts";
 
 /** The requirements of a replacement. The framework knows no agent without an offer, so the client looks for room. */
 export interface Replacement {
@@ -28,7 +29,7 @@ const CAUSES: Readonly<Record<DrainImpact["cause"], string>> = {
 };
 
 export function servicesOn(state: State, agentId: string): string[] {
-  return Array.from(state.instancesByAgent.get(agentId), ({ record }) => record.serviceId);
+  return Array.from(state.instances.byAgent.get(agentId), ({ record }) => record.serviceId);
 }
 
 /** Returns undefined if the service keeps its minimum capacity. Takes time in proportion to its instances. */
@@ -38,7 +39,7 @@ export function drainImpact(state: State, id: string, agentIds: ReadonlySet<stri
   const live = [...service.instances.values()].filter(({ record }) => record.launch !== undefined && record.stopReason === undefined);
   const affected = live.map(({ record }) => record.launch!).filter(({ agentId }) => agentIds.has(agentId));
   if (affected.length === 0) return undefined;
-  const stays = ({ record: { launch } }: Instance): boolean => !agentIds.has(launch!.agentId) && !state.vacatedAgents.has(launch!.agentId);
+  const stays = ({ record: { launch } }: Instance): boolean => !agentIds.has(launch!.agentId) && !state.placement.vacatedAgents.has(launch!.agentId);
   const capacity = new DrainCapacity(service);
   const counts = { id, instances: service.record.indexes.length, minimum: capacity.minReady, remaining: countReady(service, stays) };
   if (affected.some((location) => capacity.isImmovable(location))) {

@@ -1,10 +1,11 @@
 /** Moves instances off agents that are drained or about to be maintained, and answers the inverse offers for them. */
 import type { InverseOffer } from "../../../../sdk/index.ts";
-import { countReady, DrainCapacity } from "./drain-capacity.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { stopInstance } from "../instances/instances.ts";
+import { runsOnEveryHost, type Service, type State, updateInstance } from "../state.ts";
+import { countReady, DrainCapacity } from "./drain-capacity.ts";
 import type { Announcement, DrainMode } from "./inverse-offers.ts";
 import { millisecondsOf, uncountLocations } from "./placement.ts";
-import { type Instance, runsOnEveryHost, type Service, type State, updateInstance } from "../state.ts";
 
 /** The master repeats an inverse offer after a response or a failover. A drain counts as over if none has arrived after this long. */
 const RENEWAL_MS = 5_000;
@@ -15,37 +16,37 @@ export function receiveInverseOffer(state: State, { id, agentId, unavailability,
   const start = millisecondsOf(unavailability?.start) ?? state.now;
   // The unavailability of a draining agent may be that of a window which has ended.
   const end = mode === "window" ? start + (millisecondsOf(unavailability?.duration) ?? Infinity) : Infinity;
-  state.inverseOffers.add(agent, id?.value ?? "", { mode, start, end });
+  state.placement.inverseOffers.add(agent, id?.value ?? "", { mode, start, end });
   state.deadlines.clear(`stay:${agent}`);
   reviewAgent(state, agent);
 }
 
 export function rescindInverseOffer(state: State, offerId: string): void {
-  const agent = state.inverseOffers.agentOf(offerId);
+  const agent = state.placement.inverseOffers.agentOf(offerId);
   if (agent !== undefined) awaitRenewal(state, agent);
 }
 
 /** Call it after each subscription: the inverse offers of the previous one are no longer valid. */
 export function awaitRenewals(state: State): void {
-  for (const agent of [...state.inverseOffers.agentIds, ...state.vacatedAgents]) awaitRenewal(state, agent);
+  for (const agent of [...state.placement.inverseOffers.agentIds, ...state.placement.vacatedAgents]) awaitRenewal(state, agent);
 }
 
 /** The deadline `stay`: the inverse offer was not renewed. */
 export function forgetAgent(state: State, agentId: string): void {
-  state.inverseOffers.delete(agentId);
+  state.placement.inverseOffers.delete(agentId);
   state.deadlines.clear(`vacate:${agentId}`);
   setVacated(state, agentId, false);
 }
 
 /** The deadline `vacate`. A drain begins immediately, however late its deadline is, and a window at its lead time. */
 export function reviewAgent(state: State, agentId: string): void {
-  const { mode, start, end } = state.inverseOffers.get(agentId)!;
+  const { mode, start, end } = state.placement.inverseOffers.get(agentId)!;
   const vacateAt = mode === "window" ? start - state.settings.maintenanceLeadMs : state.now;
   const next = [vacateAt, start, end].find((at) => at > state.now) ?? Infinity;
   if (next === Infinity) state.deadlines.clear(`vacate:${agentId}`);
   else state.deadlines.set(`vacate:${agentId}`, next);
   setVacated(state, agentId, vacateAt <= state.now && state.now < end);
-  state.inverseOffers.dirty.add(agentId);
+  state.placement.inverseOffers.dirty.add(agentId);
 }
 
 /** Marks the instances that the rollout should move. Call it before each `converge`: scaling or a failure can make one indispensable. */
@@ -56,14 +57,14 @@ export function markDisplaced(state: State, service: Service): void {
   const overdue: Instance[] = [];
   for (const instance of service.instances.values()) {
     const { launch, stopReason } = instance.record;
-    if (launch === undefined || !state.vacatedAgents.has(launch.agentId)) {
+    if (launch === undefined || !state.placement.vacatedAgents.has(launch.agentId)) {
       setDisplaced(state, instance, false);
       continue;
     }
-    state.inverseOffers.dirty.add(launch.agentId);
+    state.placement.inverseOffers.dirty.add(launch.agentId);
     if (stopReason !== undefined) continue;
     capacity ??= new DrainCapacity(service);
-    const announcement = state.inverseOffers.get(launch.agentId);
+    const announcement = state.placement.inverseOffers.get(launch.agentId);
     if (announcement?.mode === "safe_stop_immovable" && capacity.isImmovable(launch)) stopInstance(state, instance, "drained");
     else if (mustStay(capacity, instance, announcement)) setDisplaced(state, instance, false);
     else {
@@ -76,22 +77,22 @@ export function markDisplaced(state: State, service: Service): void {
 
 /** Call it after the services have converged. */
 export function answerInverseOffers(state: State): void {
-  for (const agentId of state.inverseOffers.dirty) {
-    const response = state.inverseOffers.respond(agentId, canDoWithout(state, agentId));
+  for (const agentId of state.placement.inverseOffers.dirty) {
+    const response = state.placement.inverseOffers.respond(agentId, canDoWithout(state, agentId));
     if (response === undefined) continue;
     state.calls.push(response);
     state.deadlines.set(`stay:${agentId}`, state.now + RENEWAL_MS);
   }
-  state.inverseOffers.dirty.clear();
+  state.placement.inverseOffers.dirty.clear();
 }
 
 /** An agent that is being vacated is needed until its instances are stopping. Before that, the response is a forecast. */
 function canDoWithout(state: State, agentId: string): boolean {
-  const remaining = state.instancesByAgent
+  const remaining = state.instances.byAgent
     .get(agentId)
     .values()
     .filter(({ service, record }) => record.stopReason === undefined && !runsOnEveryHost(service));
-  if (state.vacatedAgents.has(agentId)) return remaining.next().done === true;
+  if (state.placement.vacatedAgents.has(agentId)) return remaining.next().done === true;
   const locations = new Map(remaining.map(({ service, record }) => [service, record.launch!]));
   return !locations.entries().some(([service, location]) => new DrainCapacity(service).isImmovable(location));
 }
@@ -125,16 +126,16 @@ function stopSpare(state: State, service: Service, instances: readonly Instance[
 
 /** The agent stays vacated meanwhile, so that a failover does not undo the moves in progress. */
 function awaitRenewal(state: State, agentId: string): void {
-  state.inverseOffers.delete(agentId);
+  state.placement.inverseOffers.delete(agentId);
   state.deadlines.clear(`vacate:${agentId}`);
   state.deadlines.set(`stay:${agentId}`, state.now + RENEWAL_MS);
 }
 
 function setVacated(state: State, agentId: string, isVacated: boolean): void {
-  if (isVacated) state.vacatedAgents.add(agentId);
-  else if (state.vacatedAgents.delete(agentId)) state.tracker.revive();
+  if (isVacated) state.placement.vacatedAgents.add(agentId);
+  else if (state.placement.vacatedAgents.delete(agentId)) state.tracker.revive();
   else return;
-  for (const { service } of state.instancesByAgent.get(agentId)) state.dirty.add(service);
+  for (const { service } of state.instances.byAgent.get(agentId)) state.dirty.add(service);
 }
 
 function setDisplaced(state: State, instance: Instance, isDisplaced: boolean): void {

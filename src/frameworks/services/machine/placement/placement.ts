@@ -1,13 +1,13 @@
 /** Decides whether an agent may get an instance. */
 import { type Offer, type Placement, type Spend, zoneOf } from "../../../../sdk/index.ts";
 import { networkRefusal } from "../../../common/cluster-network.ts";
-import { type App, isStateful } from "../../definitions/app.ts";
 import { describeConstraint, fieldOf, isHostField } from "../../../common/constraints.ts";
 import { regionRefusal } from "../../../common/regions.ts";
-import { chooseDisks } from "../volumes/disks.ts";
+import { type App, isStateful } from "../../definitions/app.ts";
 import { Counter } from "../indexes.ts";
 import type { Location } from "../records.ts";
 import type { Service, State } from "../state.ts";
+import { chooseDisks } from "../volumes/disks.ts";
 
 export function placementOf(state: State, service: Service, runVersion: string): Placement {
   const { app } = service.versions.get(runVersion)!;
@@ -28,13 +28,13 @@ function judge(state: State, service: Service, runVersion: string | undefined, a
   const refusal = otherRefusal(state, service.record.owner.principal, app, offer);
   if (refusal !== undefined) return refusal;
   const spreads = runVersion === undefined ? undefined : spreadsOf(service, runVersion, app);
-  const violated = state.constraints.violated(app.constraints, offer, spend, spreads, service.record.indexes.length);
+  const violated = state.placement.constraints.violated(app.constraints, offer, spend, spreads, service.record.indexes.length);
   return violated === undefined || `it does not meet the constraint ${describeConstraint(violated)}`;
 }
 
 /** The rules beside maintenance and constraints. */
 export function otherRefusal(state: State, principal: string, app: App, offer: Offer): string | undefined {
-  const location = regionRefusal(offer, state.region, app.constraints) ?? networkRefusal(offer, app.networks);
+  const location = regionRefusal(offer, state.placement.region, app.constraints) ?? networkRefusal(offer, app.networks);
   if (location !== undefined) return location;
   if (state.isStoreFull) return "the framework's store is full; remove or scale down services, or see `mesarch store list`";
   if (isStateful(app) && chooseDisks(app, offer) === undefined) return "it has no free disk of the volume's type and size";
@@ -45,7 +45,7 @@ export function checkAvailability(state: State, { agentId, unavailability }: Off
   const start = millisecondsOf(unavailability?.start);
   const end = (start ?? 0) + (millisecondsOf(unavailability?.duration) ?? Infinity);
   const isInWindow = start !== undefined && state.now >= start - state.settings.maintenanceLeadMs && state.now < end;
-  return isInWindow || state.vacatedAgents.has(agentId?.value ?? "") ? "it is being drained for maintenance" : true;
+  return isInWindow || state.placement.vacatedAgents.has(agentId?.value ?? "") ? "it is being drained for maintenance" : true;
 }
 
 export function millisecondsOf(time: { readonly nanoseconds?: bigint | undefined } | undefined): number | undefined {

@@ -2,9 +2,10 @@
 import type { PlacedTask, Spread } from "../../../../sdk/index.ts";
 import { fieldOf, isHostField } from "../../../common/constraints.ts";
 import { type App, isStateful } from "../../definitions/app.ts";
-import { valueAt } from "./placement.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import type { Location } from "../records.ts";
-import { backoffKey, currentVersion, type Instance, type Service } from "../state.ts";
+import { backoffKey, currentVersion, type Service } from "../state.ts";
+import { valueAt } from "./placement.ts";
 
 const FAILURES_OF_BROKEN_HOST = 3;
 

@@ -1,36 +1,27 @@
 /** Brings the instances of one service one step closer to its definition. */
 import { isStateful } from "../../definitions/app.ts";
 import { deleteService } from "../changes/catalog.ts";
-import { awaitDependencies, leaveDeployment, wakeDependentsAfterStart } from "./deployments.ts";
 import { convergeHosts } from "../every-host/converge.ts";
 import { reviewCoverage } from "../every-host/selection.ts";
 import { restartUnhealthy } from "../instances/health-restarts.ts";
-import { recordEvent } from "../views/history.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { publishListing, stopInstance } from "../instances/instances.ts";
 import { launchInstance } from "../instances/launches.ts";
 import { dropOneOffs } from "../instances/one-offs.ts";
 import { replaceOrphans } from "../instances/orphans.ts";
-import { unplacedPeers } from "../volumes/peers.ts";
-import { advanceStep, giveUpStep } from "./release-steps.ts";
-import { transferVolumes } from "../volumes/removals.ts";
 import { queueReplacements, silentInstances } from "../instances/replacements.ts";
+import { resolveSurplus } from "../instances/surplus.ts";
+import { backoffKey, currentVersion, isDeploying, isRemoving, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";
+import { recordEvent } from "../views/history.ts";
+import { unplacedPeers } from "../volumes/peers.ts";
+import { transferVolumes } from "../volumes/removals.ts";
+import { awaitDependencies, leaveDeployment, wakeDependentsAfterStart } from "./deployments.ts";
+import { advanceStep, giveUpStep } from "./release-steps.ts";
 import { rollBackIfAsked, watchProgress } from "./rollout-deadline.ts";
 import { followDependencies } from "./rollout-failures.ts";
 import { fallbackIndexesOf, isHalted } from "./rollout-rules.ts";
 import { isStopped, needsStep } from "./rollout-view.ts";
 import { type Member, type Plan, planRollout } from "./rollout.ts";
-import {
-  backoffKey,
-  currentVersion,
-  type Instance,
-  isDeploying,
-  isRemoving,
-  runsOnEveryHost,
-  type Service,
-  type State,
-  updateService,
-} from "../state.ts";
-import { resolveSurplus } from "../instances/surplus.ts";
 
 type InstanceMember = Member & { readonly instance: Instance };
 

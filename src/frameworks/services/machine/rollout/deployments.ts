@@ -1,8 +1,9 @@
 /** Tracks which services belong to which deployment, and which services wait for others. */
 import { ancestorsOf } from "../../definitions/ids.ts";
 import type { DeploymentView } from "../../views.ts";
+import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
+import type { Deployment } from "./rollout-state.ts";
 import { failureOf } from "./rollout-view.ts";
-import { currentVersion, type Deployment, isDeploying, type Service, type State } from "../state.ts";
 
 export function deploymentView({ id, version, parts }: Deployment): DeploymentView {
   return { id, version, services: Array.from(parts.values(), (part) => ({ ...part })) };
@@ -16,13 +17,19 @@ export function emitDeployment(state: State, deployment: Deployment, change: "st
 export function joinDeployment(state: State, service: Service): void {
   const { id: serviceId, owner, deployment: part } = service.record;
   if (part === undefined) return;
-  const deployment = state.deployments.get(part.id) ?? { id: part.id, version: part.version, parts: new Map(), pending: 0, isSuperseded: false };
-  state.deployments.set(part.id, deployment);
+  const deployment = state.rollouts.deployments.get(part.id) ?? {
+    id: part.id,
+    version: part.version,
+    parts: new Map(),
+    pending: 0,
+    isSuperseded: false,
+  };
+  state.rollouts.deployments.set(part.id, deployment);
   deployment.parts.set(serviceId, { id: serviceId, owner, action: part.action, isDone: !isDeploying(service) });
   if (!isDeploying(service)) return;
   deployment.pending += 1;
   countFailure(state, service, 1);
-  for (const id of [serviceId, ...ancestorsOf(serviceId)]) state.deploying.add(id, 1);
+  for (const id of [serviceId, ...ancestorsOf(serviceId)]) state.rollouts.deploying.add(id, 1);
 }
 
 /** Ends the service's part. The deployment ends with its last part. */
@@ -32,12 +39,12 @@ export function leaveDeployment(state: State, service: Service, outcome: "succee
   countFailure(state, service, -1);
   service.progress = undefined;
   service.record = { ...service.record, deployment: { ...part!, phase: "done", failure: undefined } };
-  for (const id of [serviceId, ...ancestorsOf(serviceId)]) if (state.deploying.add(id, -1) === 0) wakeDependents(state, id);
-  const deployment = state.deployments.get(part!.id)!;
+  for (const id of [serviceId, ...ancestorsOf(serviceId)]) if (state.rollouts.deploying.add(id, -1) === 0) wakeDependents(state, id);
+  const deployment = state.rollouts.deployments.get(part!.id)!;
   deployment.parts.get(serviceId)!.isDone = true;
   deployment.isSuperseded ||= outcome === "superseded";
   if (--deployment.pending > 0) return;
-  state.deployments.delete(deployment.id);
+  state.rollouts.deployments.delete(deployment.id);
   emitDeployment(state, deployment, deployment.isSuperseded ? "superseded" : "succeeded");
 }
 
@@ -56,12 +63,12 @@ export function awaitDependencies(state: State, service: Service): boolean {
   const { id, deployment } = service.record;
   if (deployment?.phase !== "blocked") return false;
   const blockers = dependenciesOf(state, service).filter((each) => blocks(state, each, service));
-  for (const blocker of blockers) state.dependents.set(blocker, (state.dependents.get(blocker) ?? new Set<string>()).add(id));
+  for (const blocker of blockers) state.rollouts.dependents.set(blocker, (state.rollouts.dependents.get(blocker) ?? new Set<string>()).add(id));
   return blockers.length > 0;
 }
 
 function blocks(state: State, id: string, dependent: Service): boolean {
-  if (!state.deploying.has(id)) return false;
+  if (!state.rollouts.deploying.has(id)) return false;
   const dependency = state.services.get(id);
   return dependency === undefined || !awaitsOnlyStart(dependent, id) || !hasStarted(dependency);
 }
@@ -82,7 +89,7 @@ function hasStarted(service: Service): boolean {
 /** The service may need these dependents in order to become ready, so they cannot wait for the end of its deployment. */
 export function wakeDependentsAfterStart(state: State, service: Service): void {
   const { id } = service.record;
-  const waiting = state.dependents.get(id);
+  const waiting = state.rollouts.dependents.get(id);
   if (waiting === undefined || !hasStarted(service)) return;
   for (const dependentId of waiting) {
     const dependent = state.services.get(dependentId);
@@ -91,18 +98,18 @@ export function wakeDependentsAfterStart(state: State, service: Service): void {
 }
 
 export function wakeDependents(state: State, id: string): void {
-  for (const dependent of state.dependents.get(id) ?? []) {
+  for (const dependent of state.rollouts.dependents.get(id) ?? []) {
     const service = state.services.get(dependent);
     if (service !== undefined) state.dirty.add(service);
   }
-  if (!state.deploying.has(id)) state.dependents.delete(id);
+  if (!state.rollouts.deploying.has(id)) state.rollouts.dependents.delete(id);
 }
 
 export function countFailure(state: State, service: Service, sign: 1 | -1): void {
   const failure = failureOf(service);
   if (failure === undefined) return;
   for (const id of [service.record.id, ...ancestorsOf(service.record.id)]) {
-    state.failedRollouts.add(id, sign);
-    if (failure.isStopped) state.stoppedRollouts.add(id, sign);
+    state.rollouts.failed.add(id, sign);
+    if (failure.isStopped) state.rollouts.stopped.add(id, sign);
   }
 }

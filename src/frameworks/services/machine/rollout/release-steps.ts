@@ -9,14 +9,14 @@ import { repeatsStoredState } from "../../../../core/model/reconciliation.ts";
 import { wasDroppedByAgent } from "../../../../core/model/task-state.ts";
 import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason as Reason, taskStateName } from "../../../../sdk/index.ts";
 import { isStep } from "../../definitions/app.ts";
-import { recordEvent, recordFailure } from "../views/history.ts";
-import type { StepRecord } from "../records.ts";
-import { failRollout } from "./rollout-failures.ts";
-import { attemptOf, liveStep } from "./rollout-view.ts";
-import { currentVersion, type Service, type State, updateService } from "../state.ts";
-import { requestStep } from "./step-launches.ts";
 import { writeVersion } from "../changes/stored-versions.ts";
 import { parseStepTaskId, predatesRestore } from "../instances/task-ids.ts";
+import type { StepRecord } from "../records.ts";
+import { currentVersion, type Service, type State, updateService } from "../state.ts";
+import { recordEvent, recordFailure } from "../views/history.ts";
+import { failRollout } from "./rollout-failures.ts";
+import { attemptOf, liveStep } from "./rollout-view.ts";
+import { requestStep } from "./step-launches.ts";
 
 type Ended = Extract<TaskChange, { type: "ended" }>;
 type Result = Pick<StepRecord, "message"> & { readonly state: "succeeded" | "failed" | "unknown" };
@@ -33,7 +33,7 @@ export function advanceStep(state: State, service: Service): void {
   if (liveStep(service) !== undefined || service.waitingStep !== undefined) return;
   if (step?.attemptId === attemptOf(service)) return stopRollout(state, service, step);
   if (predatesRestore(state, attemptOf(service))) return stopRollout(state, service, { state: "unknown", message: RESTORED });
-  if (state.orphanSteps.get(id).size > 0) return;
+  if (state.instances.orphanSteps.get(id).size > 0) return;
   const dueAt = service.stepRetryAt ?? 0;
   if (dueAt > state.now) state.deadlines.setEarlier(`service:${id}`, dueAt);
   else requestStep(state, service);
@@ -73,7 +73,7 @@ export function applyStepChange(state: State, change: TaskChange): boolean {
     service.waitingStep = undefined;
     endStep(state, service, { taskId, attemptId: attemptOf(service), runVersion: currentVersion(service).runVersion }, resultOf(change));
   } else if (change.type === "ended" || change.task.status?.state === TaskState.TASK_UNREACHABLE) {
-    state.orphanSteps.delete(parsed.serviceId, taskId);
+    state.instances.orphanSteps.delete(parsed.serviceId, taskId);
     state.tracker.remove(taskId);
   }
   return true;
@@ -83,7 +83,7 @@ export function applyStepChange(state: State, change: TaskChange): boolean {
 function addOrphanStep(state: State, taskId: string, { serviceId, uuid }: { serviceId: string; uuid: string }): void {
   if (state.tracker.get(taskId) !== undefined) return;
   state.tracker.adopt(taskId, { taskId });
-  if (predatesRestore(state, uuid)) state.orphanSteps.add(serviceId, taskId);
+  if (predatesRestore(state, uuid)) state.instances.orphanSteps.add(serviceId, taskId);
   else state.tracker.remove(taskId);
 }
 

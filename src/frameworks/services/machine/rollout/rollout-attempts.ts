@@ -2,8 +2,8 @@
 import { isStep } from "../../definitions/app.ts";
 import type { Proposed } from "../changes/proposal.ts";
 import type { RolloutAttempt } from "../records.ts";
-import { attemptOf, failureOf, isStopped, needsStep } from "./rollout-view.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
+import { attemptOf, failureOf, isStopped, needsStep } from "./rollout-view.ts";
 
 /** Scaling continues the attempt, so it neither repeats a release step nor resumes a stopped rollout. */
 export function attemptFor(state: State, service: Service, proposed: Proposed, isStepPending: boolean): RolloutAttempt {

@@ -2,11 +2,11 @@
 import { MesarchError } from "../../../../sdk/index.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { change } from "../changes/commit.ts";
+import { backoffKey, currentVersion, type Service, type State, updateService } from "../state.ts";
 import { noticesOf } from "../views/notices.ts";
 import { giveUpStep } from "./release-steps.ts";
 import { clearFailure, failRollout } from "./rollout-failures.ts";
 import { attemptOf, failureOf, isStopped, liveStep, needsStep, rollsBack, stepView } from "./rollout-view.ts";
-import { backoffKey, currentVersion, type Service, type State, updateService } from "../state.ts";
 
 const DEFAULT_DEADLINE_SECONDS = 600;
 const CRASH_LOOP_FAILURES = 5;

@@ -4,11 +4,11 @@
  */
 import { ancestorsOf } from "../../definitions/ids.ts";
 import type { RolloutFailure } from "../../views.ts";
-import { countFailure, dependenciesOf, emitDeployment, wakeDependents } from "./deployments.ts";
-import { recordEvent } from "../views/history.ts";
 import type { Proposed } from "../changes/proposal.ts";
-import { failureOf, isStopped, needsStep } from "./rollout-view.ts";
 import { currentVersion, type Service, type State, updateService } from "../state.ts";
+import { recordEvent } from "../views/history.ts";
+import { countFailure, dependenciesOf, emitDeployment, wakeDependents } from "./deployments.ts";
+import { failureOf, isStopped, needsStep } from "./rollout-view.ts";
 import { dropWaitingStep } from "./step-launches.ts";
 
 export function failRollout(state: State, service: Service, cause: Pick<RolloutFailure, "code" | "message" | "isStopped">): void {
@@ -17,7 +17,7 @@ export function failRollout(state: State, service: Service, cause: Pick<RolloutF
   recordEvent(state, service, { kind: "rollout", message: `the rollout failed: ${cause.message}` });
   if (!cause.isStopped) return;
   dropWaitingStep(state, service);
-  const deployment = state.deployments.get(service.record.deployment!.id)!;
+  const deployment = state.rollouts.deployments.get(service.record.deployment!.id)!;
   if (deployment.hasFailed !== true) emitDeployment(state, deployment, "failed");
   deployment.hasFailed = true;
 }
@@ -40,8 +40,8 @@ function setFailure(state: State, service: Service, failure: RolloutFailure | un
 export function followDependencies(state: State, service: Service): void {
   if (service.record.deployment?.phase !== "blocked") return;
   const dependencies = dependenciesOf(state, service);
-  const stopped = dependencies.find((id) => state.stoppedRollouts.has(id));
-  const failed = stopped ?? dependencies.find((id) => state.failedRollouts.has(id));
+  const stopped = dependencies.find((id) => state.rollouts.stopped.has(id));
+  const failed = stopped ?? dependencies.find((id) => state.rollouts.failed.has(id));
   if (failed === undefined) clearFailure(state, service, "dependency");
   else failRollout(state, service, { code: "dependency", message: `its dependency ${failed} failed`, isStopped: stopped !== undefined });
 }
@@ -58,8 +58,8 @@ export function stopAbandonedDependents(state: State, changes: readonly Proposed
     return after === undefined || (edit.isRollback === true && runVersion !== currentVersion(service).runVersion);
   });
   for (const id of new Set(undone.flatMap((each) => [each.id, ...ancestorsOf(each.id)]))) {
-    const message = `its dependency ${id} ${state.stoppedRollouts.has(id) ? "failed" : "was rolled back or removed"}`;
-    for (const dependentId of state.dependents.get(id) ?? []) {
+    const message = `its dependency ${id} ${state.rollouts.stopped.has(id) ? "failed" : "was rolled back or removed"}`;
+    for (const dependentId of state.rollouts.dependents.get(id) ?? []) {
       const dependent = changed.has(dependentId) ? undefined : state.services.get(dependentId);
       const isWaiting = dependent?.record.deployment?.phase === "blocked" && dependenciesOf(state, dependent).includes(id);
       if (isWaiting) failRollout(state, dependent, { code: "dependency", message, isStopped: true });

@@ -1,7 +1,8 @@
 /** Fixes the rules of a rollout when it begins, and applies them to instances. */
 import { isStateful } from "../../definitions/app.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import type { RolloutRules, VersionRecord } from "../records.ts";
-import { currentVersion, type Instance, isDeploying, type Service, type State } from "../state.ts";
+import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
 
 /** The wait for a port is limited, because the new version may use none, and an older agent reports nothing. */
 export const LISTEN_TIMEOUT_MS = 120_000;

@@ -5,13 +5,13 @@ import { type App, roleOf } from "../../definitions/app.ts";
 import { assignHostPorts, wantedHostPorts } from "../../launch/launch.ts";
 import { stepAppOf, stepTaskOf, stepTimeoutMs } from "../../launch/release-step.ts";
 import { buildCostOf, launchContextOf, restricted } from "../instances/launches.ts";
-import { readPeer } from "../volumes/peers.ts";
-import { locationOf, stepPlacementOf } from "../placement/placement.ts";
-import { needRole } from "../placement/roles.ts";
-import { attemptOf } from "./rollout-view.ts";
-import { currentVersion, type Service, type State, updateService } from "../state.ts";
 import { newStepTaskId } from "../instances/task-ids.ts";
 import { claimOf } from "../placement/claims.ts";
+import { locationOf, stepPlacementOf } from "../placement/placement.ts";
+import { needRole } from "../placement/roles.ts";
+import { currentVersion, type Service, type State, updateService } from "../state.ts";
+import { readPeer } from "../volumes/peers.ts";
+import { attemptOf } from "./rollout-view.ts";
 
 export function requestStep(state: State, service: Service): void {
   const app = stepAppOf(currentVersion(service).app);

@@ -1,7 +1,8 @@
 /** Tracks what the ingresses report, and decides whether an instance has been drained. */
 import { type FeedRequest, MAX_REPORTED, POLL_MS } from "../../../routing/feed.ts";
-import type { Instance, State } from "../state.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { parseTaskId } from "../instances/task-ids.ts";
+import type { State } from "../state.ts";
 import type { Ingress } from "./routing-state.ts";
 
 /** An ingress that has not polled for this long is no longer waited for. */

@@ -3,8 +3,9 @@ import { isIp } from "../../../../core/model/host-port.ts";
 import type { Backend, Pool, RoutedService } from "../../../routing/table.ts";
 import { usesHostNetwork } from "../../definitions/app.ts";
 import { hasOwnAddress, portIndexOf, type Route, routeKey, routesOf } from "../../definitions/routes.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { isListed } from "../instances/listing.ts";
-import type { Instance, Service, State } from "../state.ts";
+import type { Service, State } from "../state.ts";
 import { isInEffect } from "./claims.ts";
 import { backendId } from "./ingresses.ts";
 

@@ -3,7 +3,7 @@ import { checkResultText } from "../../../../core/model/check-result.ts";
 import { type HealthCheck, usesHostNetwork } from "../../definitions/app.ts";
 import { healthChecksOf } from "../../launch/checks.ts";
 import type { CheckResult, Notice } from "../../views.ts";
-import type { Instance } from "../state.ts";
+import type { Instance } from "../instances/instance-state.ts";
 
 type Check = Partial<Pick<HealthCheck, "path" | "command">>;
 

@@ -1,10 +1,10 @@
 /** Adds changes of health to the histories of services, and stores those histories. */
 import { withHealth } from "../../health.ts";
 import type { ServiceView } from "../../views.ts";
-import { recordEvent, REVIEW_DELAY_MS, storeHistory } from "./history.ts";
-import type { Queries } from "./queries.ts";
 import { openSeries } from "../instances/stability.ts";
 import type { Service, State } from "../state.ts";
+import { recordEvent, REVIEW_DELAY_MS, storeHistory } from "./history.ts";
+import type { Queries } from "./queries.ts";
 
 /** One call handles services until it has looked at about this many instances and events. */
 const WORK_PER_CALL = 300;

@@ -3,9 +3,10 @@
  * A crash of the framework can lose the last seconds.
  */
 import type { CheckResult, Failure, HistoryEvent } from "../../views.ts";
-import { checkResultsOf } from "./check-results.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { type HistoryRecord, keys } from "../records.ts";
-import type { Instance, Service, State } from "../state.ts";
+import type { Service, State } from "../state.ts";
+import { checkResultsOf } from "./check-results.ts";
 
 export const MAX_EVENTS = 50;
 /** The events of a busy service are stored together after this time. */

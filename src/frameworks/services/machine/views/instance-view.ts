@@ -1,10 +1,10 @@
 import { TaskState, taskStateName, type TaskStateName } from "../../../../sdk/index.ts";
 import { containerPortOf } from "../../launch/launch.ts";
 import type { InstancePort, InstanceView } from "../../views.ts";
-import { checkResultsOf } from "./check-results.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { appearsUnreachable, isListed } from "../instances/listing.ts";
-import type { Instance } from "../state.ts";
 import { persistenceId } from "../volumes/volume-resources.ts";
+import { checkResultsOf } from "./check-results.ts";
 
 export function instanceView(instance: Instance): InstanceView {
   const { record, phase, status, addresses, silence } = instance;

@@ -1,9 +1,10 @@
 /** Explains the conditions of running instances that a service's counts do not show. */
 import type { Notice } from "../../views.ts";
-import { checkNotices } from "./check-results.ts";
-import { needsGrowth } from "../volumes/reservation-plan.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { isHalted, isHeldForLoopback, isYetToListen, LISTEN_TIMEOUT_MS } from "../rollout/rollout-rules.ts";
-import { currentVersion, type Instance, isDeploying, type Service } from "../state.ts";
+import { currentVersion, isDeploying, type Service } from "../state.ts";
+import { needsGrowth } from "../volumes/reservation-plan.ts";
+import { checkNotices } from "./check-results.ts";
 
 const LOOPBACK = "answers only on loopback, not at the address that discovery publishes";
 

@@ -22,25 +22,25 @@ import type {
   VolumeView,
   Waiting,
 } from "../../views.ts";
-import { type Finding, tryChange, tryStep, tryWaiting } from "../placement/demands.ts";
-import { blockerOf, dependenciesOf, deploymentView } from "../rollout/deployments.ts";
-import { type DetailedImpact, drainImpact, servicesOn } from "../placement/drain-impact.ts";
-import { describeHostWait, hostNotices } from "../every-host/notices.ts";
-import { healthOf, instanceView } from "./instance-view.ts";
 import { jobAccess } from "../changes/job-access.ts";
+import { describeHostWait, hostNotices } from "../every-host/notices.ts";
 import { appearsUnreachable, isListed } from "../instances/listing.ts";
-import { noticesOf } from "./notices.ts";
-import { unplacedPeers } from "../volumes/peers.ts";
+import { unstableIndexes } from "../instances/stability.ts";
+import { type Finding, tryChange, tryStep, tryWaiting } from "../placement/demands.ts";
+import { type DetailedImpact, drainImpact, servicesOn } from "../placement/drain-impact.ts";
 import { checkAvailability } from "../placement/placement.ts";
 import { keys, type RemovalRecord } from "../records.ts";
-import { removalView } from "../volumes/removals.ts";
+import { blockerOf, dependenciesOf, deploymentView } from "../rollout/deployments.ts";
 import { failureOf, rolloutView, servingVersion, stepView } from "../rollout/rollout-view.ts";
 import { acmeCounts, routeViews } from "../routing/route-views.ts";
-import { silenceNotices } from "./silence-notices.ts";
-import { unstableIndexes } from "../instances/stability.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
+import { unplacedPeers } from "../volumes/peers.ts";
+import { removalView } from "../volumes/removals.ts";
 import { volumesOf } from "../volumes/storage-changes.ts";
 import { volumeProblem } from "../volumes/volume-waits.ts";
+import { healthOf, instanceView } from "./instance-view.ts";
+import { noticesOf } from "./notices.ts";
+import { silenceNotices } from "./silence-notices.ts";
 
 /** Bounds the search for unhealthy dependencies. */
 const MAX_GROUP_MEMBERS = 500;
@@ -119,7 +119,7 @@ export class Queries {
   }
 
   instance(taskId: string): InstanceView | undefined {
-    const instance = this.#state.instances.get(taskId);
+    const instance = this.#state.instances.byTaskId.get(taskId);
     return instance && instanceView(instance);
   }
 
@@ -151,11 +151,11 @@ export class Queries {
 
   /** Those in progress, oldest first. */
   deployments(): DeploymentView[] {
-    return Array.from(this.#state.deployments.values(), deploymentView).sort((a, b) => (a.version < b.version ? -1 : 1));
+    return Array.from(this.#state.rollouts.deployments.values(), deploymentView).sort((a, b) => (a.version < b.version ? -1 : 1));
   }
 
   deployment(id: string): DeploymentView | undefined {
-    const deployment = this.#state.deployments.get(id);
+    const deployment = this.#state.rollouts.deployments.get(id);
     return deployment && deploymentView(deployment);
   }
 
@@ -167,12 +167,12 @@ export class Queries {
 
   /** The removed services whose volumes are kept. Default: those of all ids. */
   removals(id?: string): RemovalRecord[] {
-    const { removals, removalsById } = this.#state;
+    const { removals, removalsById } = this.#state.volumes;
     return Array.from(id === undefined ? removals.values() : removalsById.get(id), ({ record }) => record);
   }
 
   removal(id: string, version: string): RemovalView | undefined {
-    const removal = this.#state.removals.get(keys.removal(id, version));
+    const removal = this.#state.volumes.removals.get(keys.removal(id, version));
     return removal && removalView(this.#state, removal);
   }
 
@@ -245,11 +245,11 @@ export class Queries {
 
   /** For metrics. */
   *counts(): Generator<readonly [kind: string, state: string, count: number]> {
-    const { services, deployments, instances } = this.#state;
+    const { services, rollouts, instances } = this.#state;
     yield ["service", "defined", services.size];
-    yield ["deployment", "active", deployments.size];
+    yield ["deployment", "active", rollouts.deployments.size];
     const byState = { waiting: 0, unconfirmed: 0, staging: 0, running: 0, unreachable: 0, ended: 0, ready: 0, silent: 0 };
-    for (const { phase, isReady, silence } of instances.values()) byState[isReady ? "ready" : silence === undefined ? phase : "silent"] += 1;
+    for (const { phase, isReady, silence } of instances.byTaskId.values()) byState[isReady ? "ready" : silence === undefined ? phase : "silent"] += 1;
     for (const [state, count] of Object.entries(byState)) if (state !== "ended") yield ["instance", state, count];
     for (const [state, count] of Object.entries(acmeCounts(this.#state))) yield ["certificate", state, count];
   }

@@ -1,8 +1,9 @@
 /** Explains what happens to a service's instances on silent hosts, and why. */
 import type { Notice } from "../../views.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { isListed } from "../instances/listing.ts";
 import { beyondLimit, type Exclusivity, exclusivityOf, MAX_REPLACED_PER_INDEX, silentInstances } from "../instances/replacements.ts";
-import type { Instance, Service, State } from "../state.ts";
+import type { Service, State } from "../state.ts";
 
 const NOT_REPLACED: Readonly<Record<Exclusivity, string>> = {
   everyHost: "no replacement starts, because each host has its own instance",

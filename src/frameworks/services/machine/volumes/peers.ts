@@ -3,8 +3,9 @@ import { MesarchError } from "../../../../sdk/index.ts";
 import { type App, isStateful, type Port } from "../../definitions/app.ts";
 import { parentOf } from "../../definitions/ids.ts";
 import { parseTemplate, type PeerReference } from "../../definitions/templates.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import type { VolumeRecord } from "../records.ts";
-import { currentVersion, type Instance, type Service, type State } from "../state.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
 
 /** An instance, or a release step, which has no index. */
 type PeerReader = Pick<Instance, "service" | "app"> & Partial<Pick<Instance, "record">>;

@@ -1,10 +1,11 @@
 /** Keeps the volumes of a removed service, until they expire, are purged, or return to the restored service. */
 import type { RemovalView } from "../../views.ts";
+import { predatesRestore } from "../instances/task-ids.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { keys, type RemovalRecord } from "../records.ts";
-import { currentVersion, isRemoving, type Removal, type Service, type State } from "../state.ts";
+import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { volumesOf } from "./storage-changes.ts";
-import { predatesRestore } from "../instances/task-ids.ts";
+import type { Removal } from "./volume-state.ts";
 import { beginRelease, detachVolume, retire, saveVolume } from "./volumes.ts";
 
 /**
@@ -13,7 +14,7 @@ import { beginRelease, detachVolume, retire, saveVolume } from "./volumes.ts";
  */
 export function transferVolumes(state: State, service: Service): void {
   if (isRemoving(service)) return keepVolumes(state, service);
-  const removal = state.removals.get(service.record.deployment?.restores ?? "");
+  const removal = state.volumes.removals.get(service.record.deployment?.restores ?? "");
   if (removal === undefined) return;
   for (const volume of removal.volumes.values()) {
     detachVolume(state, removal, volume.index);
@@ -27,7 +28,7 @@ export function transferVolumes(state: State, service: Service): void {
 function keepVolumes(state: State, service: Service): void {
   for (const volume of service.volumes.values()) {
     if (!volume.isConfirmed) continue;
-    const removal = state.removals.get(removalKeyOf(service)) ?? storeRemoval(state, service);
+    const removal = state.volumes.removals.get(removalKeyOf(service)) ?? storeRemoval(state, service);
     const kept = { ...volume, serviceId: removal.key };
     detachVolume(state, service, volume.index);
     saveVolume(state, removal, kept);
@@ -51,8 +52,8 @@ function storeRemoval(state: State, service: Service): Removal {
 
 export function addRemoval(state: State, record: RemovalRecord): Removal {
   const removal: Removal = { key: keys.removal(record.app.id, record.version), record, volumes: new Map() };
-  state.removals.set(removal.key, removal);
-  state.removalsById.add(record.app.id, removal);
+  state.volumes.removals.set(removal.key, removal);
+  state.volumes.removalsById.add(record.app.id, removal);
   state.lastVersionAt = Math.max(state.lastVersionAt, Date.parse(record.version));
   const expiry = expiryOf(state, record);
   if (expiry !== undefined) state.deadlines.set(`removal:${removal.key}`, expiry);
@@ -68,8 +69,8 @@ function expiryOf(state: State, { deploymentId, keptUntil }: RemovalRecord): num
 export function purgeRemoval(state: State, removal: Removal): void {
   const { id } = removal.record.app;
   for (const volume of removal.volumes.values()) retire(state, removal, { ...volume, serviceId: id });
-  state.removals.delete(removal.key);
-  state.removalsById.delete(id, removal);
+  state.volumes.removals.delete(removal.key);
+  state.volumes.removalsById.delete(id, removal);
   state.deadlines.clear(`removal:${removal.key}`);
   state.delete(removal.key);
 }

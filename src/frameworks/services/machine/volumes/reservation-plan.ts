@@ -17,8 +17,8 @@ import { scalarsOf } from "../../../common/task-parts.ts";
 import { type App, persistentVolumes } from "../../definitions/app.ts";
 import { wantedHostPorts } from "../../launch/launch.ts";
 import { Counter } from "../indexes.ts";
-import { withReservedPorts } from "./peers.ts";
 import type { VolumeRecord } from "../records.ts";
+import { withReservedPorts } from "./peers.ts";
 import { diskSpace, offeredFor, offeredVolumes, reservedPorts, reservedScalar } from "./volume-resources.ts";
 
 export interface ReservationPlan {

@@ -2,8 +2,9 @@
 import { MesarchError, type Owner, sameContent } from "../../../../sdk/index.ts";
 import { type App, persistentVolumes, roleOf } from "../../definitions/app.ts";
 import type { ServiceChange, VolumeView } from "../../views.ts";
-import { currentVersion, isRemoving, type Service, type State, type VolumeHolder } from "../state.ts";
+import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { persistenceId } from "./volume-resources.ts";
+import type { VolumeHolder } from "./volume-state.ts";
 
 /** Throws "invalid" unless the service's volumes can serve the new definition. A rollback leaves them as large as they have grown. */
 export function checkStorageChange(service: Service, after: App, isRollback: boolean): void {
@@ -56,7 +57,7 @@ export function keptVolumeWarnings(state: State, changes: readonly ServiceChange
     const isNew = after !== undefined && (service === undefined || isRemoving(service));
     return (
       isNew &&
-      state.removalsById
+      state.volumes.removalsById
         .get(id)
         .values()
         .some(({ record }) => record.owner.principal === creator?.principal)

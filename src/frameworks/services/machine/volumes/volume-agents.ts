@@ -4,11 +4,12 @@
  * gone sends it early, and can still be cancelled.
  */
 import { TaskState, type TaskStatus } from "../../../../sdk/index.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { forgetInstance } from "../instances/instances.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { keys } from "../records.ts";
+import type { State } from "../state.ts";
 import { purgeRemoval } from "./removals.ts";
-import type { Instance, State } from "../state.ts";
 import { detachVolume, endRelease } from "./volumes.ts";
 
 /** No instance has such an id, because the id of a service has no capitals. */
@@ -20,12 +21,12 @@ const PROBE_INTERVAL_MS = 10_000;
 /** Probes the agent for as long as the instance waits. */
 export function awaitAgent(state: State, instance: Instance, agentId: string): void {
   instance.volumeWait ??= {};
-  state.waitingByAgent.add(agentId, instance);
+  state.volumes.waitingByAgent.add(agentId, instance);
   state.deadlines.setEarlier(`probe:${agentId}`, state.now + FIRST_PROBE_MS);
 }
 
 /** The instances that wait for their volumes on this agent. */
-export function waitingOn({ waitingByAgent }: State, agentId: string): Instance[] {
+export function waitingOn({ volumes: { waitingByAgent } }: State, agentId: string): Instance[] {
   for (const instance of waitingByAgent.get(agentId)) if (instance.phase !== "waiting") waitingByAgent.delete(agentId, instance);
   return [...waitingByAgent.get(agentId)];
 }
@@ -38,7 +39,7 @@ export function probeWhileWaiting(state: State, agentId: string): void {
 }
 
 export function probeAgent(state: State, agentId: string): void {
-  if (state.volumesByAgent.get(agentId).size + state.releasesByAgent.get(agentId).size === 0) return;
+  if (state.volumes.byAgent.get(agentId).size + state.volumes.releasesByAgent.get(agentId).size === 0) return;
   state.calls.push({ type: "reconcile", tasks: [{ taskId: `${PROBE_PREFIX}${agentId}`, agentId }] });
 }
 
@@ -56,10 +57,10 @@ export function receiveProbeAnswer(state: State, status: TaskStatus): void {
 /** An agent that is gone never returns, so there is nothing to destroy. Its indexes get new volumes elsewhere. */
 function forgetVolumesOn(state: State, agentId: string): void {
   for (const instance of waitingOn(state, agentId)) forgetInstance(state, instance);
-  for (const { record } of state.releasesByAgent.get(agentId)) endRelease(state, record.token);
-  for (const { serviceId, index, token } of state.volumesByAgent.get(agentId)) {
+  for (const { record } of state.volumes.releasesByAgent.get(agentId)) endRelease(state, record.token);
+  for (const { serviceId, index, token } of state.volumes.byAgent.get(agentId)) {
     const service = state.services.get(serviceId);
-    const removal = state.removals.get(serviceId);
+    const removal = state.volumes.removals.get(serviceId);
     detachVolume(state, service ?? removal!, index);
     state.delete(keys.volume(token));
     if (removal?.volumes.size === 0) purgeRemoval(state, removal);

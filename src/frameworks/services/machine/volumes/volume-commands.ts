@@ -1,12 +1,13 @@
 /** The commands that recover or destroy data. Each throws `MesarchError` before it changes anything. The caller checks permissions. */
 import { MesarchError } from "../../../../sdk/index.ts";
 import type { ChangeOptions, ChangeResult } from "../../views.ts";
-import { kill, liveService, resetBackoff } from "../commands.ts";
 import { change } from "../changes/commit.ts";
+import { kill, liveService, resetBackoff } from "../commands.ts";
 import { keys } from "../records.ts";
+import { isRemoving, type State } from "../state.ts";
 import { purgeRemoval, removalKeyOf } from "./removals.ts";
-import { isRemoving, type Removal, type State } from "../state.ts";
 import { volumesOf } from "./storage-changes.ts";
+import type { Removal } from "./volume-state.ts";
 import { retireVolume } from "./volumes.ts";
 
 /** Defines a removed service again, for its earlier owner and with its volumes. */
@@ -46,7 +47,7 @@ export function wipe(state: State, id: string, volumeId: string): void {
 }
 
 function findRemoval(state: State, id: string, version: string): Removal {
-  const removal = state.removals.get(keys.removal(id, version));
+  const removal = state.volumes.removals.get(keys.removal(id, version));
   if (removal === undefined) throw nothingKept(id);
   return removal;
 }

@@ -1,8 +1,9 @@
 /** Compares offers with the volumes that instances wait for. The offers decide, because operators can resize and destroy volumes too. */
 import { type Offer, sameContent } from "../../../../sdk/index.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { requestOffer } from "../instances/launches.ts";
+import type { State } from "../state.ts";
 import { planReservation } from "./reservation-plan.ts";
-import type { Instance, State } from "../state.ts";
 import { waitingOn } from "./volume-agents.ts";
 import { saveVolume } from "./volumes.ts";
 

@@ -5,11 +5,13 @@
  * Only a retired record leads to a DESTROY. An unknown volume is left alone, because a restored backup may lack its record.
  */
 import type { Offer } from "../../../../sdk/index.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { uncountLocations } from "../placement/placement.ts";
-import { keys, type VolumeRecord } from "../records.ts";
 import { needRole } from "../placement/roles.ts";
-import type { Instance, Service, State, VolumeHolder } from "../state.ts";
+import { keys, type VolumeRecord } from "../records.ts";
+import type { Service, State } from "../state.ts";
 import { offeredVolumes, releaseOperations } from "./volume-resources.ts";
+import type { VolumeHolder } from "./volume-state.ts";
 
 /** One offer can lack a volume that exists: its task may still be ending, or another offer may hold it. */
 const ABSENCE_MS = 60_000;
@@ -29,7 +31,7 @@ export function confirmVolume(state: State, { service, record }: Instance): void
 export function attachVolume(state: State, holder: VolumeHolder, record: VolumeRecord): void {
   detachVolume(state, holder, record.index);
   holder.volumes.set(record.index, record);
-  state.volumesByAgent.add(record.agentId, record);
+  state.volumes.byAgent.add(record.agentId, record);
 }
 
 /** The caller stores or deletes the record. */
@@ -37,7 +39,7 @@ export function detachVolume(state: State, holder: VolumeHolder, index: number):
   const record = holder.volumes.get(index);
   if (record === undefined) return;
   holder.volumes.delete(index);
-  state.volumesByAgent.delete(record.agentId, record);
+  state.volumes.byAgent.delete(record.agentId, record);
   endRelease(state, record.token);
 }
 
@@ -58,8 +60,8 @@ export function retire(state: State, holder: VolumeHolder, volume: VolumeRecord)
 export function beginRelease(state: State, record: VolumeRecord): void {
   const { token, agentId, role } = record;
   const release = { record, absentSince: undefined };
-  state.releases.set(token, release);
-  state.releasesByAgent.add(agentId, release);
+  state.volumes.releases.set(token, release);
+  state.volumes.releasesByAgent.add(agentId, release);
   state.deadlines.set(`release:${token}`, state.now + RELEASE_TIMEOUT_MS);
   needRole(state, role);
   // The tracker suppresses offers while no task waits. This one keeps them coming, and accepts none.
@@ -69,7 +71,7 @@ export function beginRelease(state: State, record: VolumeRecord): void {
 /** Uses the offer to release what kept and retired volumes no longer need. Returns false if it has nothing of that. */
 export function releaseOffered(state: State, offer: Offer): boolean {
   const operations = [];
-  for (const release of state.releasesByAgent.get(offer.agentId?.value ?? "")) {
+  for (const release of state.volumes.releasesByAgent.get(offer.agentId?.value ?? "")) {
     const { record } = release;
     if (record.role !== offer.allocationInfo?.role || isStillInUse(state, record)) continue;
     const needed = releaseOperations(record, offer);
@@ -84,16 +86,16 @@ export function releaseOffered(state: State, offer: Offer): boolean {
 }
 
 /** An instance that was wiped or removed uses its volumes until its grace period is over. */
-function isStillInUse({ instancesByAgent }: State, { agentId, serviceId, index }: VolumeRecord): boolean {
-  const instances = instancesByAgent.get(agentId).values();
+function isStillInUse(state: State, { agentId, serviceId, index }: VolumeRecord): boolean {
+  const instances = state.instances.byAgent.get(agentId).values();
   return instances.some(({ record }) => record.serviceId === serviceId && record.index === index && record.stopReason !== undefined);
 }
 
 export function endRelease(state: State, token: string): void {
-  const release = state.releases.get(token);
+  const release = state.volumes.releases.get(token);
   if (release === undefined) return;
-  state.releases.delete(token);
-  state.releasesByAgent.delete(release.record.agentId, release);
+  state.volumes.releases.delete(token);
+  state.volumes.releasesByAgent.delete(release.record.agentId, release);
   state.deadlines.clear(`release:${token}`);
   state.tracker.remove(token);
   if (release.record.isRetired === true) state.delete(keys.volume(token));

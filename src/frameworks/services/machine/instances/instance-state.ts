@@ -1,0 +1,84 @@
+/** The part of the machine's state that concerns instances, other tasks of services, and the silence of their hosts. */
+import { type Silence, SilentHosts, type TaskStatus } from "../../../../sdk/index.ts";
+import type { App } from "../../definitions/app.ts";
+import type { Diagnosis } from "../../launch/diagnosis.ts";
+import type { InstanceView, OneOffView } from "../../views.ts";
+import { MultiMap } from "../indexes.ts";
+import type { InstanceRecord } from "../records.ts";
+import type { Service } from "../state.ts";
+import type { VolumeWait } from "../volumes/volume-state.ts";
+import { ReplacementQueue } from "./replacement-queue.ts";
+
+export interface Instance {
+  record: InstanceRecord;
+  readonly service: Service;
+  /** The definition that it runs. */
+  readonly app: App;
+  phase: InstanceView["phase"];
+  status: Pick<TaskStatus, "state" | "message"> | undefined;
+  addresses: readonly string[];
+  /** The latest results of the task's `health_check` and `check`. */
+  isHealthy: boolean | undefined;
+  isCheckPassed: boolean | undefined;
+  /** When a secondary health check began to fail after it had passed. */
+  checkFailingSince: number | undefined;
+  /** How often in a row the primary health check has failed, as far as this term has seen. */
+  healthFailures: number;
+  /** The result of its last failure. */
+  healthMessage?: string | undefined;
+  diagnosis?: Diagnosis | undefined;
+  /** A health check has reached its limit of failures. */
+  needsRestart: boolean;
+  /** By its last status, it could serve clients. */
+  isPassing: boolean;
+  /** It is passing, and its host is not silent. For discovery, see listing.ts. */
+  isReady: boolean;
+  /** The results of listing.ts that events have last reported. */
+  readonly published: { isListed: boolean; appearsUnreachable: boolean };
+  /** When `isReady` last changed, or when this term learned of the instance. */
+  readinessSince: number;
+  wasReady: boolean;
+  /** It is ready, and meets the rules of the rollout. */
+  isAvailable: boolean;
+  unreachableSince: number | undefined;
+  /** Set while its host is silent or its agent overdue, until it is unreachable. */
+  silence: Silence | undefined;
+  /** When it last stopped being silent or lost, or 0. If it is replaced, a takeover sets this too. */
+  returnedAt: number;
+  /** It has been unreachable or silent for so long that it is replaced. */
+  isLost: boolean;
+  /** When it is killed, if it is being stopped and has not been killed yet. */
+  killAt: number | undefined;
+  /** The revision of the routing table that no longer lists it, and until when its kill waits for the ingresses. */
+  drain?: { readonly revision: number; readonly until: number };
+  volumeWait?: VolumeWait;
+  /** With `everyHost`: the agent for which this term created it. */
+  pinnedTo?: string | undefined;
+}
+
+/** A command of `mesarch service run`. */
+export interface OneOff {
+  readonly service: Service;
+  /** Undefined if an earlier term launched it. */
+  readonly role?: string;
+  result?: OneOffView;
+}
+
+export class InstanceState {
+  readonly byTaskId = new Map<string, Instance>();
+  readonly byAgent = new MultiMap<string, Instance>();
+  /** The loaded instances whose tasks have not been reconciled yet. */
+  readonly unconfirmed = new Set<Instance>();
+  /** Task ids by service id; see orphans.ts. */
+  readonly orphans = new MultiMap<string, string>();
+  readonly orphanSteps = new MultiMap<string, string>();
+  /** By task id. */
+  readonly oneOffs = new Map<string, OneOff>();
+
+  readonly silentHosts: SilentHosts = new SilentHosts();
+  /** The agents whose entry in `silentHosts` has not been applied to their instances yet. */
+  readonly changedHosts = new Set<string>();
+  /** The agents that have a `SilenceRecord`. */
+  readonly storedHosts = new Set<string>();
+  readonly replacements: ReplacementQueue = new ReplacementQueue();
+}

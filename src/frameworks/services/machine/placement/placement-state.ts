@@ -1,0 +1,13 @@
+/** The part of the machine's state that decides where instances may run. */
+import { ConstraintChecker } from "../../../common/constraints.ts";
+import { Roles } from "../../../common/roles.ts";
+import { InverseOffers } from "./inverse-offers.ts";
+
+export class PlacementState {
+  /** The region of the masters. */
+  region: string | undefined;
+  readonly constraints: ConstraintChecker = new ConstraintChecker();
+  readonly roles: Roles = new Roles();
+  readonly inverseOffers = new InverseOffers();
+  readonly vacatedAgents = new Set<string>();
+}
