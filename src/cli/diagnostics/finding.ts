@@ -46,7 +46,7 @@ export const warning = (check: Check, message: string, remedy: string): Finding 
 export const failure = (check: Check, message: string, remedy: string): Finding => ({ check, status: "failure", message, remedy });
 export const skipped = (check: Check, message: string, remedy: string): Finding => ({ check, status: "skipped", message, remedy });
 
-/** A host that passed with release e87e5cc9 must still pass without the optional programs and settings that these checks warn about. */
+/** A host that passed with release 0.2.0 must still pass without the optional programs and settings that these checks warn about. */
 const OPTIONAL_CHECKS: readonly Check[] = [
   "firewall",
   "connections",

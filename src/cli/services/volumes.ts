@@ -67,7 +67,7 @@ export function defineVolumeCommands(command: Command, io: Io): void {
 
 /** Asks if the change of this dry run removes a service that has volumes. */
 export async function confirmRemoval(io: Io, { changes, volumeRetentionMs }: ChangeReport): Promise<void> {
-  // A framework of release e87e5cc9 does not list the volumes.
+  // A framework of release 0.2.0 does not list the volumes.
   const affected = changes.filter(({ action, volumes }) => action === "stop" && volumes?.length !== 0);
   if (affected.length === 0) return;
   for (const { id, volumes = [] } of affected) printVolumes(io, id, volumes);

@@ -1,5 +1,5 @@
 /**
- * The format number of a framework's stored records. A store without the key has format 1, the records of release e87e5cc9.
+ * The format number of a framework's stored records. A store without the key has format 1, the records of release 0.2.0.
  *
  * That release never reads the key, and it may take over during a rolling upgrade. So format 1 allows only additions that it can
  * ignore. Raise a framework's number for a change that an earlier version would misread.

@@ -13,7 +13,7 @@ export function drainTracker(tracker: TaskTracker, now: number, calls: Call[], a
 }
 
 /**
- * Release e87e5cc9 stored launches without their offers. An offer that is older than all others of the generation takes their place.
+ * Release 0.2.0 stored launches without their offers. An offer that is older than all others of the generation takes their place.
  * The real one needs no rescinding, because it ended with the term that stored the launch.
  */
 export function earliestOrigin({ generation, frameworkId }: { readonly generation: number; readonly frameworkId: string }): LaunchOrigin {

@@ -14,7 +14,7 @@ export interface ServiceView {
   readonly runVersion: string;
   /** `degraded`: the rollout has failed; or no deployment is in progress, but fewer instances are ready than the definition asks for. */
   readonly status: "running" | "deploying" | "degraded" | "suspended" | "removing";
-  /** This and the next three are absent in the responses of release e87e5cc9. */
+  /** This and the next three are absent in the responses of release 0.2.0. */
   readonly health: Health;
   /** The number of instances that it should have. */
   readonly desired: number;
@@ -26,7 +26,7 @@ export interface ServiceView {
   /** Why instances are not launched. Empty if none is waiting. */
   readonly waiting: readonly Waiting[];
   readonly lastFailure: Failure | undefined;
-  /** Absent in the responses of release e87e5cc9. */
+  /** Absent in the responses of release 0.2.0. */
   readonly notices?: readonly Notice[];
   /** Undefined if it has none. */
   readonly routes?: readonly RouteView[] | undefined;
@@ -209,7 +209,7 @@ export interface InstanceView {
   /** The task's own addresses, as its agent reports them. */
   readonly addresses: readonly string[];
   readonly ports: readonly InstancePort[];
-  /** How many earlier instances of its index have ended unexpectedly. Absent in the responses of release e87e5cc9. */
+  /** How many earlier instances of its index have ended unexpectedly. Absent in the responses of release 0.2.0. */
   readonly restarts?: number;
   readonly stagedAt: number | undefined;
   readonly startedAt: number | undefined;

@@ -5,7 +5,7 @@ import { type Offer, TaskState, type TaskStatus, TaskStatus_Reason as Reason } f
 import type { LaunchOrigin, TaskReference } from "../scheduler/calls.ts";
 import type { TrackedTask } from "./types.ts";
 
-/** Half of the ended tasks that masters up to release e87e5cc9 remember for a framework. */
+/** Half of the ended tasks that masters up to release 0.2.0 remember for a framework. */
 const SAFELY_REMEMBERED_TASKS = 500;
 
 interface Launch {

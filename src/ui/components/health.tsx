@@ -1,4 +1,4 @@
-/** Shows the health of a service or job. A framework of release e87e5cc9 reports only a status. */
+/** Shows the health of a service or job. A framework of release 0.2.0 reports only a status. */
 import type { JSX } from "preact";
 import { type Health, type HealthState, isUnhealthy } from "../../core/model/workload-health.ts";
 import { formatEnum } from "../format.ts";

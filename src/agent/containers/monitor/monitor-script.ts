@@ -15,7 +15,7 @@ export function writeMonitorScript(runDirectory: string): Promise<void> {
   return writeForMonitor(monitorScriptPath(runDirectory), SCRIPT);
 }
 
-/** False for a run that release aa42bfb4 or an earlier one started. */
+/** False for a run that release 0.1.0 or an earlier one started. */
 export function hasMonitorScript(runDirectory: string): boolean {
   return existsSync(monitorScriptPath(runDirectory));
 }

@@ -55,7 +55,7 @@ export interface LaunchRecord {
   readonly at: number;
   readonly generation: number;
   readonly frameworkId: string;
-  /** Kept until the task has started, to ask whether the launch arrived. Release e87e5cc9 does not store it. */
+  /** Kept until the task has started, to ask whether the launch arrived. Release 0.2.0 does not store it. */
   offerId?: string | undefined;
   startedAt?: number | undefined;
 }
@@ -123,7 +123,7 @@ export interface JobState {
   seen?: Record<string, number> | undefined;
   /** The positions of the stored history, without the end. */
   history: [start: number, end: number];
-  /** The stored size of each history entry before position `end`, oldest first. Release e87e5cc9 does not update it. */
+  /** The stored size of each history entry before position `end`, oldest first. Release 0.2.0 does not update it. */
   historySizes?: { readonly end: number; readonly bytes: readonly number[] } | undefined;
   last?: HistoryEntry | undefined;
   successCount: number;

@@ -104,7 +104,7 @@ export class Usage {
   }
 }
 
-/** Oldest first. The history is never loaded, so entries that e87e5cc9 wrote are assumed to be as large as the latest one. */
+/** Oldest first. The history is never loaded, so entries that 0.2.0 wrote are assumed to be as large as the latest one. */
 export function historySizes(job: Job): readonly number[] {
   const { history, historySizes: known, last } = job.state;
   const [start, end] = history;

@@ -41,7 +41,7 @@ export interface JobView extends Readonly<
   readonly name: string;
   readonly owner: Owner;
   readonly spec: JobSpec;
-  /** Absent in the responses of release e87e5cc9. */
+  /** Absent in the responses of release 0.2.0. */
   readonly health: Health;
   readonly nextDueAt?: number | undefined;
   /** Set if the schedule is not due when its reader would expect, or if no agent can take its runs. */

@@ -1,6 +1,6 @@
 /**
  * Where the dialects of cron expressions differ. New expressions with five fields follow vixie cron. Those with six fields, and those
- * that release e87e5cc9 stored, follow the original rules of that release.
+ * that release 0.2.0 stored, follow the original rules of that release.
  */
 import { TimeZone } from "./time-zone.ts";
 
@@ -36,14 +36,14 @@ export function readingOf(text: string, dialect: Dialect): Reading {
   return { text: text.replace(/\b0+-sun/gi, "0-0"), needsBothDays, followsRealTime };
 }
 
-/** Returns the dialect to store with a new expression. Most need none, and their records then equal those of e87e5cc9. */
+/** Returns the dialect to store with a new expression. Most need none, and their records then equal those of 0.2.0. */
 export function dialectOfNew(text: string): Dialect {
   return fieldsOf(text).length === 5 && differenceOf(text) !== undefined ? "vixie" : undefined;
 }
 
 /**
  * Rewrites the forms of vixie cron that the parser lacks: `$` for the last day, and a step beyond the field's range. The result is
- * stored, because e87e5cc9 must be able to parse it when it takes over.
+ * stored, because 0.2.0 must be able to parse it when it takes over.
  */
 export function toParsable(text: string): string {
   const fields = fieldsOf(text);

@@ -26,7 +26,7 @@ export interface ChangeReport {
   readonly changes: readonly Pick<ServiceChange, "id" | "action" | "differences" | "volumes">[];
   /** The services whose release steps the change runs. Absent if there are none. */
   readonly steps?: readonly string[];
-  /** How long the volumes of removed services are kept. Absent in the responses of release e87e5cc9, which destroys them. */
+  /** How long the volumes of removed services are kept. Absent in the responses of release 0.2.0, which destroys them. */
   readonly volumeRetentionMs?: number;
   readonly warnings: readonly string[];
   /** The routes of the listed services. Absent for a dry run, and if there are none. */

@@ -7,7 +7,7 @@
 export interface Claim {
   readonly id: string;
   readonly principal: string;
-  /** An ISO time. It is empty for a service of release e87e5cc9, which counts as older than all others. */
+  /** An ISO time. It is empty for a service of release 0.2.0, which counts as older than all others. */
   readonly createdAt: string;
 }
 

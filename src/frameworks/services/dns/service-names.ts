@@ -12,7 +12,7 @@ import { AnswerLog } from "./answer-log.ts";
 import { type Claim, holderOf, mesosDnsLabel } from "./mesos-dns-names.ts";
 import { NameTree } from "./name-tree.ts";
 
-/** A standby gets this from the active instance, as JSON. Release e87e5cc9 sends and reads only `instances`. */
+/** A standby gets this from the active instance, as JSON. Release 0.2.0 sends and reads only `instances`. */
 export interface NameEntry {
   /** The launched instances of the service with this name. Undefined if there is no such service. */
   readonly instances?: readonly DiscoveredInstance[] | undefined;

@@ -158,7 +158,7 @@ export function finishLoading(state: State): void {
   for (const removal of state.volumes.removals.values()) if (removal.volumes.size === 0) purgeRemoval(state, removal);
 }
 
-/** Release e87e5cc9 did not record which instances ran when a rollout began. */
+/** Release 0.2.0 did not record which instances ran when a rollout began. */
 function completeRules(service: Service): void {
   const { deployment, proven } = service.record;
   if (deployment?.action !== "restart" || deployment.fallbackIndexes !== undefined) return;

@@ -9,12 +9,12 @@
  *     removed/<id>@<version>     RemovalRecord, encrypted; written before its volumes name it, and deleted when none does
  *     volume/<token>             VolumeRecord, written before the resources are reserved
  *     instance/<task id>         InstanceRecord, written before the task is launched
- *     host/<id>@<agent id>       HostRecord, for a service with `everyHost`; release e87e5cc9 ignores it
- *     silent/<agent id>          SilenceRecord, while a host with instances is silent; release e87e5cc9 ignores it
+ *     host/<id>@<agent id>       HostRecord, for a service with `everyHost`; release 0.2.0 ignores it
+ *     silent/<agent id>          SilenceRecord, while a host with instances is silent; release 0.2.0 ignores it
  *     failure/<id>               Failure, encrypted because its message can quote the definition
- *     history/<id>               HistoryRecord, encrypted for the same reason; release e87e5cc9 ignores it
+ *     history/<id>               HistoryRecord, encrypted for the same reason; release 0.2.0 ignores it
  *     secret/<owner>/<name>      the value, encrypted
- *     grant/<target>             GrantRecord; release e87e5cc9 ignores this key and the next two
+ *     grant/<target>             GrantRecord; release 0.2.0 ignores this key and the next two
  *     acme/settings              AcmeRecord, encrypted
  *     certificate/<host>         CertificateRecord, encrypted; written before each order, and after it
  */
@@ -41,7 +41,7 @@ export interface ServiceRecord {
   readonly id: string;
   readonly owner: Owner;
   readonly version: string;
-  /** Its first version. Undefined if release e87e5cc9 created the service. */
+  /** Its first version. Undefined if release 0.2.0 created the service. */
   readonly createdAt?: string | undefined;
   /** The indexes that should have an instance, in ascending order. */
   readonly indexes: readonly number[];
@@ -119,7 +119,7 @@ export interface RemovalRecord {
   /** The id and version of the deployment that removed it. */
   readonly deploymentId: string;
   readonly version: string;
-  /** Undefined if release e87e5cc9 began the removal. */
+  /** Undefined if release 0.2.0 began the removal. */
   readonly indexes: readonly number[] | undefined;
   readonly keptUntil: number;
 }
@@ -129,7 +129,7 @@ export interface Location {
   readonly agentId: string;
   readonly host: string;
   readonly hostAddress?: string | undefined;
-  /** Empty if the agent has no zone. Release e87e5cc9 does not store it. */
+  /** Empty if the agent has no zone. Release 0.2.0 does not store it. */
   readonly zone?: string | undefined;
   /** The agent's values for the fields that the service's constraints name. */
   readonly fields: Readonly<Record<string, string>>;
@@ -143,7 +143,7 @@ export interface InstanceRecord {
   readonly runVersion: string;
   /** Undefined while the instance waits for an offer. It is not stored then. */
   readonly launch?: (Location & { readonly hostPorts: readonly (number | null)[]; readonly stagedAt: number }) | undefined;
-  /** Kept until the task runs, to ask whether the launch arrived. Release e87e5cc9 does not store it. */
+  /** Kept until the task runs, to ask whether the launch arrived. Release 0.2.0 does not store it. */
   readonly origin?: LaunchOrigin | undefined;
   readonly startedAt?: number | undefined;
   readonly stopReason?: StopReason | undefined;
@@ -181,7 +181,7 @@ export interface SilenceRecord {
 export interface VolumeRecord extends Location {
   /** Unique. It labels the reservation, and begins the ids of the volumes. */
   readonly token: string;
-  /** For a kept volume, the key of its removal. That is no service's id, so release e87e5cc9 leaves such a volume alone. */
+  /** For a kept volume, the key of its removal. That is no service's id, so release 0.2.0 leaves such a volume alone. */
   readonly serviceId: string;
   readonly index: number;
   readonly role: string;

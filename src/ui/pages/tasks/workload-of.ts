@@ -8,7 +8,7 @@ export function workloadOf({ record, frameworkName }: Json<TaskView>): { readonl
   const { name, taskId } = record?.info ?? {};
   if (frameworkName === "cron" && name) return { title: name, href: links.job(name) };
   if (frameworkName !== "services") return undefined;
-  // Tasks of release e87e5cc9 have no instance label. `shop_web.<uuid>` belongs to `/shop/web`.
+  // Tasks of release 0.2.0 have no instance label. `shop_web.<uuid>` belongs to `/shop/web`.
   const path = taskId?.value?.split(".").slice(0, -1).join(".").replaceAll("_", "/");
   const id = instanceOf(record?.info)?.split(" ")[0] ?? (path && `/${path}`);
   return id ? { title: id, href: links.service(id) } : undefined;

@@ -1,5 +1,5 @@
 /**
- * Writes and reads version records. Release e87e5cc9 knows no release steps, and may take over during an upgrade. So a version whose step
+ * Writes and reads version records. Release 0.2.0 knows no release steps, and may take over during an upgrade. So a version whose step
  * is pending is stored with a dependency on its own service, which no user can define. That release then waits instead of rolling it out.
  */
 import { keys, type VersionRecord } from "../records.ts";

@@ -13,7 +13,7 @@ export function parseTaskId(taskId: string): { readonly serviceId: string; reado
   return { serviceId: `/${taskId.slice(0, dot).replaceAll("_", "/")}`, uuid: taskId.slice(dot + 1) };
 }
 
-/** In `shop_web_.release-<uuid>`, release e87e5cc9 finds neither a service nor its own lineage, so it leaves the task running. */
+/** In `shop_web_.release-<uuid>`, release 0.2.0 finds neither a service nor its own lineage, so it leaves the task running. */
 const STEP_MARK = "_.release-";
 
 export function newStepTaskId(state: State, serviceId: string): string {

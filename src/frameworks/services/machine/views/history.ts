@@ -71,7 +71,7 @@ export function storeHistory(state: State, { record, history }: Service): void {
   state.put(owner.principal, keys.history(id), stored, { secret: true });
 }
 
-/** Returns false if the record is of an earlier service with the same id, which release e87e5cc9 has removed. */
+/** Returns false if the record is of an earlier service with the same id, which release 0.2.0 has removed. */
 export function loadHistory(service: Service, { owner, createdAt, events, restarts, restartsByIndex, health }: HistoryRecord): boolean {
   if (owner !== service.record.owner.principal || createdAt !== service.record.createdAt) return false;
   service.history = { events: [...events], restarts, restartsByIndex: new Map(restartsByIndex), health, isChanged: false };
