@@ -1,6 +1,7 @@
 /** Writes services, instances and deployments as Marathon does. Some clients reject any field that Marathon does not have. */
 import type { App } from "../definitions/app.ts";
-import { EXTENSION_FIELDS, type Json, writeAppWithLegacyFields } from "../definitions/write-app.ts";
+import { maskWithout } from "../definitions/fields.ts";
+import { type Json, writeAppWithLegacyFields } from "../definitions/write-app.ts";
 import type { Queries } from "../machine/views/queries.ts";
 import type { Action, ChangeResult, DeploymentView, Failure, InstanceView } from "../views.ts";
 import type { Visible } from "./access.ts";
@@ -12,8 +13,10 @@ const ACTIONS: Readonly<Record<Action, string>> = {
   stop: "StopApplication",
 };
 
+const NO_EXTENSIONS = maskWithout("inMarathon");
+
 export function definitionJson(app: App): Json {
-  return { ...writeAppWithLegacyFields(app), tty: app.tty || undefined, ...Object.fromEntries(EXTENSION_FIELDS.map((name) => [name, undefined])) };
+  return { ...writeAppWithLegacyFields(app), tty: app.tty || undefined, ...NO_EXTENSIONS };
 }
 
 /** Returns undefined for a service that is gone or being removed. */

@@ -1,6 +1,7 @@
 /** Compares two definitions of a service. */
 import { sameContent } from "../../../sdk/index.ts";
 import type { App } from "./app.ts";
+import { maskWithout } from "./fields.ts";
 import { writeApp } from "./write-app.ts";
 
 /** One changed value, by its path in Marathon's JSON. `from` or `to` is undefined if the field was added or removed. */
@@ -29,32 +30,14 @@ function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Whether running instances must be replaced. Fields that only the scheduler reads take effect without a restart. */
-export function needsRestart(from: App, to: App): boolean {
-  return !sameContent(launchedPart(from), launchedPart(to));
-}
+const NO_SCHEDULER_FIELDS = maskWithout("restarts");
 
-function launchedPart(app: App): object {
-  const {
-    instances,
-    dependencies,
-    awaitOnlyStartOf,
-    upgradeStrategy,
-    startOrder,
-    minReadySeconds,
-    spread,
-    aliases,
-    routes,
-    labelRoutes,
-    killSelection,
-    unreachableStrategy,
-    backoffSeconds,
-    backoffFactor,
-    maxLaunchDelaySeconds,
-    progressDeadlineSeconds,
-    autoRollback,
-    releaseStep,
-    ...rest
-  } = app;
-  return { ...rest, releaseStep: releaseStep && { cmd: releaseStep.cmd, args: releaseStep.args } };
+/** Whether running instances must be replaced. Of a release step, only the command counts. */
+export function needsRestart(from: App, to: App): boolean {
+  const [before, after] = [from, to].map(({ releaseStep, ...app }) => ({
+    ...app,
+    ...NO_SCHEDULER_FIELDS,
+    releaseStep: releaseStep && { cmd: releaseStep.cmd, args: releaseStep.args },
+  }));
+  return !sameContent(before, after);
 }

@@ -16,9 +16,10 @@ import { Field } from "../../common/documents/field.ts";
 import type { App, Port } from "./app.ts";
 import { type Copy, DUPLICATED_FIELDS, type DuplicatedField } from "./duplicated-fields.ts";
 import { fieldAt, withField } from "./field-paths.ts";
+import { fieldsWithout } from "./fields.ts";
 import { limits } from "./limits.ts";
 import { redactedField, withoutSecrets, withSecretsOf } from "./redaction.ts";
-import { EXTENSION_FIELDS, writeAppWithLegacyFields } from "./write-app.ts";
+import { writeAppWithLegacyFields } from "./write-app.ts";
 
 /** The stored versions of a service that the caller may change. */
 export interface History {
@@ -70,7 +71,7 @@ function hasSavedContainer(field: Field): boolean {
 
 /** The client has not seen these fields, so their absence is not a request to remove them. */
 function withExtensions(field: Field, current: App | undefined): Field {
-  const omitted = EXTENSION_FIELDS.filter((name) => !field.has(name) && current?.[name] !== undefined);
+  const omitted = fieldsWithout("inMarathon").filter((name) => !field.has(name) && current?.[name] !== undefined);
   return omitted.reduce((each, name) => withField(each, name, documentOf(current![name])), field);
 }
 

@@ -3,25 +3,6 @@ import { type App, type Port, usesHostNetwork } from "./app.ts";
 
 export type Json = Readonly<Record<string, unknown>>;
 
-/** Marathon does not have these fields. Some of its clients reject unknown fields, so `/v2` leaves them out of responses. */
-export const EXTENSION_FIELDS = [
-  "templates",
-  "files",
-  "aliases",
-  "marathonVariables",
-  "awaitOnlyStartOf",
-  "startOrder",
-  "minReadySeconds",
-  "spread",
-  "priority",
-  "everyHost",
-  "routes",
-  "labelRoutes",
-  "releaseStep",
-  "progressDeadlineSeconds",
-  "autoRollback",
-] as const;
-
 /** The form since Marathon 1.5. Fields that are undefined disappear in `JSON.stringify`. */
 export function writeApp(app: App): Json {
   const constraints = app.constraints.map(({ field, operator, value }) => (value === undefined ? [field, operator] : [field, operator, value]));
