@@ -1,6 +1,5 @@
 /** Describes a new instance to the task tracker, and builds its task when an offer fits. */
 import {
-  type DesiredTask,
   type TaskClaim,
   forOwner,
   type LaunchContext,
@@ -12,17 +11,14 @@ import {
 } from "../../../../sdk/index.ts";
 import { scalarsOf } from "../../../common/task-parts.ts";
 import { type App, isStateful, persistentVolumes, roleOf } from "../../definitions/app.ts";
-import { assignHostPorts, type Launch, wantedHostPorts } from "../../launch/launch.ts";
+import { assignHostPorts, wantedHostPorts } from "../../launch/launch.ts";
 import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
-import { searchDomainOf } from "../../launch/tenant.ts";
-import { readSecret } from "../changes/secrets.ts";
 import { pinnedPlacementOf } from "../every-host/placement.ts";
 import { claimOf } from "../placement/claims.ts";
 import { isNeededOn } from "../placement/drain-capacity.ts";
 import { checkAvailability, countLocation, locationOf, placementOf } from "../placement/placement.ts";
-import { needRole } from "../placement/roles.ts";
 import { spreadOf } from "../placement/spread.ts";
-import type { Location, VolumeRecord } from "../records.ts";
+import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
 import { chooseDisks } from "../volumes/disks.ts";
 import { portKey, readPeer, withReservedPorts } from "../volumes/peers.ts";
@@ -33,11 +29,7 @@ import { saveVolume } from "../volumes/volumes.ts";
 import type { Instance } from "./instance-state.ts";
 import { addInstance, emitInstance } from "./instances.ts";
 import { newTaskId } from "./task-ids.ts";
-
-/** Estimated microseconds to render one character of a template. */
-const TEMPLATE_COST = 0.1;
-
-type Requirements = Pick<DesiredTask, "resources" | "ports" | "agentId" | "placement" | "spread" | "claim" | "build">;
+import { launchContextOf, originOf, requestTask, type Requirements } from "./task-requests.ts";
 
 /** With `reservesOnly`, the task creates the volumes of a new index, and exits without running the service. */
 export function launchInstance(
@@ -66,29 +58,14 @@ export function requestOffer(state: State, instance: Instance, reservesOnly: boo
     : volume
       ? onVolume(state, instance, volume)
       : withNewVolume(state, instance, reservesOnly);
-  needRole(state, roleOf(app));
-  state.tracker.add({
-    key: record.taskId,
-    owner: service.record.owner.principal,
-    role: roleOf(app),
-    priority: app.priority,
-    ports: wantedHostPorts(app),
-    buildCost: buildCostOf(app),
-    // An instance on a volume has its resources reserved.
-    claim: volume && isStateful(app) ? undefined : (): TaskClaim | undefined => claimOf(state, service, app, record.runVersion),
-    relaunch: "never",
-    ...requirements,
-  });
-}
-
-export function buildCostOf({ templates = [] }: App): number {
-  return TEMPLATE_COST * templates.reduce((length, { text }) => length + text.length, 0);
+  // An instance on a volume has its resources reserved.
+  const claim = volume && isStateful(app) ? undefined : (): TaskClaim | undefined => claimOf(state, service, app, record.runVersion);
+  requestTask(state, service, record.taskId, app, { claim, ...requirements });
 }
 
 function stateless(state: State, instance: Instance): Requirements {
   const { app, service, record } = instance;
   return {
-    resources: scalarsOf(app).map((resource) => restricted(app, resource)),
     ...(instance.pinnedTo === undefined
       ? { placement: placementOf(state, service, record.runVersion), spread: spreadOf(instance) }
       : { placement: pinnedPlacementOf(state, instance), agentId: instance.pinnedTo, claim: () => claimOf(state, service, app) }),
@@ -175,30 +152,6 @@ function resourcesOn(volume: VolumeRecord, app: App): Resource[] {
   return [...scalars, ...reservedPorts(volume, wantedHostPorts(withReservedPorts(app, volume))), ...volumeResources(volume, app)];
 }
 
-/** Applies `acceptedResourceRoles`. A resource without a role is taken from the role's reservations or from unreserved resources. */
-export function restricted(app: App, resource: Resource): Resource {
-  const role = roleOf(app);
-  const accepted = app.acceptedResourceRoles ?? [role, "*"];
-  if (role === "*" || (accepted.includes(role) && accepted.includes("*"))) return resource;
-  return { ...resource, role: accepted.includes(role) ? role : "*" };
-}
-
-/** The part of a launch that is the same for instances and release steps. */
-export function launchContextOf(
-  state: State,
-  service: Service,
-  { host, hostAddress }: Location,
-): Pick<Launch, "host" | "hostAddress" | "dnsServer" | "searchDomain" | "readSecret"> {
-  const { id, owner } = service.record;
-  return {
-    host,
-    hostAddress,
-    dnsServer: state.settings.dnsServer,
-    searchDomain: searchDomainOf(id, owner, (group) => state.groups.get(group)?.owner, state.settings.dnsDomain),
-    readSecret: (source) => readSecret(state, owner, source),
-  };
-}
-
 /** Records the launch. It throws before it changes anything if a secret or a value for a template is missing. */
 function place(state: State, instance: Instance, { offer, ports }: LaunchContext, volume?: VolumeRecord): TaskInfo {
   const { app, service, record } = instance;
@@ -216,8 +169,7 @@ function place(state: State, instance: Instance, { offer, ports }: LaunchContext
   if (volume !== undefined) saveVolume(state, service, volume);
   instance.phase = "staging";
   const launch = { ...location, hostPorts, stagedAt: state.now };
-  const origin = { offerId: offer.id?.value ?? "", frameworkId: offer.frameworkId?.value ?? "" };
-  updateInstance(state, instance, { launch, origin, ...(reservesOnly && { stopReason: "reserving" }) });
+  updateInstance(state, instance, { launch, origin: originOf(offer), ...(reservesOnly && { stopReason: "reserving" }) });
   state.instances.byAgent.add(location.agentId, instance);
   emitInstance(state, instance, "status");
   return forOwner(task, owner);

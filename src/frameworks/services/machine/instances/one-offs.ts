@@ -2,21 +2,15 @@
  * Launches the commands of `mesarch service run`. Nothing is stored: a command that still waits is lost in a takeover, so it starts at
  * most once, and the next term recognizes a running one by its task id.
  */
-import { exitStatus, forOwner, MesarchError, type TaskChange, taskStateName } from "../../../../sdk/index.ts";
-import { scalarsOf } from "../../../common/task-parts.ts";
+import { exitStatus, MesarchError, type TaskChange, taskStateName } from "../../../../sdk/index.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { type App, roleOf } from "../../definitions/app.ts";
-import { assignHostPorts, wantedHostPorts } from "../../launch/launch.ts";
 import { oneOffTaskOf } from "../../launch/one-off.ts";
 import type { OneOffView } from "../../views.ts";
-import { claimOf } from "../placement/claims.ts";
-import { locationOf, stepPlacementOf } from "../placement/placement.ts";
-import { needRole } from "../placement/roles.ts";
 import { servingVersion } from "../rollout/rollout-view.ts";
 import { isRemoving, type Service, type State } from "../state.ts";
-import { readPeer } from "../volumes/peers.ts";
-import { buildCostOf, launchContextOf, restricted } from "./launches.ts";
 import { newOneOffTaskId, parseOneOffTaskId } from "./task-ids.ts";
+import { requestSingleTask } from "./task-requests.ts";
 
 export interface OneOffRequest {
   /** The result of `oneOffAppOf` for this version of the service. */
@@ -35,35 +29,10 @@ export function startOneOff(state: State, { app, version, timeLimitSeconds }: On
   if (service === undefined || isRemoving(service) || ![servingVersion(service), service.record.version].includes(version)) {
     throw new MesarchError("conflict", `${app.id} has changed, or is being removed`, { remedy: "Repeat the command." });
   }
-  const { owner } = service.record;
-  checkCount(state, owner.principal);
+  checkCount(state, service.record.owner.principal);
   const taskId = newOneOffTaskId(state, app.id);
   state.instances.oneOffs.set(taskId, { service, role: roleOf(app) });
-  needRole(state, roleOf(app));
-  state.tracker.add({
-    key: taskId,
-    owner: owner.principal,
-    role: roleOf(app),
-    priority: app.priority,
-    resources: scalarsOf(app).map((resource) => restricted(app, resource)),
-    ports: wantedHostPorts(app),
-    placement: stepPlacementOf(state, service, app),
-    claim: () => claimOf(state, service, app),
-    buildCost: buildCostOf(app),
-    relaunch: "never",
-    build: ({ offer, ports }) => {
-      const launch = {
-        ...launchContextOf(state, service, locationOf(app, offer)),
-        app,
-        taskId,
-        version,
-        index: 0,
-        hostPorts: assignHostPorts(app, ports),
-      };
-      const task = oneOffTaskOf({ ...launch, readPeer: (reference) => readPeer(state, { service, app }, undefined, reference) }, timeLimitSeconds);
-      return forOwner(task, owner);
-    },
-  });
+  requestSingleTask(state, service, { taskId, app, version: () => version, build: (launch) => oneOffTaskOf(launch, timeLimitSeconds) });
   return renewOneOff(state, taskId);
 }
 
