@@ -7,6 +7,7 @@
  */
 import type { Instance } from "../instances/instance-state.ts";
 import { forgetInstance, stopInstance } from "../instances/instances.ts";
+import { isOutOfContact } from "../instances/lifecycle.ts";
 import { isStopped } from "../rollout/rollout-view.ts";
 import { capacityOf } from "../rollout/rollout.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
@@ -151,10 +152,6 @@ export function isSuspect(instance: Instance): boolean {
 /** Whether a deployment is replacing instances, as opposed to starting the first ones. */
 function isUpdating(service: Service): boolean {
   return isDeploying(service) && service.record.deployment!.minReadyMs !== undefined;
-}
-
-function isOutOfContact({ phase, silence }: Instance): boolean {
-  return phase === "unreachable" || silence !== undefined;
 }
 
 function isWanted({ record }: Instance): boolean {

@@ -8,6 +8,7 @@
 import { currentVersion, type Service, type State } from "../state.ts";
 import type { Instance } from "./instance-state.ts";
 import { stopInstance } from "./instances.ts";
+import { holdsIndex, lifecycleOf } from "./lifecycle.ts";
 import { exclusivityOf, setReplaced } from "./replacements.ts";
 
 /** After this many times `hostStableMs`, a surplus instance gives up its room for an index that has found none. */
@@ -27,7 +28,8 @@ export function resolveSurplus(state: State, service: Service, isPaused: boolean
   const pairs: [original: Instance, replacement: Instance][] = [];
   // If several instances could take an index back, a ready one does.
   for (const instance of replaced.sort((a, b) => Number(b.isReady) - Number(a.isReady))) {
-    const { record, isLost } = instance;
+    const { record } = instance;
+    const hasReturned = lifecycleOf(instance) === "returned";
     const holders = byIndex.get(record.index)!.filter(holdsIndex);
     const replacement = holders.find((each) => isPaused || each.record.runVersion === record.runVersion);
     const isUpdated = record.runVersion !== runVersion && holders.some((each) => each.isAvailable && each.record.runVersion === runVersion);
@@ -36,8 +38,8 @@ export function resolveSurplus(state: State, service: Service, isPaused: boolean
     else if (!isStopping && isUpdated && !isPaused) stopInstance(state, instance, "updated");
     else if (isStopping || replacement === undefined) {
       // The definition may have changed, and forbid a replacement by now.
-      if (!isLost || exclusivityOf(service) !== undefined) setReplaced(state, instance, false);
-    } else if (!isLost) pairs.push([instance, replacement]);
+      if (hasReturned || exclusivityOf(service) !== undefined) setReplaced(state, instance, false);
+    } else if (hasReturned) pairs.push([instance, replacement]);
   }
   const isRoomNeeded = byIndex.values().some((instances) => lacksRoom(state, instances));
   for (const [original, replacement] of pairs) {
@@ -67,10 +69,6 @@ function surplusOf(state: State, original: Instance, replacement: Instance, isRo
 
 function stableAt({ settings }: State, { service, returnedAt }: Instance): number {
   return returnedAt + (exclusivityOf(service) === undefined ? settings.hostStableMs : EXCLUSIVE_HOLD_MS);
-}
-
-function holdsIndex({ record, isLost }: Instance): boolean {
-  return record.launch !== undefined && record.stopReason === undefined && record.isReplaced !== true && !isLost;
 }
 
 function lacksRoom(state: State, instancesOfIndex: readonly Instance[]): boolean {

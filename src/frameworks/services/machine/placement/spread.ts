@@ -3,6 +3,7 @@ import type { PlacedTask, Spread } from "../../../../sdk/index.ts";
 import { fieldOf, isHostField } from "../../../common/constraints.ts";
 import { type App, isStateful } from "../../definitions/app.ts";
 import type { Instance } from "../instances/instance-state.ts";
+import { isStaying } from "../instances/lifecycle.ts";
 import type { Location } from "../records.ts";
 import { backoffKey, currentVersion, type Service } from "../state.ts";
 import { valueAt } from "./placement.ts";
@@ -67,10 +68,6 @@ function* placedInstances({ instances }: Service, runVersion: string, grouping: 
     const isLeaving = record.runVersion !== runVersion;
     if (record.launch !== undefined && !(isLeaving && replaced.has(record.index))) yield placedAt(record.launch, grouping, isLeaving);
   }
-}
-
-function isStaying({ record, isLost }: Instance): boolean {
-  return !isLost && record.stopReason === undefined && record.isDisplaced !== true && record.isReplaced !== true;
 }
 
 function placedAt(location: Location, grouping: Grouping | undefined, isLeaving: boolean): PlacedTask {

@@ -7,6 +7,7 @@ import { restartUnhealthy } from "../instances/health-restarts.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { publishListing, stopInstance } from "../instances/instances.ts";
 import { launchInstance } from "../instances/launches.ts";
+import { isInRollout, isOutOfContact, lifecycleOf } from "../instances/lifecycle.ts";
 import { dropOneOffs } from "../instances/one-offs.ts";
 import { replaceOrphans } from "../instances/orphans.ts";
 import { queueReplacements, silentInstances } from "../instances/replacements.ts";
@@ -115,7 +116,7 @@ function planOf(service: Service, isBlocked: boolean): Plan<InstanceMember> {
   const { indexes, proven } = service.record;
   const fallbackIndexes = fallbackIndexesOf(service);
   const isPaused = isBlocked || isHalted(service) || isStopped(service);
-  const instances = [...service.instances.values()].filter(({ isLost, record }) => !isLost && record.isReplaced !== true);
+  const instances = [...service.instances.values()].filter(isInRollout);
   const isProven = ({ record }: Instance): number => Number(record.runVersion === proven[0]);
   if (isPaused) instances.sort((a, b) => isProven(b) - isProven(a));
   const { stops, launches } = planRollout({
@@ -139,17 +140,19 @@ function planOf(service: Service, isBlocked: boolean): Plan<InstanceMember> {
 
 /** While a rollout is paused, every instance passes for the target, so that none is replaced because of its version. */
 function memberOf(instance: Instance, target: string, isPaused: boolean): InstanceMember {
-  const { index, launch, stopReason, isDisplaced = false } = instance.record;
+  const { index } = instance.record;
+  const lifecycle = lifecycleOf(instance);
+  const isDisplaced = lifecycle === "leaving";
   const runVersion = isPaused ? target : instance.record.runVersion;
   return {
     instance,
     index,
     runVersion,
-    isLaunched: launch !== undefined,
+    isLaunched: lifecycle !== "waiting",
     isReady: isDisplaced ? instance.isReady : instance.isAvailable,
     mayRecover: !isDisplaced && instance.phase === "running" && (instance.wasReady || instance.service.record.proven.includes(runVersion)),
-    isOutOfContact: instance.phase === "unreachable" || instance.silence !== undefined,
-    isStopping: stopReason !== undefined,
+    isOutOfContact: isOutOfContact(instance),
+    isStopping: lifecycle === "stopping",
     isDisplaced,
   };
 }

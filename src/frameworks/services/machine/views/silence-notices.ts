@@ -1,6 +1,7 @@
 /** Explains what happens to a service's instances on silent hosts, and why. */
 import type { Notice } from "../../views.ts";
 import type { Instance } from "../instances/instance-state.ts";
+import { lifecycleOf } from "../instances/lifecycle.ts";
 import { isListed } from "../instances/listing.ts";
 import { beyondLimit, type Exclusivity, exclusivityOf, MAX_REPLACED_PER_INDEX, silentInstances } from "../instances/replacements.ts";
 import type { Service, State } from "../state.ts";
@@ -30,7 +31,7 @@ export function silenceNotices(state: State, service: Service): Notice[] {
   if (exclusivityOf(service) !== undefined) return notices;
   add(
     "surplus",
-    [...service.instances.values()].filter(({ record, isLost }) => record.isReplaced === true && !isLost),
+    [...service.instances.values()].filter((instance) => lifecycleOf(instance) === "returned"),
     `a silent host has returned; the extra instance stops when the host has responded for ${state.settings.hostStableMs / 1_000} s and enough others are ready`,
   );
   return notices;
