@@ -31,7 +31,7 @@ import { beginDrain } from "./routing/ingresses.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
 import { loadHistory } from "./views/history.ts";
 import { addRemoval, purgeRemoval, transferVolumes } from "./volumes/removals.ts";
-import { attachVolume, beginRelease } from "./volumes/volumes.ts";
+import { loadVolume } from "./volumes/volumes.ts";
 
 const utf8 = new TextDecoder();
 
@@ -102,17 +102,8 @@ const loaders = {
   },
   "removed/": (state, value): Loaded => addRemoval(state, parse<RemovalRecord>(value)).record.owner.principal,
   "volume/": (state, value): Loaded => {
-    const stored = parse<VolumeRecord>(value);
-    // A backup may lack the confirmation of a volume that has data by now.
-    const record = { ...stored, isConfirmed: stored.isConfirmed || predatesRestore(state, stored.token) };
-    const service = state.services.get(record.serviceId);
-    const removal = state.volumes.removals.get(record.serviceId);
-    if (removal !== undefined) attachVolume(state, removal, record);
-    if (removal !== undefined || record.isRetired === true) beginRelease(state, record);
-    // A launch is sent only after its instance is stored, so without one the volume was never created.
-    else if (!record.isConfirmed && service?.instances.values().some((each) => each.record.index === record.index) !== true) return undefined;
-    else if (service !== undefined) attachVolume(state, service, record);
-    return record.owner;
+    const record = parse<VolumeRecord>(value);
+    return loadVolume(state, record) ? record.owner : undefined;
   },
   "grant/": (state, value): Loaded => {
     const record = parse<GrantRecord>(value);

@@ -11,6 +11,7 @@ import { beginDrain, isDraining } from "../routing/ingresses.ts";
 import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
 import { recordInstanceEvent } from "../views/history.ts";
 import { healthOf, instanceView } from "../views/instance-view.ts";
+import { isCreated } from "../volumes/lifecycle.ts";
 import { confirmVolume, retireVolume } from "../volumes/volumes.ts";
 import type { Instance } from "./instance-state.ts";
 import { appearsUnreachable, isListed } from "./listing.ts";
@@ -68,7 +69,7 @@ export function forgetInstance(state: State, instance: Instance): void {
   if (record.launch === undefined) return;
   emitInstance(state, instance, "status");
   // The operations of this launch may not have been applied, so its volume cannot be waited for.
-  if (service.volumes.get(record.index)?.isConfirmed === false) retireVolume(state, service, record.index);
+  if (!isCreated(service.volumes.get(record.index))) retireVolume(state, service, record.index);
   state.instances.byAgent.delete(record.launch.agentId, instance);
   state.delete(keys.instance(record.taskId));
   uncountLocations(state, service);

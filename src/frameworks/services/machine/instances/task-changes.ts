@@ -16,6 +16,7 @@ import { checkResultsOf } from "../views/check-results.ts";
 import { failureRemedy } from "../views/failure-remedy.ts";
 import { recordFailedChecks, recordFailure, recordInstanceEvent, recordRestart } from "../views/history.ts";
 import { healthOf, stateName } from "../views/instance-view.ts";
+import { isCreated } from "../volumes/lifecycle.ts";
 import { confirmVolume, saveVolume } from "../volumes/volumes.ts";
 import type { Instance } from "./instance-state.ts";
 import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
@@ -125,7 +126,7 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   instance.status = { state: taskState, message: cause?.slice(0, MAX_MESSAGE_LENGTH) };
   instance.silence = undefined;
   const hasFailed =
-    record.stopReason === "reserving" ? service.volumes.get(record.index)?.isConfirmed !== true : (record.stopReason ?? "unhealthy") === "unhealthy";
+    record.stopReason === "reserving" ? !isCreated(service.volumes.get(record.index)) : (record.stopReason ?? "unhealthy") === "unhealthy";
   const wasIntended = !hasFailed || EVICTIONS.has(status?.reason);
   if (!wasIntended) fail(state, instance, status, record.stopReason === undefined ? failureRemedy(instance.app, status, error) : undefined);
   else if (record.stopReason === "requested") recordInstanceEvent(state, instance, "restart", "stopped at a user's request");

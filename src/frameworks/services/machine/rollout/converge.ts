@@ -14,6 +14,7 @@ import { queueReplacements, silentInstances } from "../instances/replacements.ts
 import { resolveSurplus } from "../instances/surplus.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";
 import { recordEvent } from "../views/history.ts";
+import { stageOf } from "../volumes/lifecycle.ts";
 import { unplacedPeers } from "../volumes/peers.ts";
 import { transferVolumes } from "../volumes/removals.ts";
 import { awaitDependencies, leaveDeployment, wakeDependentsAfterStart } from "./deployments.ts";
@@ -101,7 +102,7 @@ function nextStep({ volumes }: Service, index: number, unplaced: ReadonlySet<num
   const volume = volumes.get(index);
   const isNamed = unplaced.has(index);
   // An index that has run on its volumes never waits for its turn: after an outage, its peers may need it in order to become ready.
-  const isDue = index <= lastNewIndex || (volume !== undefined && volume.isUnused !== true);
+  const isDue = index <= lastNewIndex || (volume !== undefined && stageOf(volume) === "active");
   if (isDue && unplaced.size === (isNamed ? 1 : 0)) return "launch";
   return isNamed && volume === undefined ? "reserve" : "wait";
 }

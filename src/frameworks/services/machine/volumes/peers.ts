@@ -6,6 +6,7 @@ import { parseTemplate, type PeerReference } from "../../definitions/templates.t
 import type { Instance } from "../instances/instance-state.ts";
 import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
+import { isCreated } from "./lifecycle.ts";
 
 /** An instance, or a release step, which has no index. */
 type PeerReader = Pick<Instance, "service" | "app"> & Partial<Pick<Instance, "record">>;
@@ -27,10 +28,10 @@ export function withReservedPorts(app: App, volume: VolumeRecord | undefined): A
 
 /** The service's own indexes that the templates of `app` name, and that have no fixed address yet. */
 export function unplacedPeers({ record, volumes }: Service, app: App): Set<number> {
-  if (!isStateful(app) || record.indexes.every((index) => volumes.get(index)?.isConfirmed === true)) return new Set();
+  if (!isStateful(app) || record.indexes.every((index) => isCreated(volumes.get(index)))) return new Set();
   const parts = (app.templates ?? []).flatMap(({ text }) => parseTemplate(text, parentOf(app.id)));
   const named = new Set(parts.flatMap((part) => (part.kind === "peer" && part.serviceId === app.id ? [part.index] : [])));
-  return new Set(record.indexes.filter((index) => named.has(index) && volumes.get(index)?.isConfirmed !== true));
+  return new Set(record.indexes.filter((index) => named.has(index) && !isCreated(volumes.get(index))));
 }
 
 /** `own` is the volume that the instance is about to get. The error is the same for a service of another owner as for one that does not exist. */
@@ -39,7 +40,7 @@ export function readPeer(state: State, instance: PeerReader, own: VolumeRecord |
   const isOwned = service?.record.owner.principal === instance.service.record.owner.principal;
   const isSelf = service === instance.service && index === instance.record?.index;
   const volume = isSelf ? own : service?.volumes.get(index);
-  if (!isOwned || volume === undefined || !(isSelf || volume.isConfirmed)) {
+  if (!isOwned || volume === undefined || !(isSelf || isCreated(volume))) {
     throw new MesarchError("invalid", `a template names instance ${index} of ${serviceId}, which has no fixed address`, {
       remedy: "Name a service of the same owner that has persistent volumes, and list it in dependencies. Find other services by DNS.",
     });

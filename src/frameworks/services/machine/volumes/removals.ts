@@ -4,6 +4,7 @@ import { predatesRestore } from "../instances/task-ids.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { keys, type RemovalRecord } from "../records.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
+import { stageOf } from "./lifecycle.ts";
 import { volumesOf } from "./storage-changes.ts";
 import type { Removal } from "./volume-state.ts";
 import { beginRelease, detachVolume, retire, saveVolume } from "./volumes.ts";
@@ -27,7 +28,7 @@ export function transferVolumes(state: State, service: Service): void {
 /** A volume that is not confirmed stays with its instance, whose end shows whether it exists. */
 function keepVolumes(state: State, service: Service): void {
   for (const volume of service.volumes.values()) {
-    if (!volume.isConfirmed) continue;
+    if (stageOf(volume) === "creating") continue;
     const removal = state.volumes.removals.get(removalKeyOf(service)) ?? storeRemoval(state, service);
     const kept = { ...volume, serviceId: removal.key };
     detachVolume(state, service, volume.index);

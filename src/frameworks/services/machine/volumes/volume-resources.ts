@@ -15,6 +15,7 @@ import {
 import { type App, persistentVolumes } from "../../definitions/app.ts";
 import { labelsOf, volumeMode } from "../../launch/container.ts";
 import type { Disk, VolumeRecord } from "../records.ts";
+import { stageOf } from "./lifecycle.ts";
 
 const TOKEN_LABEL = "mesarch.services.reservation";
 
@@ -68,7 +69,7 @@ export function offeredVolumes(record: VolumeRecord, offer: Offer): Resource[] |
 
 /** Frees what the offer has of this record, but its volumes only if it is retired. Empty if there is nothing to free. */
 export function releaseOperations(record: VolumeRecord, offer: Offer): Offer_Operation[] {
-  const ours = offeredFor(record, offer).filter(({ disk }) => record.isRetired === true || disk?.persistence === undefined);
+  const ours = offeredFor(record, offer).filter(({ disk }) => stageOf(record) === "retired" || disk?.persistence === undefined);
   if (ours.length === 0) return [];
   const volumes = ours.filter(({ disk }) => disk?.persistence !== undefined);
   const resources = ours.map((resource) => ({ ...resource, disk: resource.disk?.source && { source: resource.disk.source } }));

@@ -6,10 +6,12 @@
  */
 import type { Offer } from "../../../../sdk/index.ts";
 import type { Instance } from "../instances/instance-state.ts";
+import { predatesRestore } from "../instances/task-ids.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { needRole } from "../placement/roles.ts";
 import { keys, type VolumeRecord } from "../records.ts";
 import type { Service, State } from "../state.ts";
+import { stageOf } from "./lifecycle.ts";
 import { offeredVolumes, releaseOperations } from "./volume-resources.ts";
 import type { VolumeHolder } from "./volume-state.ts";
 
@@ -25,10 +27,41 @@ export function saveVolume(state: State, holder: VolumeHolder, record: VolumeRec
 
 export function confirmVolume(state: State, { service, record }: Instance): void {
   const volume = service.volumes.get(record.index);
-  if (volume?.isConfirmed === false) saveVolume(state, service, { ...volume, isConfirmed: true });
+  if (volume !== undefined && stageOf(volume) === "creating") saveVolume(state, service, { ...volume, isConfirmed: true });
 }
 
-export function attachVolume(state: State, holder: VolumeHolder, record: VolumeRecord): void {
+/** Returns false if the record is a leftover. Load the services, their instances and the removals first. */
+export function loadVolume(state: State, stored: VolumeRecord): boolean {
+  // A backup may lack the confirmation of a volume that has data by now.
+  const record = { ...stored, isConfirmed: stored.isConfirmed || predatesRestore(state, stored.token) };
+  const holder = state.services.get(record.serviceId) ?? state.volumes.removals.get(record.serviceId);
+  switch (stageOf(record)) {
+    case "retired":
+      beginRelease(state, record);
+      return true;
+    case "kept":
+      if (holder === undefined) return true;
+      attachVolume(state, holder, record);
+      beginRelease(state, record);
+      return true;
+    case "creating":
+      // A launch is sent only after its instance is stored, so without one the volume was never created.
+      if (!hasInstance(state, record)) return false;
+      break;
+    case "reserved":
+    case "active":
+      break;
+  }
+  if (holder !== undefined) attachVolume(state, holder, record);
+  return true;
+}
+
+function hasInstance(state: State, { serviceId, index }: VolumeRecord): boolean {
+  const instances = state.services.get(serviceId)?.instances.values() ?? [];
+  return Iterator.from(instances).some(({ record }) => record.index === index);
+}
+
+function attachVolume(state: State, holder: VolumeHolder, record: VolumeRecord): void {
   detachVolume(state, holder, record.index);
   holder.volumes.set(record.index, record);
   state.volumes.byAgent.add(record.agentId, record);
@@ -78,7 +111,7 @@ export function releaseOffered(state: State, offer: Offer): boolean {
     operations.push(...needed);
     release.absentSince = needed.length > 0 ? undefined : (release.absentSince ?? state.now);
     if (release.absentSince === undefined) continue;
-    const isDone = record.isRetired === true ? state.now - release.absentSince >= ABSENCE_MS : offeredVolumes(record, offer) !== undefined;
+    const isDone = stageOf(record) === "retired" ? state.now - release.absentSince >= ABSENCE_MS : offeredVolumes(record, offer) !== undefined;
     if (isDone) endRelease(state, record.token);
   }
   if (operations.length > 0) state.calls.push({ type: "accept", offerId: offer.id?.value ?? "", operations, refuseSeconds: 1 });
@@ -98,5 +131,5 @@ export function endRelease(state: State, token: string): void {
   state.volumes.releasesByAgent.delete(release.record.agentId, release);
   state.deadlines.clear(`release:${token}`);
   state.tracker.remove(token);
-  if (release.record.isRetired === true) state.delete(keys.volume(token));
+  if (stageOf(release.record) === "retired") state.delete(keys.volume(token));
 }

@@ -1,0 +1,27 @@
+/** The named states of a volume. ARCHITECTURE.md has their diagram. */
+import type { VolumeRecord } from "../records.ts";
+
+export type VolumeStage =
+  /** Its operations were sent with a launch. It may not exist, and has no data. */
+  | "creating"
+  /** It was created ahead of its first instance, so that peers can be given its address. It has no data. */
+  | "reserved"
+  /** It has the data of its index, whether or not an instance runs on it now. */
+  | "active"
+  /** It belongs to a removal, which can return it to its service. */
+  | "kept"
+  /** It is destroyed when it is next offered. */
+  | "retired";
+
+export function stageOf({ serviceId, isConfirmed, isUnused, isRetired }: VolumeRecord): VolumeStage {
+  if (isRetired === true) return "retired";
+  // The id of a service begins with a slash, and the key of a removal does not.
+  if (!serviceId.startsWith("/")) return "kept";
+  if (!isConfirmed) return "creating";
+  return isUnused === true ? "reserved" : "active";
+}
+
+/** Whether the volume is known to exist. */
+export function isCreated(volume: VolumeRecord | undefined): boolean {
+  return volume !== undefined && stageOf(volume) !== "creating";
+}
