@@ -23,7 +23,7 @@ import { rollBackIfAsked, watchProgress } from "./rollout-deadline.ts";
 import { followDependencies } from "./rollout-failures.ts";
 import { fallbackIndexesOf, isHalted } from "./rollout-rules.ts";
 import { isStopped, needsStep } from "./rollout-view.ts";
-import { type Member, type Plan, planRollout } from "./rollout.ts";
+import { type Member, type Mode, type Plan, planRollout } from "./rollout.ts";
 
 type InstanceMember = Member & { readonly instance: Instance };
 
@@ -42,21 +42,27 @@ export function converge(state: State, service: Service): void {
   restartUnhealthy(state, service);
   advanceRollout(state, service);
   if (rollBackIfAsked(state, service)) return;
-  const isBlocked = service.record.deployment?.phase === "blocked";
+  const mode = modeOf(service);
   if (isStopped(service)) withdrawFailedVersion(state, service);
-  const isFinished = runsOnEveryHost(service) ? convergeHosts(state, service) : convergeIndexes(state, service, isBlocked);
-  if (isDeploying(service) && !isBlocked && isFinished) {
+  const isFinished = runsOnEveryHost(service) ? convergeHosts(state, service) : convergeIndexes(state, service, mode);
+  if (isDeploying(service) && mode !== "blocked" && isFinished) {
     leaveDeployment(state, service, "succeeded");
     updateService(state, service, {});
     recordEvent(state, service, { kind: "rollout", message: "the rollout has finished" });
   }
 }
 
+/** The new version must not start before its dependencies and its release step. */
+function modeOf(service: Service): Mode {
+  if (service.record.deployment?.phase === "blocked") return "blocked";
+  return isHalted(service) || isStopped(service) ? "paused" : "rolling";
+}
+
 /** For a service with a fixed number of instances. Returns whether its deployment has nothing left to do. */
-function convergeIndexes(state: State, service: Service, isBlocked: boolean): boolean {
+function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   const { app, runVersion } = currentVersion(service);
-  resolveSurplus(state, service, isBlocked || isHalted(service) || isStopped(service));
-  const { stops, launches } = planOf(service, isBlocked);
+  resolveSurplus(state, service, mode !== "rolling");
+  const { stops, launches } = planOf(service, mode);
   for (const [{ instance }, reason] of stops) stopInstance(state, instance, reason);
   let [wakeAt, launched] = [Infinity, 0];
   const lastNewIndex = app.startOrder === "SEQUENTIAL" ? firstUnreadyIndex(service) : Infinity;
@@ -112,39 +118,30 @@ function firstUnreadyIndex({ record, instances }: Service): number {
   return Math.min(...record.indexes.filter((index) => !ready.has(index)));
 }
 
-function planOf(service: Service, isBlocked: boolean): Plan<InstanceMember> {
+function planOf(service: Service, mode: Mode): Plan<InstanceMember> {
   const { app, runVersion } = currentVersion(service);
-  const { indexes, proven } = service.record;
+  const { indexes, proven, deployment } = service.record;
   const fallbackIndexes = fallbackIndexesOf(service);
-  const isPaused = isBlocked || isHalted(service) || isStopped(service);
   const instances = [...service.instances.values()].filter(isInRollout);
   const isProven = ({ record }: Instance): number => Number(record.runVersion === proven[0]);
-  if (isPaused) instances.sort((a, b) => isProven(b) - isProven(a));
-  const { stops, launches } = planRollout({
+  if (mode !== "rolling") instances.sort((a, b) => isProven(b) - isProven(a));
+  return planRollout({
+    mode,
+    defersScaling: mode === "blocked" && deployment!.defersScaling === true,
     indexes,
-    members: instances.map((instance) => memberOf(instance, runVersion, isPaused)),
+    members: instances.map(memberOf),
     target: runVersion,
-    fallback: isPaused || proven[0] === runVersion ? undefined : proven[0],
+    fallback: proven[0] === runVersion ? undefined : proven[0],
     strategy: app.upgradeStrategy,
     isStateful: isStateful(app) || service.volumes.size > 0,
     mayFallBack: (index) => fallbackIndexes.has(index),
   });
-  if (!isPaused) return { stops, launches };
-  // The new version must not start before its dependencies and its release step.
-  const allowed = launches.filter(({ index }) => !isBlocked || fallbackIndexes.has(index));
-  const defersScaling = isBlocked && service.record.deployment!.defersScaling === true;
-  return {
-    stops: stops.filter(([, reason]) => reason !== "scaled" || !defersScaling),
-    launches: allowed.map(({ index }) => ({ index, runVersion: fallbackIndexes.has(index) ? proven[0]! : runVersion })),
-  };
 }
 
-/** While a rollout is paused, every instance passes for the target, so that none is replaced because of its version. */
-function memberOf(instance: Instance, target: string, isPaused: boolean): InstanceMember {
-  const { index } = instance.record;
+function memberOf(instance: Instance): InstanceMember {
+  const { index, runVersion } = instance.record;
   const lifecycle = lifecycleOf(instance);
   const isDisplaced = lifecycle === "leaving";
-  const runVersion = isPaused ? target : instance.record.runVersion;
   return {
     instance,
     index,

@@ -1,4 +1,17 @@
-/** Decides which instances of one service to stop and to launch. It looks only at its argument, so a takeover changes nothing. */
+/**
+ * Decides which instances of one service to stop and to launch. It looks only at its argument, so a takeover changes nothing.
+ *
+ * For example, four instances go from version 1 to 2, with `minimumHealthCapacity` 0.75 and `maximumOverCapacity` 0.25. At least three
+ * must be ready, and at most five may exist. Each row is one plan:
+ *
+ *     index 0   1   2       3
+ *           1   1   1       1          one is spare: stop 1 in index 3. There is room for one: launch 2 there
+ *           1   1   1       (2)        1 has ended, so there is room again: launch 2 in index 2
+ *           1   1   1 (2)   2          one is spare again: stop 1 in index 2
+ *
+ * Parentheses mark an instance that is not ready. If index 0 crashes in the second row, only two are ready. Version 2 has never worked,
+ * so index 0 gets version 1 again.
+ */
 import type { App } from "../../definitions/app.ts";
 import type { StopReason } from "../../views.ts";
 
@@ -15,7 +28,16 @@ export interface Member {
   readonly isDisplaced: boolean;
 }
 
+/**
+ * `rolling` replaces the instances of other versions. In the other modes every instance keeps its version, and an empty index gets the
+ * fallback if it may. If it may not, it gets the target when `paused`, and stays empty when `blocked`.
+ */
+export type Mode = "rolling" | "paused" | "blocked";
+
 export interface Situation<M extends Member> {
+  readonly mode: Mode;
+  /** Instances outside of `indexes` keep running. */
+  readonly defersScaling: boolean;
   readonly indexes: readonly number[];
   /** Without the instances that are lost. Of two that are equally good, the first is kept. */
   readonly members: readonly M[];
@@ -74,51 +96,71 @@ class Planner<M extends Member> {
   plan(): Plan<M> {
     for (const member of this.#situation.members) this.#assign(member);
     const slots = [...this.#slots.values()];
-    for (const slot of slots) if (slot.current?.isReady === true) this.#stopOutdated(slot);
-    const ready = slots.filter(({ current, outdated }) => (current ?? outdated)?.isReady === true || outdated?.isReady === true).length;
+    this.#stopReplaced(slots);
+    const ready = slots.filter(({ current, outdated }) => current?.isReady === true || outdated?.isReady === true).length;
     const restoring = this.#keepFallback(slots, this.#minReady - ready);
     // An index without a working instance comes first. Then the highest index is replaced first, as in Kubernetes.
     const open = slots.filter((slot) => !restoring.has(slot));
-    const [failed, working] = [
-      open.filter(({ outdated }) => outdated?.isReady !== true),
-      open.filter(({ outdated }) => outdated?.isReady === true).reverse(),
-    ];
-    // If checks fail for a common cause, the minimum capacity is kept running, so that it is back when the cause is gone.
-    const reachable = failed.filter(({ outdated }) => outdated?.isOutOfContact !== true);
-    const recoverable = reachable.filter(({ outdated }) => outdated?.mayRecover === true);
-    const spared = new Set(recoverable.slice(0, Math.max(0, this.#minReady - ready - restoring.size)));
-    for (const slot of reachable) if (!this.#canMoveFirst(slot) && !spared.has(slot)) this.#stopOutdated(slot);
-    const spare = Math.max(0, ready - this.#minReady);
-    for (const slot of working.filter((each) => !this.#canMoveFirst(each)).slice(0, spare)) this.#stopOutdated(slot);
-    // Indexes that have nothing left take the room before those that still have their old instance.
-    for (const slot of [...failed, ...working]) if (slot.outdated === undefined) this.#launchTarget(slot);
-    for (const slot of [...failed, ...working]) if (slot.outdated !== undefined) this.#launchTarget(slot);
-    // The fallback may be broken, too. If it has taken every index, the target must still get its chance.
-    if (!this.#situation.isStateful) for (const slot of restoring) this.#launchTarget(slot);
+    const failed = open.filter(({ outdated }) => outdated?.isReady !== true);
+    const working = open.filter(({ outdated }) => outdated?.isReady === true).reverse();
+    this.#stopFailed(failed, Math.max(0, this.#minReady - ready - restoring.size));
+    this.#stopSpare(working, Math.max(0, ready - this.#minReady));
+    this.#fill([...failed, ...working], restoring);
     return this.#plan;
   }
 
+  /** Puts the member into its slot, and stops what has no place there. */
   #assign(member: M): void {
     const slot = this.#slots.get(member.index);
     if (member.isStopping) return void (slot && (slot.hasStopping = true));
     if (slot === undefined) return this.#stop(member, "scaled");
-    const place = member.runVersion === this.#situation.target && !member.isDisplaced ? "current" : "outdated";
+    const place = this.#mayKeepVersion(member) && !member.isDisplaced ? "current" : "outdated";
     const other = slot[place];
     const isBetter = other === undefined || this.#rank(member) > this.#rank(other);
     if (other !== undefined) this.#stop(isBetter ? other : member, place === "current" ? "duplicate" : "updated");
     if (isBetter) slot[place] = member;
   }
 
+  /** Stops the outdated instances whose successors are ready. */
+  #stopReplaced(slots: readonly Slot<M>[]): void {
+    for (const slot of slots) if (slot.current?.isReady === true) this.#stopOutdated(slot);
+  }
+
+  /** Stops outdated instances that are not ready. Checks may fail for a common cause, so `missing` of them stay to recover. */
+  #stopFailed(failed: readonly Slot<M>[], missing: number): void {
+    const reachable = failed.filter(({ outdated }) => outdated?.isOutOfContact !== true);
+    const spared = new Set(reachable.filter(({ outdated }) => outdated?.mayRecover === true).slice(0, missing));
+    for (const slot of reachable) if (!this.#canMoveFirst(slot) && !spared.has(slot)) this.#stopOutdated(slot);
+  }
+
+  /** Stops the ready outdated instances that exceed the minimum. */
+  #stopSpare(working: readonly Slot<M>[], spare: number): void {
+    for (const slot of working.filter((each) => !this.#canMoveFirst(each)).slice(0, spare)) this.#stopOutdated(slot);
+  }
+
+  /** Launches as far as there is room. Indexes that have nothing left come before those that still have their old instance. */
+  #fill(open: readonly Slot<M>[], restoring: ReadonlySet<Slot<M>>): void {
+    for (const slot of open) if (slot.outdated === undefined) this.#launchCurrent(slot);
+    for (const slot of open) if (slot.outdated !== undefined) this.#launchCurrent(slot);
+    // The fallback may be broken, too. If it has taken every index, the target must still get its chance.
+    if (!this.#situation.isStateful) for (const slot of restoring) this.#launchCurrent(slot);
+  }
+
+  #mayKeepVersion({ runVersion }: M): boolean {
+    return this.#situation.mode !== "rolling" || runVersion === this.#situation.target;
+  }
+
   #rank({ isReady, isOutOfContact, mayRecover, isDisplaced, isLaunched, runVersion }: M): number {
     // An instance that worked until its host fell silent may still be serving clients.
     const health = isReady ? 16 : isOutOfContact && mayRecover ? 8 : 0;
-    return health + (runVersion === this.#situation.fallback ? 4 : 0) + (isDisplaced ? 0 : 2) + (isLaunched ? 1 : 0);
+    const isFallback = this.#situation.mode === "rolling" && runVersion === this.#situation.fallback;
+    return health + (isFallback ? 4 : 0) + (isDisplaced ? 0 : 2) + (isLaunched ? 1 : 0);
   }
 
   /** While the target has never worked, the fallback makes up for `missing` ready instances. Returns the slots that do that. */
   #keepFallback(slots: readonly Slot<M>[], missing: number): Set<Slot<M>> {
-    const { fallback, isStateful, mayFallBack } = this.#situation;
-    if (fallback === undefined || missing <= 0) return new Set();
+    const { mode, fallback, isStateful, mayFallBack } = this.#situation;
+    if (mode !== "rolling" || fallback === undefined || missing <= 0) return new Set();
     const starting = slots.filter(({ index, outdated }) => outdated?.runVersion === fallback && !outdated.isReady && mayFallBack(index));
     const vacant = slots.filter(({ index, current, outdated }) => outdated === undefined && current?.isReady !== true && mayFallBack(index));
     const empty = vacant.filter(({ current }) => current === undefined);
@@ -130,27 +172,31 @@ class Planner<M extends Member> {
 
   /** An instance that only has to leave its agent stays until its replacement is ready, if the service may have extra instances. */
   #canMoveFirst({ outdated }: Slot<M>): boolean {
-    return outdated?.runVersion === this.#situation.target && this.#maxTotal > this.#slots.size;
+    return outdated !== undefined && this.#mayKeepVersion(outdated) && this.#maxTotal > this.#slots.size;
   }
 
-  #launchTarget(slot: Slot<M>): void {
-    if (slot.current === undefined) this.#launch(slot, this.#situation.target);
+  #launchCurrent(slot: Slot<M>): void {
+    const { mode, target, fallback, mayFallBack } = this.#situation;
+    if (slot.current !== undefined) return;
+    if (mode !== "rolling" && mayFallBack(slot.index)) this.#launch(slot, fallback);
+    else this.#launch(slot, mode === "blocked" ? undefined : target);
   }
 
-  #launch(slot: Slot<M>, runVersion: string): void {
+  /** Without a version, the index only reserves its room. */
+  #launch(slot: Slot<M>, runVersion: string | undefined): void {
     if (this.#situation.isStateful ? slot.hasStopping || slot.outdated !== undefined : this.#room <= 0) return;
     this.#room -= 1;
-    this.#plan.launches.push({ index: slot.index, runVersion });
+    if (runVersion !== undefined) this.#plan.launches.push({ index: slot.index, runVersion });
   }
 
   #stopOutdated(slot: Slot<M>): void {
     const { outdated } = slot;
-    if (outdated !== undefined) this.#stop(outdated, outdated.runVersion === this.#situation.target ? "drained" : "updated");
+    if (outdated !== undefined) this.#stop(outdated, this.#mayKeepVersion(outdated) ? "drained" : "updated");
     slot.outdated = undefined;
   }
 
   #stop(member: M, reason: StopReason): void {
-    this.#plan.stops.push([member, reason]);
+    if (reason !== "scaled" || !this.#situation.defersScaling) this.#plan.stops.push([member, reason]);
     const slot = this.#slots.get(member.index);
     if (!member.isLaunched) this.#room += 1;
     else if (slot !== undefined) slot.hasStopping = true;
