@@ -3,7 +3,8 @@ import { checkResultText } from "../../core/model/check-result.ts";
 import { HEALTH_FAILURE_LABEL, labelOf } from "../../core/model/labels.ts";
 import { wasDroppedByAgent } from "../../core/model/task-state.ts";
 import { attributesFromMesos } from "../../core/model/attributes.ts";
-import { networkRefusal } from "../../frameworks/common/cluster-network.ts";
+import { firstObstacle } from "../../frameworks/common/placement/rule.ts";
+import { networkRules } from "../../frameworks/common/placement/rules.ts";
 import { satisfies, type Constraint } from "./constraints.ts";
 import { EXIT_INTERRUPTED } from "../exit-codes.ts";
 import { exitStatus, isTerminal, taskStateName, wasPreempted, type CommandTaskOptions } from "../../sdk/tasks/tasks.ts";
@@ -147,7 +148,7 @@ export class Job {
   }
 
   #allows(offer: Offer): boolean {
-    if (networkRefusal(offer, this.#sample.container?.networkInfos) !== undefined) return false;
+    if (firstObstacle(networkRules(this.#sample.container?.networkInfos), offer) !== undefined) return false;
     const attributes = attributesFromMesos(offer.attributes);
     return attributes.ok && satisfies({ hostname: offer.hostname ?? "", attributes: attributes.value }, this.#options.constraints);
   }

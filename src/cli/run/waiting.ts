@@ -1,6 +1,7 @@
 /** Reports why a task of `mesarch run` has no agent yet, and ends the wait when it takes too long. */
 import { attributesFromMesos } from "../../core/model/attributes.ts";
-import { networkRefusal } from "../../frameworks/common/cluster-network.ts";
+import { firstObstacle } from "../../frameworks/common/placement/rule.ts";
+import { networkRules } from "../../frameworks/common/placement/rules.ts";
 import { runToEnd } from "../../frameworks/common/steps.ts";
 import { constraintObstacle, type Demand, type Obstacle } from "../../frameworks/common/waiting/demand.ts";
 import { describe } from "../../frameworks/common/waiting/describe.ts";
@@ -63,7 +64,7 @@ export async function watchPlaces(options: Waiting): Promise<never> {
 /** The masters have left out of the snapshot what the user may not see. */
 export function whyWaiting(task: TaskInfo, { role, ports, constraints }: RunRequest, snapshot: ClusterSnapshot): Reason {
   const scalars = task.resources.filter(({ scalar }) => scalar !== undefined);
-  const rules: Demand["rules"] = (offer) => unmetConstraint(offer, constraints) ?? missingNetwork(offer, task);
+  const rules: Demand["rules"] = (offer) => unmetConstraint(offer, constraints) ?? firstObstacle(networkRules(task.container?.networkInfos), offer);
   const makesClaim = claimOf(constraints) !== undefined;
   const outcome = runToEnd(new Trial(snapshot).place({ role, priority: task.priority, makesClaim, ports, scalars, rules }, 0));
   return typeof outcome === "string" ? { message: HAS_ROOM } : describe(outcome);
@@ -74,9 +75,4 @@ function unmetConstraint(offer: Offer, constraints: readonly Constraint[]): Obst
   const agent = { hostname: offer.hostname ?? "", attributes: attributes.ok ? attributes.value : [] };
   const unmet = constraints.find((constraint) => !satisfies(agent, [constraint]));
   return unmet && constraintObstacle(unmet, offer);
-}
-
-function missingNetwork(offer: Offer, { container }: TaskInfo): Obstacle | undefined {
-  const subject = networkRefusal(offer, container?.networkInfos);
-  return subject === undefined ? undefined : { code: "placement", subject };
 }

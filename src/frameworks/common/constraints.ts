@@ -111,7 +111,7 @@ export function isSatisfied(
 }
 
 export function describeConstraint({ field, operator, value }: Constraint): string {
-  return [field, operator, value].filter((part) => part !== undefined).join(":");
+  return value === undefined ? `${field}:${operator}` : `${field}:${operator}:${value}`;
 }
 
 /** For example, 7 instances in 3 groups have a share of 2, and one group may have a third. If a group is missing, 5 instances run. */

@@ -4,7 +4,7 @@ import { pairsOf } from "../../../core/model/resources/ranges.ts";
 import { isRevocable } from "../../../core/model/resources/resource-traits.ts";
 import { Resources } from "../../../core/model/resources/resources.ts";
 import { THOUSANDTHS } from "../../../core/model/resources/scalars.ts";
-import { type Offer, type Resource, Value_Type } from "../../../sdk/index.ts";
+import { type AgentTraits, type Offer, type Resource, Value_Type } from "../../../sdk/index.ts";
 import { type Constraint, describeConstraint, fieldOf } from "../constraints.ts";
 import type { Cause } from "./explanation.ts";
 import { resourcesOf } from "./snapshot.ts";
@@ -53,8 +53,8 @@ interface Capacity {
 
 const MAX_RANGES_SHOWN = 3;
 
-export function constraintObstacle(constraint: Constraint, offer: Offer): Obstacle {
-  const value = fieldOf(offer, constraint.field);
+export function constraintObstacle(constraint: Constraint, agent: AgentTraits): Obstacle {
+  const value = fieldOf(agent, constraint.field);
   const isAboutSiblings = value !== undefined && ["UNIQUE", "MAX_PER", "GROUP_BY"].includes(constraint.operator);
   return { code: "constraint", subject: describeConstraint(constraint), example: value ?? `no ${constraint.field}`, isAboutSiblings };
 }

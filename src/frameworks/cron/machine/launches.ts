@@ -1,10 +1,11 @@
 /** Hands queued runs to the task tracker. */
 import { forOwner, MesarchError } from "../../../sdk/index.ts";
+import { forClaim, forOffers } from "../../common/placement/rule.ts";
 import type { ServiceAccess } from "../../common/service-access.ts";
 import { briefReason } from "../../common/waiting/brief-reason.ts";
 import { accessRequestOf, roleOf } from "../jobs/job.ts";
 import { hostPortsOf, resourcesOf, taskInfoOf } from "../jobs/task-info.ts";
-import { claimOf, placementOf } from "./placement.ts";
+import { rulesOf } from "./placement.ts";
 import { endAttempt, holdReason, reviewRun, withdraw } from "./runs.ts";
 import { type ActiveRun, type Job, type Lookup, principalOf, type State } from "./state.ts";
 
@@ -83,6 +84,7 @@ function offer(state: State, active: ActiveRun): void {
 function requestOffer(state: State, { key, job, run }: ActiveRun, access: ServiceAccess | undefined): void {
   const { spec, owner } = job.definition;
   const role = roleOf(spec);
+  const rules = rulesOf(state, spec, () => state.now.wall);
   state.calls.push(...state.roles.need(role, () => rolesInUse(state)));
   state.tracker.add({
     key,
@@ -91,8 +93,8 @@ function requestOffer(state: State, { key, job, run }: ActiveRun, access: Servic
     resources: resourcesOf(spec),
     priority: spec.priority,
     ports: hostPortsOf(spec),
-    placement: placementOf(state, spec),
-    claim: () => claimOf(state, spec, owner.principal),
+    placement: forOffers(rules),
+    claim: () => forClaim(rules, owner.principal),
     // The machine relaunches, because the run must pass its deadline and the queue again.
     relaunch: "never",
     build: ({ offer: { hostname = "" }, ports }) => {

@@ -100,7 +100,7 @@ export class ServicesMachine {
     const state = this.#state;
     state.now = now;
     followHosts(state, event);
-    if (event.type === "subscribed") state.placement.region = event.region;
+    if (event.type === "subscribed") state.placement.localRegion = event.region;
     if (event.type === "subscribed") state.subscribedAt = now;
     if (event.type === "disconnected") state.subscribedAt = undefined;
     if (event.type === "subscribed") awaitRenewals(state);

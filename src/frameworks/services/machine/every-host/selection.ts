@@ -1,7 +1,8 @@
 /** Gives each service that has `everyHost` a slot for every agent that meets its constraints. */
 import type { SchedulerEvent } from "../../../../sdk/index.ts";
+import { firstObstacle } from "../../../common/placement/rule.ts";
+import { agentRules } from "../../../common/placement/rules.ts";
 import { currentVersion, isRemoving, runsOnEveryHost, type Service, type State } from "../state.ts";
-import { selectsAgent } from "./placement.ts";
 import type { Coverage, ListedAgent } from "./roster.ts";
 import { addSlot, launchedOn, removeSlot } from "./slots.ts";
 import { fallbackOf, isPaused } from "./versions.ts";
@@ -54,7 +55,8 @@ export function selectHosts(state: State): void {
 /** Adds or removes the agent's slot. Returns the estimated cost. */
 export function examineAgent(state: State, coverage: Coverage, agent: ListedAgent): number {
   let cost = AGENT_COST;
-  const matches = selectsAgent(state, coverage.selector!, agent, (microseconds) => void (cost += microseconds));
+  const rules = agentRules(state.placement, coverage.selector!);
+  const matches = firstObstacle(rules, agent, (microseconds) => void (cost += microseconds)) === undefined;
   const slot = coverage.slots.get(agent.agentId);
   if (slot !== undefined && !matches) removeSlot(state, coverage, slot);
   if (slot === undefined && matches && (agent.state === "active" || launchedOn(state, coverage, agent.agentId) !== undefined)) {

@@ -9,14 +9,13 @@ import {
   scalarResource,
   type TaskInfo,
 } from "../../../../sdk/index.ts";
+import { forOffers } from "../../../common/placement/rule.ts";
 import { scalarsOf } from "../../../common/task-parts.ts";
 import { type App, isStateful, persistentVolumes, roleOf } from "../../definitions/app.ts";
 import { assignHostPorts, wantedHostPorts } from "../../launch/launch.ts";
 import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
-import { pinnedPlacementOf } from "../every-host/placement.ts";
-import { claimOf } from "../placement/claims.ts";
-import { isNeededOn } from "../placement/drain-capacity.ts";
-import { checkAvailability, countLocation, locationOf, placementOf } from "../placement/placement.ts";
+import { claimOf, countLocation, locationOf, pinnedPlacementOf, placementOf } from "../placement/placement.ts";
+import { volumeRules } from "../placement/rules.ts";
 import { spreadOf } from "../placement/spread.ts";
 import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
@@ -68,7 +67,7 @@ function stateless(state: State, instance: Instance): Requirements {
   return {
     ...(instance.pinnedTo === undefined
       ? { placement: placementOf(state, service, record.runVersion), spread: spreadOf(instance) }
-      : { placement: pinnedPlacementOf(state, instance), agentId: instance.pinnedTo, claim: () => claimOf(state, service, app) }),
+      : { placement: pinnedPlacementOf(state, service, app), agentId: instance.pinnedTo, claim: () => claimOf(state, service, app) }),
     build: (context) => {
       const task = place(state, instance, context);
       countLocation(service, record.runVersion, instance.record.launch!);
@@ -134,9 +133,10 @@ function onVolume(state: State, instance: Instance, volume: VolumeRecord): Requi
   };
   const reserved = new Set(Object.values(volume.ports ?? {}));
   const ports = wantedHostPorts(withReservedPorts(app, volume)).filter((port) => !reserved.has(port));
-  const placement: Placement = (offer) => {
+  const byRules = forOffers(volumeRules(state, instance.service, volume));
+  const placement: Placement = (offer, planned, spend) => {
     if (needsGrowth(volume, app) && state.now < (instance.volumeWait?.waitsUntil ?? 0)) return "it has no room to grow the volume";
-    return (offer.unavailability !== undefined && isNeededOn(instance.service, volume)) || checkAvailability(state, offer);
+    return byRules(offer, planned, spend);
   };
   awaitAgent(state, instance, volume.agentId);
   return { resources: resourcesOn(volume, app), ports, agentId: volume.agentId, placement, build };

@@ -1,8 +1,9 @@
 /** Describes instances to a trial placement, which explains why they wait or would wait. */
-import { type Offer, scalarResource } from "../../../../sdk/index.ts";
+import { scalarResource } from "../../../../sdk/index.ts";
+import { forTrial } from "../../../common/placement/rule.ts";
 import type { Steps } from "../../../common/steps.ts";
 import { scalarsOf } from "../../../common/task-parts.ts";
-import { constraintObstacle, type Demand, type Obstacle } from "../../../common/waiting/demand.ts";
+import type { Demand } from "../../../common/waiting/demand.ts";
 import type { Needs, Outcome, Shortfall, Trial } from "../../../common/waiting/trial.ts";
 import { type App, isStateful, persistentVolumes, roleOf } from "../../definitions/app.ts";
 import { wantedHostPorts } from "../../launch/launch.ts";
@@ -12,9 +13,8 @@ import type { Instance } from "../instances/instance-state.ts";
 import type { VolumeRecord } from "../records.ts";
 import { capacityOf } from "../rollout/rollout.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
-import { canClaim } from "./claims.ts";
-import { isNeededOn } from "./drain-capacity.ts";
-import { addLocation, checkAvailability, countSpreads, locationOf, otherRefusal } from "./placement.ts";
+import { addLocation, countSpreads, locationOf } from "./placement.ts";
+import { rulesOf, volumeRules } from "./rules.ts";
 
 export interface Finding<Result extends Outcome = Outcome> {
   readonly outcome: Result;
@@ -109,23 +109,14 @@ function needsOf(app: App, volume: VolumeRecord | undefined): Needs {
 
 function demandOf(state: State, subject: Subject, volume?: VolumeRecord): Demand {
   const { app, principal, service, runVersion } = subject;
-  const inMaintenance = (offer: Offer): Obstacle | undefined => (checkAvailability(state, offer) === true ? undefined : { code: "maintenance" });
-  if (volume !== undefined) {
-    const rules = (offer: Offer): Obstacle | undefined => (inMaintenance(offer) && isNeededOn(service!, volume) ? undefined : inMaintenance(offer));
-    return { ...needsOf(app, volume), agentId: volume.agentId, rules };
-  }
+  if (volume !== undefined) return { ...needsOf(app, volume), agentId: volume.agentId, ...forTrial(volumeRules(state, service!, volume)) };
   const spreads = countSpreads(service, runVersion, app);
+  const siblings = { spreads: () => spreads, wanted: () => app.instances };
   const chosen = new Set<string | undefined>();
   return {
     ...needsOf(app, undefined),
-    makesClaim: canClaim(app),
+    ...forTrial(rulesOf(state, { app, principal, siblings })),
     onlyFrom: onlyRoleOf(app),
-    rules: (offer) => {
-      const violated = state.placement.constraints.violated(app.constraints, offer, () => {}, spreads, app.instances);
-      if (violated !== undefined) return constraintObstacle(violated, offer);
-      const refusal = otherRefusal(state, principal, app, offer);
-      return inMaintenance(offer) ?? (refusal === undefined ? undefined : { code: "placement", subject: refusal });
-    },
     onPlaced: (offer) => {
       chosen.add(offer.agentId?.value);
       addLocation(spreads, locationOf(app, offer));

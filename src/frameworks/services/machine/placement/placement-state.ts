@@ -5,7 +5,7 @@ import { InverseOffers } from "./inverse-offers.ts";
 
 export class PlacementState {
   /** The region of the masters. */
-  region: string | undefined;
+  localRegion: string | undefined;
   readonly constraints: ConstraintChecker = new ConstraintChecker();
   readonly roles: Roles = new Roles();
   readonly inverseOffers = new InverseOffers();

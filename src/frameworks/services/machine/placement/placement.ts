@@ -1,51 +1,38 @@
-/** Decides whether an agent may get an instance. */
-import { type Offer, type Placement, type Spend, zoneOf } from "../../../../sdk/index.ts";
-import { networkRefusal } from "../../../common/cluster-network.ts";
-import { describeConstraint, fieldOf, isHostField } from "../../../common/constraints.ts";
-import { regionRefusal } from "../../../common/regions.ts";
+/** Gives the placement rules to the task tracker, and counts where the instances of a service are. */
+import { type Offer, type Placement, type TaskClaim, zoneOf } from "../../../../sdk/index.ts";
+import { fieldOf, isHostField } from "../../../common/constraints.ts";
+import { forClaim, forOffers, type PlacementRule } from "../../../common/placement/rule.ts";
 import { type App, isStateful } from "../../definitions/app.ts";
 import { Counter } from "../indexes.ts";
 import type { Location } from "../records.ts";
 import type { Service, State } from "../state.ts";
-import { chooseDisks } from "../volumes/disks.ts";
+import { rulesOf } from "./rules.ts";
 
+/** The tracker plans all tasks together that share the function, so each run version has only one. */
 export function placementOf(state: State, service: Service, runVersion: string): Placement {
-  const { app } = service.versions.get(runVersion)!;
-  const placement: Placement =
-    service.placements.get(runVersion) ?? ((offer, _planned, spend) => judge(state, service, runVersion, app, offer, spend));
+  const placement = service.placements.get(runVersion) ?? forOffers(rulesFor(state, service, service.versions.get(runVersion)!.app, runVersion));
   service.placements.set(runVersion, placement);
   return placement;
 }
 
-/** A release step meets the constraints as if the service had no instances. */
 export function stepPlacementOf(state: State, service: Service, app: App): Placement {
-  return (offer, _planned, spend) => judge(state, service, undefined, app, offer, spend);
+  return forOffers(rulesFor(state, service, app));
 }
 
-function judge(state: State, service: Service, runVersion: string | undefined, app: App, offer: Offer, spend: Spend): true | string {
-  const availability = checkAvailability(state, offer);
-  if (availability !== true) return availability;
-  const refusal = otherRefusal(state, service.record.owner.principal, app, offer);
-  if (refusal !== undefined) return refusal;
-  const spreads = runVersion === undefined ? undefined : spreadsOf(service, runVersion, app);
-  const violated = state.placement.constraints.violated(app.constraints, offer, spend, spreads, service.record.indexes.length);
-  return violated === undefined || `it does not meet the constraint ${describeConstraint(violated)}`;
+/** The constraints are checked again, because the agent may have been selected for another version. */
+export function pinnedPlacementOf(state: State, service: Service, app: App): Placement {
+  return forOffers(rulesOf(state, { app, principal: service.record.owner.principal, isPinned: true }));
 }
 
-/** The rules beside maintenance and constraints. */
-export function otherRefusal(state: State, principal: string, app: App, offer: Offer): string | undefined {
-  const location = regionRefusal(offer, state.placement.region, app.constraints) ?? networkRefusal(offer, app.networks);
-  if (location !== undefined) return location;
-  if (state.isStoreFull) return "the framework's store is full; remove or scale down services, or see `mesarch store list`";
-  if (isStateful(app) && chooseDisks(app, offer) === undefined) return "it has no free disk of the volume's type and size";
-  return state.usage.launchRefusal(principal, state.settings);
+export function claimOf(state: State, service: Service, app: App, runVersion?: string): TaskClaim | undefined {
+  return forClaim(rulesFor(state, service, app, runVersion), service.record.owner.principal);
 }
 
-export function checkAvailability(state: State, { agentId, unavailability }: Offer): true | string {
-  const start = millisecondsOf(unavailability?.start);
-  const end = (start ?? 0) + (millisecondsOf(unavailability?.duration) ?? Infinity);
-  const isInWindow = start !== undefined && state.now >= start - state.settings.maintenanceLeadMs && state.now < end;
-  return isInWindow || state.placement.vacatedAgents.has(agentId?.value ?? "") ? "it is being drained for maintenance" : true;
+/** A release step has no `runVersion`, and no siblings. */
+function rulesFor(state: State, service: Service, app: App, runVersion?: string): PlacementRule[] {
+  const siblings =
+    runVersion === undefined ? undefined : { spreads: () => spreadsOf(service, runVersion, app), wanted: () => service.record.indexes.length };
+  return rulesOf(state, { app, principal: service.record.owner.principal, siblings });
 }
 
 export function millisecondsOf(time: { readonly nanoseconds?: bigint | undefined } | undefined): number | undefined {
@@ -84,7 +71,7 @@ export function uncountLocations(state: State, service: Service): void {
   service.spreads.clear();
 }
 
-export function spreadsOf(service: Service, runVersion: string, app: App): Map<string, Counter<string>> {
+function spreadsOf(service: Service, runVersion: string, app: App): Map<string, Counter<string>> {
   const spreads = service.spreads.get(runVersion) ?? countSpreads(service, runVersion, app);
   service.spreads.set(runVersion, spreads);
   return spreads;

@@ -28,7 +28,7 @@ import { appearsUnreachable, isListed } from "../instances/listing.ts";
 import { unstableIndexes } from "../instances/stability.ts";
 import { type Finding, tryChange, tryStep, tryWaiting } from "../placement/demands.ts";
 import { type DetailedImpact, drainImpact, servicesOn } from "../placement/drain-impact.ts";
-import { checkAvailability } from "../placement/placement.ts";
+import { availabilityRule } from "../placement/rules.ts";
 import { keys, type RemovalRecord } from "../records.ts";
 import { blockerOf, dependenciesOf, deploymentView } from "../rollout/deployments.ts";
 import { failureOf, rolloutView, servingVersion, stepView } from "../rollout/rollout-view.ts";
@@ -195,7 +195,10 @@ export class Queries {
     const waiting = [...(state.services.get(id)?.instances.values() ?? [])].filter(({ phase }) => phase === "waiting").slice(0, 10);
     const rejected = waiting.flatMap(({ record }) => state.tracker.rejectedOffers(record.taskId));
     const byAgent = new Map(rejected.map((each) => [each.offer.agentId?.value, each]));
-    return Array.from(byAgent.values(), (each) => ({ ...each, isInMaintenance: checkAvailability(state, each.offer) !== true }));
+    return Array.from(byAgent.values(), (each) => ({
+      ...each,
+      isInMaintenance: availabilityRule(state).obstacle(each.offer, () => {}) !== undefined,
+    }));
   }
 
   tryWaiting(trial: Trial, id: string, indexes: readonly number[]): Steps<Finding | undefined> {

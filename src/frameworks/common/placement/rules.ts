@@ -1,0 +1,70 @@
+/** The placement rules that services and cron share. */
+import { CLUSTER_NETWORK, NO_NETWORK_ATTRIBUTE } from "../../../core/model/cluster-network.ts";
+import { type AgentTraits, timeWindowOf } from "../../../sdk/index.ts";
+import { type Constraint, type ConstraintChecker, fieldOf } from "../constraints.ts";
+import { constraintRule, type Siblings } from "./constraint-rule.ts";
+import type { PlacementRule } from "./rule.ts";
+
+/** The part of a framework's state that the rules read. */
+export interface PlacementContext {
+  readonly constraints: ConstraintChecker;
+  /** The region of the masters, from the latest `subscribed` event. */
+  readonly localRegion: string | undefined;
+}
+
+interface Requirements {
+  readonly constraints: readonly Constraint[];
+  readonly networks?: readonly { readonly name?: string | undefined }[] | undefined;
+}
+
+/**
+ * The rules that apply to every task, and need no offer. An agent is refused for the first rule that it breaks, so a framework appends
+ * its own rules with the most lasting obstacle first.
+ */
+export function agentRules(context: PlacementContext, { constraints, networks }: Requirements, siblings?: Siblings): PlacementRule<AgentTraits>[] {
+  const rules: PlacementRule<AgentTraits>[] = [];
+  if (constraints.length > 0) rules.push(constraintRule(context.constraints, constraints, siblings));
+  // As in Marathon, a constraint on the region or zone allows remote regions.
+  if (!constraints.some(({ field }) => field === "@region" || field === "@zone")) rules.push(localRegionRule(context));
+  return rules.concat(networkRules(networks));
+}
+
+/** As in the allocator, an agent is local if it or the master has no region. */
+function localRegionRule(context: PlacementContext): PlacementRule<AgentTraits> {
+  return {
+    obstacle(agent) {
+      const region = fieldOf(agent, "@region");
+      if (region === undefined || context.localRegion === undefined || region === context.localRegion) return undefined;
+      return { code: "placement", subject: `it is in the remote region ${region}, which needs a constraint on @region or @zone` };
+    },
+    claim() {
+      if (context.localRegion === undefined) return {};
+      return { conditions: [[{ of: "region", equals: context.localRegion }], [{ of: "region", exists: false }]] };
+    },
+  };
+}
+
+const CLUSTER_NETWORK_RULE: PlacementRule<AgentTraits> = {
+  obstacle({ attributes }) {
+    const isMissing = attributes.some(({ name }) => name === NO_NETWORK_ATTRIBUTE);
+    return isMissing ? { code: "placement", subject: "it lacks the cluster network; see `mesarch network list`" } : undefined;
+  },
+  claim: () => ({ conditions: [[{ attribute: NO_NETWORK_ATTRIBUTE, exists: false }]] }),
+};
+
+export function networkRules(networks: Requirements["networks"]): PlacementRule<AgentTraits>[] {
+  return networks?.some(({ name }) => name === CLUSTER_NETWORK) ? [CLUSTER_NETWORK_RULE] : [];
+}
+
+/** Excludes an agent from `leadMs` before its window until the end. A window without a duration lasts until it is removed. */
+export function maintenanceRule(now: () => number, leadMs: number, reason: string): PlacementRule {
+  return {
+    obstacle({ unavailability }) {
+      if (unavailability === undefined) return undefined;
+      const { start, durationMs = Infinity } = timeWindowOf(unavailability);
+      const sinceStart = now() - start.getTime();
+      return sinceStart >= -leadMs && sinceStart < durationMs ? { code: "maintenance", subject: reason } : undefined;
+    },
+    claim: () => ({ maintenanceLeadMs: leadMs }),
+  };
+}

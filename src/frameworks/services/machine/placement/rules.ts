@@ -1,0 +1,72 @@
+/** Lists the rules that decide whether an agent may get a task of a service. */
+import type { Siblings } from "../../../common/placement/constraint-rule.ts";
+import type { PlacementRule } from "../../../common/placement/rule.ts";
+import { agentRules, maintenanceRule } from "../../../common/placement/rules.ts";
+import { type App, isStateful, persistentVolumes } from "../../definitions/app.ts";
+import type { Location } from "../records.ts";
+import type { Service, State } from "../state.ts";
+import { chooseDisks } from "../volumes/disks.ts";
+import { isNeededOn } from "./drain-capacity.ts";
+
+interface Task {
+  readonly app: App;
+  readonly principal: string;
+  /** Without them, the task meets the constraints as if the service had no instances. */
+  readonly siblings?: Siblings | undefined;
+  /** An instance of a service with `everyHost` stops last, so it also starts during maintenance. */
+  readonly isPinned?: boolean;
+}
+
+const DRAINED = "it is being drained for maintenance";
+const STORE_FULL = "the framework's store is full; remove or scale down services, or see `mesarch store list`";
+const NO_DISK = "it has no free disk of the volume's type and size";
+
+export function rulesOf(state: State, { app, principal, siblings, isPinned }: Task): PlacementRule[] {
+  return [
+    ...agentRules(state.placement, app, siblings),
+    ...(isPinned === true ? [] : [availabilityRule(state)]),
+    ...(isStateful(app) ? [diskRule(app)] : []),
+    storeRule(state, principal),
+  ];
+}
+
+/** For an instance whose volume exists. Only maintenance can keep it off the volume's agent, and only if the service can do without it. */
+export function volumeRules(state: State, service: Service, volume: Location): PlacementRule[] {
+  const availability = availabilityRule(state);
+  const obstacle: PlacementRule["obstacle"] = (offer, spend) => {
+    const found = availability.obstacle(offer, spend);
+    return found && offer.unavailability !== undefined && isNeededOn(service, volume) ? undefined : found;
+  };
+  // Its resources are reserved, so it makes no claim.
+  return [{ obstacle, claim: () => undefined }];
+}
+
+/** A claim needs to name only the window, because the masters make no room on a draining agent. */
+export function availabilityRule(state: State): PlacementRule {
+  const window = maintenanceRule(() => state.now, state.settings.maintenanceLeadMs, DRAINED);
+  return {
+    obstacle: (offer, spend) =>
+      state.placement.vacatedAgents.has(offer.agentId?.value ?? "") ? { code: "maintenance", subject: DRAINED } : window.obstacle(offer, spend),
+    claim: () => window.claim(),
+  };
+}
+
+/** A claim cannot choose a PATH or MOUNT disk. */
+function diskRule(app: App): PlacementRule {
+  return {
+    obstacle: (offer) => (chooseDisks(app, offer) === undefined ? { code: "placement", subject: NO_DISK } : undefined),
+    claim: () => (persistentVolumes(app).every(({ persistent }) => persistent.type === "root") ? {} : undefined),
+  };
+}
+
+/** No agent is acceptable while the launch could not be stored. */
+function storeRule(state: State, principal: string): PlacementRule {
+  const refusal = (): string | undefined => (state.isStoreFull ? STORE_FULL : state.usage.launchRefusal(principal, state.settings));
+  return {
+    obstacle() {
+      const subject = refusal();
+      return subject === undefined ? undefined : { code: "placement", subject };
+    },
+    claim: () => (refusal() === undefined ? {} : undefined),
+  };
+}
