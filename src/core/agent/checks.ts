@@ -4,7 +4,7 @@
  */
 import { sameContent } from "../../util/base/same-content.ts";
 import type { ListeningSocket, ProbeResult } from "../interfaces/checks.ts";
-import { labelOf, LOOPBACK_ONLY_LABEL } from "../model/labels.ts";
+import { labelOf, LOOPBACK_ONLY_LABEL, START_INTERVAL_LABEL } from "../model/labels.ts";
 import { type CheckStatusInfo, type Label, TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 import { failureLabel, otherPortsLabel, withLabels } from "./diagnosis.ts";
 import { addressChanges, needsAddress } from "./host-address.ts";
@@ -21,6 +21,8 @@ const DEFAULT_GRACE_SECONDS = 10;
 const DEFAULT_FAILURES = 3;
 /** Lower bound for the interval, because each check may start a process. */
 const MIN_INTERVAL_MS = 100;
+/** Lower bound for the interval while a task starts. A delay of 0 must not mean ten checks a second. */
+const MIN_START_INTERVAL_MS = 1_000;
 /** Upper bound for durations: effectively never, but finite so that arithmetic works. */
 const MAX_DURATION_MS = 10 * 365 * 24 * 60 * 60 * 1000;
 
@@ -33,8 +35,8 @@ export function beginChecks(state: AgentState, step: Step, task: AgentTask, star
   for (const which of ["check", "health"] as const) {
     const times = timesOf(task, which);
     if (times === undefined) continue;
-    const { delayMs, intervalMs } = times;
-    const first = startedAt + delayMs;
+    const intervalMs = intervalOf(task, which, step.now);
+    const first = startedAt + times.delayMs;
     const missed = Math.max(0, Math.ceil((step.now - first) / intervalMs));
     state.deadlines.set(`${which}/${idOf(task)}`, first + missed * intervalMs);
   }
@@ -67,7 +69,7 @@ export function checkDue(state: AgentState, step: Step, launchId: string, which:
 export function handleCheckResult(state: AgentState, step: Step, launchId: string, which: CheckKind, finding: ProbeResult): void {
   const task = state.tasks.get(launchId);
   if (task === undefined || !isChecked(task)) return;
-  state.deadlines.set(`${which}/${launchId}`, step.now + timesOf(task, which)!.intervalMs);
+  state.deadlines.set(`${which}/${launchId}`, step.now + (isHealthy(finding) ? timesOf(task, which)!.intervalMs : intervalOf(task, which, step.now)));
   if (finding.kind === "undone") return;
   if (which === "check") recordCheckResult(state, step, task, finding);
   else if (isHealthy(finding)) passed(state, step, task);
@@ -190,6 +192,14 @@ function describeResult(finding: ProbeResult): string {
     default:
       return finding.reason;
   }
+}
+
+/** The pause before the next check, unless the last one has just passed. */
+function intervalOf(task: AgentTask, which: CheckKind, now: number): number {
+  const { delayMs, intervalMs } = timesOf(task, which)!;
+  const isStarting = which === "health" && now < task.checking!.graceUntil && latestUpdate(task)?.status?.healthy === undefined;
+  if (!isStarting || labelOf(task.accepted.task, START_INTERVAL_LABEL) === undefined) return intervalMs;
+  return Math.min(intervalMs, Math.max(delayMs, MIN_START_INTERVAL_MS));
 }
 
 /** Returns undefined if the task has no check of this kind. */

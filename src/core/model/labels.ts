@@ -33,6 +33,9 @@ export const CHECK_FAILURE_LABEL = "mesarch.check_failure";
 /** The TCP ports on which the task listens while none of its published ports is open, separated by commas. */
 export const OTHER_PORTS_LABEL = "mesarch.other_ports";
 
+/** A task label with any value. Until its health check first passes in the grace period, the check's delay replaces a longer interval. */
+export const START_INTERVAL_LABEL = "mesarch.start_interval";
+
 /** A variable of a task's command, with the address in the offer. It asks the agent for `HOST_ADDRESS_LABEL`. */
 export const HOST_ADDRESS_VARIABLE = "MESARCH_HOST_ADDRESS";
 

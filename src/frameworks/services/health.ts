@@ -88,8 +88,9 @@ function outsideRollout(view: Facts): Health {
   return { state: "healthy", reason: "all instances are ready" };
 }
 
-function shortage({ counts }: Facts, reason: string): Health {
-  return { state: counts.ready === 0 ? "down" : "degraded", reason };
+function shortage(view: Facts, reason: string): Health {
+  const isDown = view.counts.ready === 0 && noticeOf(view, "listed_while_failing") === undefined;
+  return { state: isDown ? "down" : "degraded", reason };
 }
 
 function lostHosts(view: Facts): string | undefined {

@@ -141,6 +141,7 @@ export interface Notice {
     | "every_host"
     | "host_silent"
     | "listed_while_silent"
+    | "listed_while_failing"
     | "surplus";
   readonly message: string;
   readonly indexes: readonly number[];

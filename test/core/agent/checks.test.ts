@@ -271,3 +271,21 @@ test("7.7 a service's instance without checks reports its address again after a 
     [1],
   );
 });
+
+test("7.7 on request, a health check is repeated after its delay until it passes or the grace period ends", (t) => {
+  const labels = { labels: [{ key: "mesarch.start_interval", value: "true" }] };
+  const pauses = (task: Partial<TaskInfo>, findings: ProbeResult[]) => {
+    const { world, link } = running({ healthCheck: healthCheck({ delaySeconds: 2, intervalSeconds: 20, gracePeriodSeconds: 5 }), ...task });
+    world.pass(2_000);
+    return findings.map((finding) => {
+      deliverResult(world, link, "health", finding);
+      world.take();
+      let seconds = 0;
+      for (; !world.take().includes("health 1") && seconds < 60; seconds++) world.pass(1_000);
+      return seconds;
+    });
+  };
+  t.deepEqual(pauses({ labels }, [FAILED, FAILED, FAILED]), [2, 2, 20]);
+  t.deepEqual(pauses({ labels }, [FAILED, PASSED, FAILED]), [2, 20, 20]);
+  t.deepEqual(pauses({}, [FAILED]), [20]);
+});

@@ -76,8 +76,8 @@ test("an ordinary rollout with a release step records no change of health", (t) 
   t.deepEqual(eventsOf(started({ releaseStep: { cmd: "exit 0" } }, 20_000), "health"), []);
 });
 
-test("a failed check degrades a service, and takes it down if no instance is left", (t) => {
-  const cluster = started({ instances: 2, ...CHECKED });
+test("a failed check degrades a service, and takes it down if no instance is left in discovery", (t) => {
+  const cluster = started({ instances: 2, healthChecks: [{ ...CHECKED.healthChecks[0], maxConsecutiveFailures: 0 }] });
   for (const [position, expected] of [/^degraded: .*GET \/up/, /^down: .*GET \/up/].entries()) {
     cluster.report(cluster.liveTasks()[position], { healthy: false, labels: { labels: [{ key: HEALTH_FAILURE_LABEL, value: "503" }] } });
     cluster.run(3_000);

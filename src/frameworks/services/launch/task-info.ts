@@ -1,5 +1,5 @@
 /** Builds the task of an instance from its service's definition. */
-import { INSTANCE_LABEL } from "../../../core/model/labels.ts";
+import { INSTANCE_LABEL, START_INTERVAL_LABEL } from "../../../core/model/labels.ts";
 import { STOPS_LAST_LABEL } from "../../../core/model/machines.ts";
 import { instanceName } from "../../../core/model/task-name.ts";
 import { DiscoveryInfo_Visibility, type LaunchRequest, type TaskInfo } from "../../../sdk/index.ts";
@@ -35,6 +35,7 @@ export function taskInfoOf(launch: Launch, shownName: string = instanceName(laun
       ...loopbackRequestOf(launch),
       ...(app.everyHost && { [STOPS_LAST_LABEL]: "true" }),
       ...diagnosisRequestOf(app),
+      ...(app.healthChecks.length > 0 && { [START_INTERVAL_LABEL]: "true" }),
     }),
     discovery: discoveryOf(launch),
   };

@@ -31,6 +31,8 @@ export interface Instance {
   needsRestart: boolean;
   /** By its last status, it could serve clients. */
   isPassing: boolean;
+  /** It has been passing. After a takeover, that is assumed of an unhealthy instance whose version has worked. */
+  hasPassed: boolean;
   /** It is passing, and its host is not silent. For discovery, see listing.ts. */
   isReady: boolean;
   /** The results of listing.ts that events have last reported. */

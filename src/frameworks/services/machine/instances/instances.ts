@@ -14,7 +14,7 @@ import { healthOf, instanceView } from "../views/instance-view.ts";
 import { isCreated } from "../volumes/lifecycle.ts";
 import { confirmVolume, retireVolume } from "../volumes/volumes.ts";
 import type { Instance } from "./instance-state.ts";
-import { appearsUnreachable, isListed } from "./listing.ts";
+import { appearsUnreachable, hasRetriesLeft, isListed } from "./listing.ts";
 
 const DRAIN_CHECK_MS = 250;
 /** With `everyHost`, an instance continues if its unreachable host returns within this time. */
@@ -34,6 +34,7 @@ export function addInstance(state: State, service: Service, record: InstanceReco
     healthFailures: 0,
     needsRestart: false,
     isPassing: false,
+    hasPassed: false,
     isReady: false,
     published: { isListed: false, appearsUnreachable: false },
     readinessSince: state.now,
@@ -102,9 +103,10 @@ export function reviewInstance(state: State, instance: Instance): void {
   instance.needsRestart = stopReason === undefined && !isSilent && (hasFailedPrimaryCheck(instance) || isDue(secondaryCheckDeadline(instance)));
   if (instance.needsRestart) state.dirty.add(instance.service);
   instance.isPassing = stopReason === undefined && isDue(readyAt(state, instance));
+  instance.hasPassed ||= instance.isPassing;
   setReady(state, instance, instance.isPassing && !isSilent);
-  // Whether a silent instance is listed depends on the others, so `converge` publishes that.
-  if (isSilent) state.dirty.add(instance.service);
+  // Whether a silent or failing instance is listed depends on the others, so `converge` publishes that.
+  if (isSilent || hasRetriesLeft(instance)) state.dirty.add(instance.service);
   else publishListing(state, instance);
   setAvailable(state, instance, isDue(availableAt(instance)));
   if (isDue(instance.killAt) && isDraining(state, instance)) instance.killAt = state.now + DRAIN_CHECK_MS;

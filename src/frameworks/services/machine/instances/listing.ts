@@ -1,9 +1,25 @@
 /** Decides which instances discovery lists. */
+import { TaskState } from "../../../../sdk/index.ts";
+import { healthChecksOf } from "../../launch/checks.ts";
 import type { Instance } from "./instance-state.ts";
 
-/** Instances on silent hosts stay listed if the service has no others: clients may reach hosts that the masters do not. */
-export function isListed({ isReady, isPassing, service }: Instance): boolean {
-  return isReady || (isPassing && service.readyCount === 0);
+/**
+ * A service without a ready instance keeps those that may still serve. Clients may reach a host that is silent for the masters,
+ * and one failed health check is often a slow response.
+ */
+export function isListed(instance: Instance): boolean {
+  return instance.isReady || (instance.service.readyCount === 0 && (instance.isPassing || hasRetriesLeft(instance)));
+}
+
+/** Whether the instance has served, and only a health check fails that has not reached its limit. A check without a limit has no retries. */
+export function hasRetriesLeft(instance: Instance): boolean {
+  const { app, record, status, hasPassed, isHealthy, isCheckPassed, healthFailures } = instance;
+  if (instance.isPassing || !hasPassed || instance.needsRestart || record.stopReason !== undefined) return false;
+  if (instance.phase !== "running" || status?.state !== TaskState.TASK_RUNNING) return false;
+  if (app.readinessChecks.length > 0 && isCheckPassed !== true) return false;
+  const { primary, secondary } = healthChecksOf(app);
+  if (secondary?.maxConsecutiveFailures === 0 && isCheckPassed !== true) return false;
+  return primary !== undefined && (isHealthy === true || healthFailures < primary.maxConsecutiveFailures);
 }
 
 /** Proxies use every running task that has no failing health check, so an unlisted instance on a silent host is shown as unreachable. */

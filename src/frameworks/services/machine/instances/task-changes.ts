@@ -88,6 +88,7 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   if (loopbackOnly !== instance.record.isLoopbackOnly) updateInstance(state, instance, { isLoopbackOnly: loopbackOnly });
   instance.diagnosis = diagnosisOf(status) ?? instance.diagnosis;
   instance.isHealthy = status.healthy ?? instance.isHealthy;
+  if (isReconciled && status.healthy === false) instance.hasPassed = instance.service.record.proven.includes(instance.record.runVersion);
   if (status.healthy === true) instance.healthFailures = 0;
   else if (status.healthy === false && status.reason === TaskStatus_Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED) {
     instance.healthFailures += 1;

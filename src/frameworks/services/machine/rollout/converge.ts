@@ -32,7 +32,7 @@ const LAUNCHES_PER_STEP = 100;
 
 export function converge(state: State, service: Service): void {
   const silent = silentInstances(service);
-  for (const instance of silent) publishListing(state, instance);
+  for (const instance of service.instances.values()) if (!instance.isReady) publishListing(state, instance);
   queueReplacements(state, service, silent);
   replaceOrphans(state, service);
   reviewCoverage(state, service);

@@ -1,6 +1,7 @@
 /** Explains the conditions of running instances that a service's counts do not show. */
 import type { Notice } from "../../views.ts";
 import type { Instance } from "../instances/instance-state.ts";
+import { hasRetriesLeft, isListed } from "../instances/listing.ts";
 import { isHalted, isHeldForLoopback, isYetToListen, LISTEN_TIMEOUT_MS } from "../rollout/rollout-rules.ts";
 import { currentVersion, isDeploying, type Service } from "../state.ts";
 import { needsGrowth } from "../volumes/reservation-plan.ts";
@@ -44,6 +45,11 @@ export function noticesOf(service: Service): Notice[] {
     "loopback_holds_rollout",
     holdsRollout,
     `the new version ${LOOPBACK}, so the rollout has paused. Make it listen on 0.0.0.0, or apply it with minimumHealthCapacity 0 if a local proxy serves it`,
+  );
+  add(
+    "listed_while_failing",
+    (instance) => hasRetriesLeft(instance) && isListed(instance),
+    "still in discovery, because no other instance is ready and the health check has retries left",
   );
   add(
     "restart_delayed",
