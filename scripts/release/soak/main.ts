@@ -1,6 +1,7 @@
 /** The leak test: passes tasks, rollouts and cron runs through real daemons, and fails if what they hold still grows. */
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { parseArgs } from "node:util";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { Haproxy } from "../../../src/ingress/haproxy/process.ts";
 import { Member, ProcessCluster } from "../../../test/support/process-cluster.ts";
@@ -31,7 +32,9 @@ const FAULT_DELAY_MS = 2_000;
 const FREEZE_MS = 8_000;
 /** Lets the last updates be acknowledged. */
 const SETTLE_MS = 3_000;
-const env = { NODE_OPTIONS: `--import=${import.meta.resolve("./heap-probe.ts")}` };
+const { "plant-leak": isLeakPlanted } = parseArgs({ options: { "plant-leak": { type: "boolean", default: false } } }).values;
+const preloads = ["./heap-probe.ts", ...(isLeakPlanted ? ["./planted-leak.ts"] : [])];
+const env = { NODE_OPTIONS: preloads.map((file) => `--import=${import.meta.resolve(file)}`).join(" ") };
 
 await using cluster = await ProcessCluster.start({ env, etcd: { members: 1 }, agentFlags: ["--gc-delay=1s"] });
 const ingressDirectory = join(cluster.directory, "ingress");
@@ -45,18 +48,35 @@ const etcd = new EtcdMeter(cluster.etcd.endpoints[0]!);
 const completed = { tasks: 0, runs: 0, rollouts: 0 };
 
 try {
-  const leaks: string[] = [];
-  for (const { name, rounds } of PHASES) leaks.push(...(await runPhase(name, rounds)));
-  const total = completed.tasks + completed.runs + completed.rollouts;
-  if (total < MIN_COMPLETED) throw new Error(`only ${total} tasks, runs and rollouts succeeded`);
-  console.log(leaks.length === 0 ? `Nothing grows after ${total} tasks, runs and rollouts.` : `Still growing: ${leaks.join("; ")}`);
-  process.exitCode = leaks.length === 0 ? 0 : 1;
+  process.exitCode = (isLeakPlanted ? await findsPlantedLeak() : await findsNoLeak()) ? 0 : 1;
 } catch (error) {
   console.error(await cluster.story());
   throw error;
 } finally {
   ingress.kill("SIGKILL");
   await new Haproxy(ingressDirectory).stop(0);
+}
+
+async function findsNoLeak(): Promise<boolean> {
+  const leaks: string[] = [];
+  for (const { name, rounds } of PHASES) leaks.push(...(await runPhase(name, rounds)));
+  const total = completed.tasks + completed.runs + completed.rollouts;
+  if (total < MIN_COMPLETED) throw new Error(`only ${total} tasks, runs and rollouts succeeded`);
+  console.log(leaks.length === 0 ? `Nothing grows after ${total} tasks, runs and rollouts.` : `Still growing: ${leaks.join("; ")}`);
+  return leaks.length === 0;
+}
+
+/** Tests the method. The first judged phase must report the heap of every master, and nothing else. */
+async function findsPlantedLeak(): Promise<boolean> {
+  const leaks = new Set<string>();
+  for (const { name, rounds } of PHASES) {
+    for (const leak of await runPhase(name, rounds)) leaks.add(leak);
+    if (name === "steady") break;
+  }
+  const expected = new Set(cluster.masters.map(({ name }) => `${name}: heap KiB (steady)`));
+  const isFound = leaks.symmetricDifference(expected).size === 0;
+  console.log(isFound ? "The planted leak was found in every master." : `Expected: ${[...expected].join("; ")}. Reported: ${[...leaks].join("; ")}`);
+  return isFound;
 }
 
 /** The first port is the daemon's address. */
