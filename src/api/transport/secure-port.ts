@@ -5,6 +5,7 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import { PacedQueue } from "./paced-queue.ts";
+import { scaled, startTimeout } from "../../util/async/timeout.ts";
 import { Groups } from "../../util/base/groups.ts";
 import type { HostPort } from "../../core/model/host-port.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
@@ -20,6 +21,8 @@ export interface SecurePortOptions {
   readonly tls: NonNullable<ServerSecurity["tls"]>;
   readonly protocol: "h2" | "http/1.1";
   readonly maxConnections: number;
+  /** The time limit of a TLS handshake. */
+  readonly handshakeMs?: number;
   readonly onSocket: (socket: Socket) => void;
   readonly isNeighbour?: ServerSecurity["isNeighbour"];
   /** Receives a rejected plaintext connection, so that the server can report the error in its own protocol. */
@@ -40,14 +43,21 @@ export interface SecurePort {
 
 /** Rejects with the system's error. */
 export async function openSecurePort(options: SecurePortOptions): Promise<SecurePort> {
-  const { listen, tls, protocol, maxConnections, onSocket } = options;
+  const { listen, tls, protocol, maxConnections, handshakeMs = scaled(HANDSHAKE_MS), onSocket } = options;
   const unauthenticated = new UnauthenticatedConnections(maxConnections);
   const distrusted: Notes = new Map();
   const refused: Notes = new Map();
   /** The CA certificates that a handshake began with; they may be reloaded before it ends. */
   const trustedAtAccept: Notes = new Map();
-  const secure = createTlsServer({ ALPNProtocols: [protocol], requestCert: true, rejectUnauthorized: false, handshakeTimeout: HANDSHAKE_MS });
+  /** Node's own limit also counts the stalls of this process, so it serves only as a last resort: its default is two minutes. */
+  const cancelTimeouts = new Map<string, () => void>();
+  const endTimeout = (key: string): void => {
+    cancelTimeouts.get(key)?.();
+    cancelTimeouts.delete(key);
+  };
+  const secure = createTlsServer({ ALPNProtocols: [protocol], requestCert: true, rejectUnauthorized: false });
   secure.on("secureConnection", (socket) => {
+    endTimeout(connectionKey(socket));
     const why = untrustedReason(socket);
     if (why !== undefined) note(distrusted, socket, why);
     recordHandshake(socket, trustedAtAccept.get(peerOf(socket))?.why ?? "");
@@ -63,6 +73,10 @@ export async function openSecurePort(options: SecurePortOptions): Promise<Secure
       if (material === undefined) return void socket.destroy();
       if (material !== used) secure.setSecureContext((used = material) as typeof material);
       note(trustedAtAccept, socket, material.ca);
+      const key = connectionKey(socket);
+      const cancel = startTimeout(handshakeMs, () => socket.destroy());
+      cancelTimeouts.set(key, cancel);
+      socket.once("close", () => (cancelTimeouts.get(key) === cancel ? endTimeout(key) : cancel()));
       secure.emit("connection", socket);
     } else if (tls.isOptional || (tls.isPlainFromHere === true && isLocalPeer(socket, options.isNeighbour))) {
       onSocket(socket);
@@ -158,6 +172,11 @@ function note(notes: Notes, socket: Socket, why: string): void {
     noted.connections -= 1;
     if (noted.connections === 0) notes.delete(peer);
   });
+}
+
+/** The same for a TLS socket and for the socket below it. */
+function connectionKey(socket: Socket): string {
+  return `${peerOf(socket)} ${socket.localAddress}`;
 }
 
 function listening(server: Server, listen: HostPort): Promise<void> {

@@ -180,3 +180,30 @@ test("13.17 an address that opens many connections evicts its own, not an older 
   secure.write("hello");
   t.is(String((await once(secure, "data"))[0]), "hello");
 });
+
+test.serial("a handshake that the client abandons times out, but one that the server's own stall delays does not", async (t) => {
+  const handshakeMs = 2_000;
+  let onHandshake = () => {};
+  const port = await openSecurePort({
+    listen: { host: "127.0.0.1", port: 0 },
+    tls: { material: () => (onHandshake(), master), isOptional: false },
+    protocol: "http/1.1",
+    maxConnections: 100,
+    handshakeMs,
+    onSocket: (socket) => void socket.pipe(socket),
+    onPlainRefused: (socket) => void socket.destroy(),
+  });
+  t.teardown(() => port.close());
+
+  onHandshake = () => queueMicrotask(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, handshakeMs + 100));
+  const delayed = connectTls({ host: "127.0.0.1", port: port.port, ca: master.ca, servername: "localhost" });
+  t.teardown(() => delayed.destroy());
+  const echo = async (text) => (delayed.write(text), String((await once(delayed, "data"))[0]));
+  t.is(await echo("first"), "first");
+
+  onHandshake = () => {};
+  const abandoned = connect({ host: "127.0.0.1", port: port.port }).on("error", () => {});
+  abandoned.write(Buffer.of(0x16));
+  await new Promise((resolve) => abandoned.resume().once("close", resolve));
+  t.is(await echo("after the limit"), "after the limit");
+});
