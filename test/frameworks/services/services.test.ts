@@ -33,7 +33,7 @@ async function start(t: ExecutionContext, store: GatedStore = new GatedStore(), 
     events: (async function* (received): AsyncGenerator<SchedulerEvent> {
       for await (const [event] of received) yield event;
     })(on(emitter, "event", { signal: term.signal })),
-    ...Object.fromEntries(["accept", "decline", "revive", "suppress", "reconcile"].map((name) => [name, record(name)])),
+    ...Object.fromEntries(["accept", "decline", "revive", "suppress", "reconcile", "claim"].map((name) => [name, record(name)])),
     update: async ({ roles }: { roles: string[] }): Promise<void> => {
       if (roles.includes("forbidden")) throw new MesarchError("refused", "not allowed");
       calls.push(`roles ${roles.join()}`);
@@ -132,10 +132,17 @@ test("an idle framework notices that its store may grow again", async (t) => {
 });
 
 test("a role that the masters refuse does not hold up other roles", async (t) => {
-  const { services, calls, warnings } = await start(t);
+  // Time must not pass by itself, because each retry of the refused role adds a warning. Only the timers that are due immediately may run.
+  const clock = new ManualClock();
+  const timer = setInterval(() => clock.advance(0), 1);
+  t.teardown(() => clearInterval(timer));
+  const { services, calls, warnings } = await start(t, new GatedStore(), clock);
   for (const role of ["forbidden", "web"]) await services.apply(web({ id: role, role }), OWNER);
   await eventually("the other role is added", () => calls.includes("roles *,web"));
   t.deepEqual(warnings, ["cannot subscribe to a role"]);
+  clock.advance(10_000);
+  await eventually("the refused role is tried again", () => warnings.length > 1);
+  t.deepEqual(warnings, ["cannot subscribe to a role", "cannot subscribe to a role"]);
 });
 
 test("when the term ends the framework stops without an error, and refuses commands", async (t) => {
