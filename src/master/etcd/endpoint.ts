@@ -5,7 +5,6 @@ import { systemClock, untilTick } from "../../util/async/clock.ts";
 import { channelOptions } from "../../wire/channel.ts";
 import { acceptingIps } from "../../wire/tls-connector.ts";
 import { type StoreError, StoreUnavailable } from "../../core/interfaces/store-errors.ts";
-import { type ServiceClients, useOwnCodecs } from "./codec/install.ts";
 import { storeError } from "./faults.ts";
 import type { EtcdConfig, EtcdTls } from "./options.ts";
 import { askStatus, type MemberStatus } from "./status.ts";
@@ -158,16 +157,13 @@ export class Endpoint {
 
 /** What etcd3 keeps private. It has no option for ready-made credentials. */
 interface PoolOwner {
-  readonly pool: { readonly hosts: readonly (ServiceClients & { channelCredentials: ChannelCredentials })[] };
+  readonly pool: { readonly hosts: readonly { channelCredentials: ChannelCredentials }[] };
 }
 
 /** Returns a client of one member. It connects when it is first used. */
 export function openEtcd(address: string, tls: EtcdTls | undefined): Etcd3 {
   const etcd = new Etcd3(clientOptions(address, tls));
-  for (const host of (etcd as unknown as PoolOwner).pool.hosts) {
-    host.channelCredentials = acceptingIps(host.channelCredentials);
-    useOwnCodecs(host);
-  }
+  for (const host of (etcd as unknown as PoolOwner).pool.hosts) host.channelCredentials = acceptingIps(host.channelCredentials);
   return etcd;
 }
 

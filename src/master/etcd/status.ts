@@ -1,8 +1,7 @@
 /** What a member says of itself. */
 import type { CallOptions } from "@grpc/grpc-js";
-import type { Etcd3 } from "etcd3";
-import { callUnary } from "./codec/install.ts";
-import { decodeStatusResponse, type StatusResponse } from "./codec/responses.ts";
+import type { Etcd3, ICallable } from "etcd3";
+import { decodeStatusResponse, type StatusResponse } from "./status-response.ts";
 
 const NO_REQUEST = Buffer.alloc(0);
 
@@ -25,7 +24,15 @@ export interface MemberStatus {
 
 /** Rejects as etcd3's calls do. */
 export function askStatus(etcd: Etcd3, options: CallOptions): Promise<MemberStatus> {
-  return callUnary(etcd, "Maintenance", "Status", NO_REQUEST, (bytes) => memberStatus(decodeStatusResponse(bytes)), options);
+  // etcd3 keeps its connections private, and its own call would drop the quota.
+  const { client: pool } = etcd.maintenance as unknown as { readonly client: ICallable<unknown> };
+  return pool.withConnection("Maintenance", ({ client, metadata }) => {
+    const { promise, resolve, reject } = Promise.withResolvers<MemberStatus>();
+    const decode = (bytes: Buffer): MemberStatus => memberStatus(decodeStatusResponse(bytes));
+    const settle = (error: Error | null, status?: MemberStatus): void => (error === null ? resolve(status!) : reject(error));
+    client.makeUnaryRequest("/etcdserverpb.Maintenance/Status", (bytes: Buffer) => bytes, decode, NO_REQUEST, metadata, options, settle);
+    return promise;
+  });
 }
 
 function memberStatus({ header, version, leader, isLearner, raftTerm, dbSize, dbSizeInUse, dbSizeQuota }: StatusResponse): MemberStatus {
