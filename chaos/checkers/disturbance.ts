@@ -6,8 +6,6 @@ import { type Life, lastSeen } from "./witnesses.ts";
 
 /** The first signal that a shell adds to 128. */
 const BY_SIGNAL = 128;
-/** The registry's watcher may tell of a removal this long after agents heard of it. */
-const WATCH_LAG_MS = 5_000;
 /** A fault that is over may have caused what is seen this much later. */
 const CAUSE_MS = 2_000;
 
@@ -53,7 +51,7 @@ function executorsGoOn(tally: Tally, evidence: Evidence): void {
     const exit = exits.get(launch);
     if (exit === undefined || (exit.value.status ?? BY_SIGNAL) < BY_SIGNAL) continue;
     const host = evidence.hostOf(row.agent);
-    const askedAt = Math.min(evidence.shutdownAt(launch), evidence.evictedAt(launch) - WATCH_LAG_MS, abandonedAt(evidence, row.framework, row.agent));
+    const askedAt = Math.min(evidence.shutdownAt(launch), evidence.evictedAt(launch) - evidence.watchLagMs, abandonedAt(evidence, row.framework, row.agent));
     if (exit.t >= askedAt || evidence.faults.excuses(host, "", launch, exit.t - CAUSE_MS, exit.t + CAUSE_MS)) continue;
     tally.violated(`the executor ${executor} was ended, and nobody had asked for it`, start, exit);
   }
@@ -98,7 +96,7 @@ function machineStood(evidence: Evidence, from: number, to: number): boolean {
 function endAskedAt(evidence: Evidence, { task, launch, agent: host }: Life): number {
   const { framework = evidence.attempts(task)[0]?.value.framework, agent = host, executor } = evidence.registry.launches.get(launch) ?? {};
   const killed = evidence.kills(task).map(({ invokedAt }) => invokedAt);
-  const evictedAt = Math.min(evidence.evictedAt(launch), evidence.evictedAt(executor)) - WATCH_LAG_MS;
+  const evictedAt = Math.min(evidence.evictedAt(launch), evidence.evictedAt(executor)) - evidence.watchLagMs;
   return Math.min(evictedAt, evidence.groupFailedAt(task), evidence.illAt(task), evidence.shutdownAt(executor), abandonedAt(evidence, framework, agent), ...killed);
 }
 
@@ -111,6 +109,6 @@ function abandonedAt(evidence: Evidence, framework: string | undefined, agent: s
     if (value.agent === agent && outcome !== "fail") times.push(invokedAt);
   }
   const removal = framework === undefined ? undefined : evidence.registry.removal(framework);
-  if (removal !== undefined) times.push(removal.t - WATCH_LAG_MS);
+  if (removal !== undefined) times.push(removal.t - evidence.watchLagMs);
   return Math.min(Infinity, ...times);
 }

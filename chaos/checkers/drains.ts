@@ -7,9 +7,6 @@ import { isEnd } from "./states-table.ts";
 import { type CheckOptions, Tally, type Verdict } from "./verdict.ts";
 import { livedUntil } from "./witnesses.ts";
 
-/** The registry's watcher may report a commit this long after its command was answered. */
-const WATCH_LAG_MS = 5_000;
-
 /** Tested: drains that were acknowledged, that finished or ended, and tasks that were evicted. */
 export function drains(evidence: Evidence, options: CheckOptions): readonly Verdict[] {
   const tally = new Tally("I46");
@@ -33,7 +30,7 @@ export function mayBeDown(evidence: Evidence, agent: string, t: number): boolean
   const host = evidence.hostOf(agent);
   const calls = evidence.calls("setDown").filter(({ value, outcome, invokedAt }) => value.host === host && outcome !== "fail" && invokedAt <= t);
   const restoredAt = evidence.of("restored").findLast((event) => event.t <= t)?.t ?? -Infinity;
-  const upAt = calls.findLast(({ value, endedAt }) => !value.down && endedAt < t - WATCH_LAG_MS)?.invokedAt ?? -Infinity;
+  const upAt = calls.findLast(({ value, endedAt }) => !value.down && endedAt < t - evidence.watchLagMs)?.invokedAt ?? -Infinity;
   return calls.some(({ value, endedAt }) => value.down && Math.max(endedAt, restoredAt) >= upAt);
 }
 
@@ -45,7 +42,7 @@ function carriedOut(tally: Tally, evidence: Evidence, faults: FaultWindows, call
   const { registry, horizon } = evidence;
   const { agent, deadlineMs } = call.value;
   const versions = registry.agents.get(agent) ?? [];
-  const acknowledged = call.revision === undefined ? versionDuring(versions, call) : at(versions, call.revision);
+  const acknowledged = call.revision === undefined ? versionDuring(evidence, versions, call) : at(versions, call.revision);
   if (acknowledged?.standing === "gone") return;
   tally.tested();
   if (acknowledged?.drain === undefined) {
@@ -79,8 +76,8 @@ function spares(evidence: Evidence, drain: Call<"drain">, framework: string): bo
 }
 
 /** The SDK does not return the revision of a response. */
-function versionDuring(versions: readonly AgentVersion[], { invokedAt, endedAt }: Call<"drain">): AgentVersion | undefined {
-  const written = versions.find(({ commit, drain }) => drain !== undefined && commit.t >= invokedAt && commit.t <= endedAt + WATCH_LAG_MS);
+function versionDuring(evidence: Evidence, versions: readonly AgentVersion[], { invokedAt, endedAt }: Call<"drain">): AgentVersion | undefined {
+  const written = versions.find(({ commit, drain }) => drain !== undefined && commit.t >= invokedAt && commit.t <= endedAt + evidence.watchLagMs);
   return written ?? versions.findLast(({ commit }) => commit.t <= endedAt);
 }
 
@@ -101,7 +98,7 @@ function vacated(tally: Tally, evidence: Evidence, agent: string, { commit, stan
 
 function endedByCommand(tally: Tally, evidence: Evidence, agent: string, { commit, revision }: AgentVersion): void {
   tally.tested();
-  if (!mayHaveEnded(evidence, agent, commit.t - WATCH_LAG_MS, commit.t))
+  if (!mayHaveEnded(evidence, agent, commit.t - evidence.watchLagMs, commit.t))
     tally.violated(`the drain of ${agent} disappeared at revision ${revision} without a command`, commit);
 }
 
@@ -120,7 +117,7 @@ function evictedWithCause(tally: Tally, evidence: Evidence, { task, agent, frame
   const due = evidence
     .calls("drain")
     .filter(({ value, outcome, invokedAt }) => value.agent === agent && outcome !== "fail" && invokedAt + value.deadlineMs <= commit.t);
-  if (due.length === 0 || !(isDraining || mayHaveEnded(evidence, agent, commit.t - WATCH_LAG_MS, commit.t)))
+  if (due.length === 0 || !(isDraining || mayHaveEnded(evidence, agent, commit.t - evidence.watchLagMs, commit.t)))
     tally.violated(`${task} was evicted from ${agent}, but no drain was due`, commit);
   else if (due.every((call) => spares(evidence, call, framework)))
     tally.violated(`${task} was evicted from ${agent} by a safe drain, which must wait for ${framework}`, commit);

@@ -5,6 +5,7 @@ import { FaultWindows } from "./fault-windows.ts";
 import { RegistryLog } from "./registry-log.ts";
 import { isEnd } from "./states-table.ts";
 import { updateLog, type UpdateLog } from "./update-log.ts";
+import type { CheckOptions } from "./verdict.ts";
 import { gatherLives, type Witnesses } from "./witnesses.ts";
 
 export class Evidence {
@@ -12,6 +13,8 @@ export class Evidence {
   readonly events: readonly HistoryEvent[];
   /** Time of the last event: of what would come later nothing is known. */
   readonly end: number;
+  /** See `CheckOptions`. */
+  readonly watchLagMs: number;
   readonly #byOp = new Map<string, HistoryEvent[]>();
   #paired: PairedCalls | undefined;
   #callsByOp: Map<string, Call[]> | undefined;
@@ -29,7 +32,8 @@ export class Evidence {
   #updates: Map<string, EventOf<"update">[]> | undefined;
   #updateLog: UpdateLog | undefined;
 
-  constructor(events: readonly HistoryEvent[]) {
+  constructor(events: readonly HistoryEvent[], { watchLagMs = 5_000 }: Pick<CheckOptions, "watchLagMs"> = {}) {
+    this.watchLagMs = watchLagMs;
     this.events = isInOrder(events) ? events : [...events].sort((a, b) => a.t - b.t || a.seq - b.seq);
     this.end = this.events.at(-1)?.t ?? 0;
     for (const event of this.events) {

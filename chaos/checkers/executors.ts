@@ -6,8 +6,6 @@ import { isEnd } from "./states-table.ts";
 import { type CheckOptions, Tally, type Verdict } from "./verdict.ts";
 import { livedUntil } from "./witnesses.ts";
 
-/** The registry watcher may record a termination this long after the framework received it. */
-const WATCH_LAG_MS = 5_000;
 /** An executor has this long to subscribe after its agent was restarted (6.8). */
 const RESUBSCRIBE_MS = 60_000;
 
@@ -129,7 +127,7 @@ function checkFailureEvents(tally: Tally, evidence: Evidence): void {
     const own = all.filter((versions) =>
       versions.some(({ row }) => row?.executor === executor && row.agent === agent && row.framework === framework),
     );
-    const hasEnded = own.some((versions) => versions.some((version) => isOver(version) && version.commit.t <= event.t + WATCH_LAG_MS));
+    const hasEnded = own.some((versions) => versions.some((version) => isOver(version) && version.commit.t <= event.t + evidence.watchLagMs));
     if (!hasEnded) tally.violated(`${framework} was told that the executor ${executor} has ended, and it has not`, event);
   }
 }

@@ -92,7 +92,7 @@ const CHECKERS: readonly Checker[] = [
 ];
 
 export function check(events: readonly HistoryEvent[], options: CheckOptions): Verdict[] {
-  const evidence = new Evidence(events);
+  const evidence = new Evidence(events, options);
   return CHECKERS.flatMap((checker) => checker(evidence, options));
 }
 

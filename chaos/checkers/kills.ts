@@ -7,9 +7,6 @@ import type { Launch } from "./registry-log.ts";
 import { isEnd } from "./states-table.ts";
 import { type CheckOptions, Tally, type Verdict } from "./verdict.ts";
 
-/** The registry's watcher may tell of a removal this long after agents heard of it. */
-const WATCH_LAG_MS = 5_000;
-
 /** Tested: kills acknowledged long enough before the end, and kills that agents were ordered to do. */
 export function kills(evidence: Evidence, options: CheckOptions): readonly Verdict[] {
   const tally = new Tally("I11");
@@ -80,15 +77,15 @@ function wasAskedFor(evidence: Evidence, task: string, before: number): boolean 
 
 /** What its end was told of must not run on, either (9.3). */
 export function mayBeOrdered(evidence: Evidence, launch: Launch, before: number): boolean {
-  const lag = before + WATCH_LAG_MS;
+  const lag = before + evidence.watchLagMs;
   return mayBeKilled(evidence, launch, before) || (evidence.registry.firstEnd(launch)?.commit.t ?? Infinity) <= lag;
 }
 
 /** Its framework asked for it, its group ends, it is ill, its executor ends, it is evicted, nobody owns it any more, or its agent is gone. */
 export function mayBeKilled(evidence: Evidence, launch: Launch, before: number): boolean {
   const { task } = launch;
-  if (wasAskedFor(evidence, task, before) || isNobodys(evidence, launch, before + WATCH_LAG_MS)) return true;
-  if (Math.min(evidence.evictedAt(launch.launch), evidence.evictedAt(launch.executor)) <= before + WATCH_LAG_MS) return true;
+  if (wasAskedFor(evidence, task, before) || isNobodys(evidence, launch, before + evidence.watchLagMs)) return true;
+  if (Math.min(evidence.evictedAt(launch.launch), evidence.evictedAt(launch.executor)) <= before + evidence.watchLagMs) return true;
   return Math.min(evidence.groupFailedAt(task), evidence.illAt(task), evidence.shutdownAt(launch.executor)) <= before;
 }
 

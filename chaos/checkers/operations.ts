@@ -5,9 +5,6 @@ import type { Evidence } from "./evidence.ts";
 import { isApplied, type Operation, operationLog } from "./operation-log.ts";
 import { type CheckOptions, Tally, type Verdict } from "./verdict.ts";
 
-/** The registry's watcher may report a commit this long after a client learned of it. */
-const WATCH_LAG_MS = 5_000;
-
 export function operations(evidence: Evidence, options: CheckOptions): readonly Verdict[] {
   const log = operationLog(evidence);
   return [totalsAgree(evidence, log, options), appliedOnce(evidence, log)];
@@ -66,7 +63,7 @@ function appliedOnce(evidence: Evidence, log: ReadonlyMap<string, Operation>): V
       tally.violated(`operation ${id} was reported as dropped, but was applied`, event);
     if (state !== "OPERATION_FINISHED") continue;
     const isDone = ({ finished, journaledAt = Infinity }: Operation): boolean =>
-      (finished?.t ?? Infinity) <= event.t + WATCH_LAG_MS && (!hasJournals || journaledAt <= event.t);
+      (finished?.t ?? Infinity) <= event.t + evidence.watchLagMs && (!hasJournals || journaledAt <= event.t);
     if (byId.get(id)?.some(isDone) !== true) tally.violated(`operation ${id} was reported as finished before it was applied and committed`, event);
   }
   for (const event of evidence.of("agentOperation")) {

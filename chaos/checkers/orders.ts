@@ -4,9 +4,6 @@ import type { Evidence } from "./evidence.ts";
 import { at, type Commit, isRestored } from "./registry-log.ts";
 import type { Tally } from "./verdict.ts";
 
-/** The registry's watcher may tell of a change this long after it was answered. */
-const WATCH_LAG_MS = 5_000;
-
 type Value = boolean | number;
 
 /** One thing that operators set, through all revisions that wrote it. */
@@ -31,16 +28,16 @@ export function settings(tally: Tally, evidence: Evidence): void {
     // A command for an agent that is gone succeeds, and changes nothing.
     const isVoid = ({ call: { revision }, value }: Order): boolean => revision !== undefined && at(all, revision)?.standing === "gone" && at(all, revision)?.active !== value;
     const versions = all.filter(({ standing, active }) => standing === undefined || active !== undefined).map((version) => ({ ...version, value: version.active ?? true }));
-    judge(tally, { what: `whether ${agent} is in service`, unset: true, versions, orders: [...orders, ...drains].filter((order) => !isVoid(order)) });
+    judge(tally, evidence, { what: `whether ${agent} is in service`, unset: true, versions, orders: [...orders, ...drains].filter((order) => !isVoid(order)) });
   }
   const weights = Map.groupBy(evidence.calls("setWeight"), ({ value }) => value.role);
   for (const role of new Set([...weights.keys(), ...evidence.registry.weights.keys()])) {
     const versions = (evidence.registry.weights.get(role) ?? []).map((version) => ({ ...version, value: version.weight ?? 1 }));
-    judge(tally, { what: `the weight of ${role}`, unset: 1, versions, orders: (weights.get(role) ?? []).map((call) => ({ call, value: call.value.weight })) });
+    judge(tally, evidence, { what: `the weight of ${role}`, unset: 1, versions, orders: (weights.get(role) ?? []).map((call) => ({ call, value: call.value.weight })) });
   }
 }
 
-function judge(tally: Tally, { what, unset, versions, orders }: Setting): void {
+function judge(tally: Tally, evidence: Evidence, { what, unset, versions, orders }: Setting): void {
   for (const order of orders) {
     const { call, value } = order;
     if (call.outcome !== "ok" || call.revision === undefined) continue;
@@ -61,7 +58,7 @@ function judge(tally: Tally, { what, unset, versions, orders }: Setting): void {
     if (version.value === before || isRestored(version)) continue;
     tally.tested();
     const { t } = version.commit;
-    const wasOrdered = orders.some(({ call, value }) => value === version.value && call.outcome !== "fail" && call.invokedAt <= t && call.endedAt >= t - WATCH_LAG_MS);
+    const wasOrdered = orders.some(({ call, value }) => value === version.value && call.outcome !== "fail" && call.invokedAt <= t && call.endedAt >= t - evidence.watchLagMs);
     if (!wasOrdered) tally.violated(`${what} became ${version.value} at revision ${version.revision}, and nobody had ordered it`, versions[index - 1]?.commit, version.commit);
   }
 }

@@ -6,9 +6,6 @@ import { isEnd } from "./states-table.ts";
 import type { UpdateLog, UpdateStream, UpdateWay } from "./update-log.ts";
 import { type CheckOptions, Tally, type Verdict } from "./verdict.ts";
 
-/** The registry's watcher may tell of a change this long after agents heard of it. */
-const WATCH_LAG_MS = 5_000;
-
 export function updates(evidence: Evidence, options: CheckOptions): readonly Verdict[] {
   const log = evidence.updateLog;
   return [arrivals(evidence, log, options), repetitions(evidence), acknowledgements(evidence, log)];
@@ -76,11 +73,11 @@ function mayForget(evidence: Evidence, stream: UpdateStream, launch: string, eve
 export function isNobodys(evidence: Evidence, { launch, framework }: UpdateStream, t: number): boolean {
   const { registry } = evidence;
   if (framework !== undefined) {
-    if ((registry.removal(framework)?.t ?? Infinity) <= t + WATCH_LAG_MS) return true;
+    if ((registry.removal(framework)?.t ?? Infinity) <= t + evidence.watchLagMs) return true;
     if (evidence.calls("teardown").some(({ value, outcome, invokedAt }) => value.framework === framework && outcome !== "fail" && invokedAt <= t)) return true;
   }
   const known = registry.launches.get(launch);
-  return (known?.versions ?? []).some(({ row, commit }) => (row === undefined || row.settled) && commit.t <= t + WATCH_LAG_MS);
+  return (known?.versions ?? []).some(({ row, commit }) => (row === undefined || row.settled) && commit.t <= t + evidence.watchLagMs);
 }
 
 /** I18. Tested: updates told again. */

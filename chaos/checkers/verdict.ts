@@ -31,6 +31,8 @@ export interface CheckOptions {
   readonly settleMs: number;
   /** After the last heal leadership must not change any more from then on (I29); it may at any time if nothing is said. */
   readonly calmMs?: number;
+  /** A commit may be recorded this long after clients and agents learned of it. Default: 5 s, for a run that watches etcd. */
+  readonly watchLagMs?: number;
   /** How the masters of this run were set; what is left out is as in production. */
   readonly policy?: Partial<Policy>;
   /** What the run was to exercise. */

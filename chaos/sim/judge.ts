@@ -24,7 +24,7 @@ export interface Flaw {
   readonly events: readonly number[];
 }
 
-const OPTIONS: CheckOptions = { recoveryBoundsMs: {}, beatGapMs: Infinity, settleMs: 30_000, calmMs: CALM_AFTER_MS };
+const OPTIONS: CheckOptions = { recoveryBoundsMs: {}, beatGapMs: Infinity, settleMs: 30_000, calmMs: CALM_AFTER_MS, watchLagMs: 0 };
 
 /** `determinism`: the same seed gave two histories. */
 export const allFlawKinds: ReadonlySet<string> = new Set(["end", "determinism", ...check([], OPTIONS).map(({ invariant }) => invariant)]);

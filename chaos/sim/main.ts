@@ -57,7 +57,7 @@ async function one(plan: Plan, trace: boolean): Promise<number> {
   return judged.flaws.length === 0 ? 0 : 1;
 }
 
-async function many({ base, count, jobs, durationMs, plan, planKind, json, quick, only }: Campaign): Promise<number> {
+async function many({ base, count, jobs, durationMs, plan, planKind, json, quick, keepGoing, only }: Campaign): Promise<number> {
   const startedAt = performance.now();
   const red: Judged[] = [];
   const tested = new Map<string, number>();
@@ -71,12 +71,13 @@ async function many({ base, count, jobs, durationMs, plan, planKind, json, quick
     durationMs,
     plan,
     planKind,
-    enough: () => red.length > 0,
+    enough: () => !keepGoing && red.length > 0,
     onJudged: ({ flaws, ...judged }) => {
       done += 1;
       if (judged.plan.builtIn !== undefined) withFrameworks += 1;
       const matter = flaws.filter(({ kind }) => only.has(kind));
       if (matter.length > 0) red.push({ ...judged, flaws: matter });
+      if (matter.length > 0 && keepGoing) console.error(summaryOf(red.at(-1)!));
       for (const [name, times] of Object.entries(judged.tested)) tested.set(name, (tested.get(name) ?? 0) + times);
       for (const [name, times] of Object.entries(judged.marks)) marks.set(name, (marks.get(name) ?? 0) + times);
       if (performance.now() - shownAt < 2_000 && done < count) return;
@@ -94,13 +95,17 @@ async function many({ base, count, jobs, durationMs, plan, planKind, json, quick
     writeFileSync(json, `${JSON.stringify(report, undefined, 2)}\n`);
   }
   const [first] = red;
-  if (first !== undefined && quick) console.log(`seed ${first.plan.seed} is red: ${first.flaws[0]!.kind}: ${first.flaws[0]!.what}`);
+  if (keepGoing || quick) for (const judged of keepGoing ? red : red.slice(0, 1)) console.log(summaryOf(judged));
   else if (first !== undefined) await tell(first);
   const untested = [...SHOWN_IN_SIMULATION].filter((name) => (tested.get(name) ?? 0) === 0);
   const missed = planKind === "mixed" && done >= MANY_SEEDS && lost.length + untested.length > 0;
   if (missed) console.log(`never reached: ${[...lost, ...untested].join(", ")}`);
   console.log(`${done} seeds in ${seconds.toFixed(1)} s, ${withFrameworks} of them with services and cron: ${red.length} red`);
   return red.length > 0 || missed ? 1 : 0;
+}
+
+function summaryOf({ plan, flaws }: Judged): string {
+  return `seed ${plan.seed} is red: ${flaws[0]!.kind}: ${flaws[0]!.what}`;
 }
 
 /** A red seed, made small and told. */

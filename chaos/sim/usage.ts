@@ -7,8 +7,9 @@ import { allFlawKinds } from "./judge.ts";
 import { drawPlan, type Plan } from "./plan.ts";
 
 export const USAGE = `usage:
-  npm run sim -- --seeds N [--seed-base N] [--jobs N] [--minutes N] [--json FILE] [--quick] [--only KIND,...]
+  npm run sim -- --seeds N [--seed-base N] [--jobs N] [--minutes N] [--json FILE] [--quick] [--keep-going] [--only KIND,...]
       many seeds; a red one is shrunk and told as a transcript, or just named if --quick; --only: what makes one red
+      --keep-going runs all seeds, and names each red one without shrinking it
   npm run sim -- --seed N [--minutes N] [--trace]
   npm run sim -- --plan FILE [--trace]
       one run, with --trace event for event; with --seeds: this plan again and again, with the chances of each seed
@@ -39,6 +40,8 @@ export interface Campaign {
   readonly json: string | undefined;
   /** Tell of a red seed without making it small. */
   readonly quick: boolean;
+  /** A red seed does not end the run. */
+  readonly keepGoing: boolean;
   /** Kinds of flaws that make a seed red. */
   readonly only: ReadonlySet<string>;
 }
@@ -61,6 +64,7 @@ export function parseSimulation(args: readonly string[]): Simulation {
       minutes: { type: "string", default: "10" },
       json: { type: "string" },
       quick: { type: "boolean", default: false },
+      "keep-going": { type: "boolean", default: false },
       only: { type: "string" },
       frameworks: { type: "boolean", default: false },
       hosts: { type: "boolean", default: false },
@@ -94,6 +98,7 @@ export function parseSimulation(args: readonly string[]): Simulation {
     planKind,
     json: values.json,
     quick: values.quick,
+    keepGoing: values["keep-going"],
     only: values.only === undefined ? allFlawKinds : new Set(values.only.split(",").map(flawKind)),
   };
 }
