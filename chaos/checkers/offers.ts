@@ -4,7 +4,7 @@ import { parseIssuedId } from "../../src/core/model/ids.ts";
 import type { Call } from "../history/calls.ts";
 import type { Amounts, EventOf } from "../history/event.ts";
 import type { Evidence } from "./evidence.ts";
-import { at } from "./registry-log.ts";
+import { at, atomsOf, type Commit, hidesOrder, type Launch } from "./registry-log.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 
 interface Offer {
@@ -34,7 +34,7 @@ export function offers(evidence: Evidence): readonly Verdict[] {
     const first = launch!.versions[0]!;
     // Not launched but taken over.
     if (first.row?.state !== "TASK_STAGING") continue;
-    if (isOutOfService(evidence, launch!.agent, first.revision)) tally.violated(`${task} was launched on ${launch!.agent}, of which nothing is offered`, calls[0]!.invocation, first.commit);
+    if (isOutOfService(evidence, launch!, first.commit)) tally.violated(`${task} was launched on ${launch!.agent}, of which nothing is offered`, calls[0]!.invocation, first.commit);
     if (known.size > 0 && calls.every(({ value }) => !value.offers.some((id) => known.has(id)))) {
       tally.violated(`${task} was launched with offers that nobody had made: ${calls[0]!.value.offers.join(", ")}`, calls[0]!.invocation, first.commit);
     }
@@ -50,12 +50,15 @@ export function offers(evidence: Evidence): readonly Verdict[] {
   return [tally.verdict()];
 }
 
-/** Before the batch and after it: within one, what is offered and when is not seen. */
-function isOutOfService(evidence: Evidence, agent: string, revision: number): boolean {
-  if (![revision - 1, revision].every((each) => at(evidence.registry.agents.get(agent), each)?.active === false)) return false;
-  // One batch can contain a reactivation, a launch and a drain. Then only the reply shows the reactivation.
-  const replies = evidence.calls("setActive").filter((call) => call.outcome === "ok" && call.revision === revision);
-  return !replies.some(({ value }) => value.agent === agent && value.active);
+/** Whether the agent was inactive when the launch was written. */
+function isOutOfService({ registry }: Evidence, { launch, agent }: Launch, commit: Commit): boolean {
+  if (hidesOrder(commit, "agent", agent)) return false;
+  let active = at(registry.agents.get(agent), commit.revision! - 1)?.active;
+  for (const change of atomsOf(commit).flat()) {
+    if (change.table === "task" && change.id === launch) break;
+    if (change.table === "agent" && change.id === agent) active = change.active;
+  }
+  return active === false;
 }
 
 function gather(evidence: Evidence): Map<string, Offer> {

@@ -1,8 +1,7 @@
 /** I59: only batch tasks are preempted, and only for a higher priority. I60: a claim has one set of victims. I61: claims are met, and holds end. */
 import type { RowChange } from "../history/event.ts";
 import type { Evidence } from "./evidence.ts";
-import type { Commit } from "./registry-log.ts";
-import { isEnd } from "./states-table.ts";
+import { atomsOf, type Commit, hidesOrder } from "./registry-log.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 
 type Hold = NonNullable<Extract<RowChange, { table: "agent" }>["hold"]>;
@@ -13,8 +12,6 @@ const HOLD_MS = 15_000;
 const BOUND_MS = 90_000;
 /** Less than a new leader keeps a stored hold, so that its expiry cannot hide that it was never continued. */
 const RESUME_MS = 15_000;
-/** Batches that waited in the leader's queue commit within this time of each other. */
-const QUEUE_MS = 500;
 
 interface Victim {
   readonly launch: string;
@@ -23,8 +20,6 @@ interface Victim {
   readonly hasVolume: boolean;
   readonly launchedAt: number;
   readonly hold: Hold | undefined;
-  /** A batch shows only its result. It lacks the hold if the victim ended, or the claim was withdrawn, before the commit. */
-  readonly isHoldMerged: boolean;
   readonly commit: Commit;
 }
 
@@ -47,14 +42,13 @@ export function preemption(evidence: Evidence): readonly Verdict[] {
   return [onlyBatch(victims), onlyOnce(evidence, victims), progress.verdict()];
 }
 
-function victimsOf(evidence: Evidence): Victim[] {
-  const { registry } = evidence;
+function victimsOf({ registry }: Evidence): Victim[] {
   const holds = new Map<string, Hold | undefined>();
   const launchTimes = new Map<string, number>();
   const victims = new Map<string, Victim>();
-  for (const commit of registry.commits) {
-    for (const change of commit.value.rows) if (change.table === "agent") holds.set(change.id, change.hold);
-    for (const change of commit.value.rows) {
+  for (const { commit, atom } of registry.commits.flatMap((commit) => atomsOf(commit).map((atom) => ({ commit, atom })))) {
+    for (const change of atom) if (change.table === "agent") holds.set(change.id, change.hold);
+    for (const change of atom) {
       const task = change.table === "task" ? change.task : undefined;
       const row = change.table === "executor" ? change.executor : task;
       if (row === undefined) continue;
@@ -62,40 +56,20 @@ function victimsOf(evidence: Evidence): Victim[] {
       launchTimes.set(change.id, launchedAt);
       if (row.preempted !== true || victims.has(change.id)) continue;
       const { agent, priority = "normal" } = row;
-      victims.set(change.id, {
-        launch: change.id,
-        agent,
-        priority,
-        hasVolume: task?.volumes !== undefined,
-        launchedAt,
-        hold: holds.get(agent),
-        isHoldMerged: clearsHold(commit, agent) && (isEnd(row.latest) || wasClaimWithdrawn(evidence, commit)),
-        commit,
-      });
+      const hasVolume = task?.volumes !== undefined;
+      victims.set(change.id, { launch: change.id, agent, priority, hasVolume, launchedAt, hold: holds.get(agent), commit });
     }
   }
   return [...victims.values()];
 }
 
-function clearsHold(commit: Commit, agent: string): boolean {
-  return commit.value.rows.some((row) => row.table === "agent" && row.id === agent && row.hold === undefined);
-}
-
-/** A queue of batches is collected while the previous batch is in flight, and so after the one before that has committed. */
-function wasClaimWithdrawn(evidence: Evidence, commit: Commit): boolean {
-  const { commits } = evidence.registry;
-  const firstQueued = commits.findIndex(({ t }) => t >= commit.t - QUEUE_MS);
-  const since = commits[firstQueued - 2]?.t ?? 0;
-  return evidence.of("claim").some(({ t, value }) => t >= since && t <= commit.t && !value.isOpen && value.priority !== "batch");
-}
-
 function onlyBatch(victims: readonly Victim[]): Verdict {
   const tally = new Tally("I59");
-  for (const { launch, priority, hasVolume, hold, isHoldMerged, commit } of victims) {
+  for (const { launch, agent, priority, hasVolume, hold, commit } of victims) {
     tally.tested();
     if (priority !== "batch") tally.violated(`${launch} was preempted, but has the priority ${priority}`, commit);
     if (hasVolume) tally.violated(`${launch} was preempted, but has a persistent volume`, commit);
-    if (isHoldMerged) continue;
+    if (hidesOrder(commit, "agent", agent)) continue;
     if ((hold?.priority ?? "batch") === "batch") tally.violated(`${launch} was preempted without a stored hold of a higher priority`, commit);
   }
   return tally.verdict();

@@ -1,16 +1,15 @@
 /** I42: under any leader, what frameworks launch and reserve never takes a role above its limit. Headroom is not checked here. */
-import type { Call } from "../history/calls.ts";
 import type { Amounts, RowChange } from "../history/event.ts";
 import { parseReservedKey, sumOf } from "../history/reservations.ts";
 import type { Evidence } from "./evidence.ts";
-import { type Commit, isRestore, type TaskRow } from "./registry-log.ts";
+import { atomsOf, type Commit, hidesOrder, isRestore, type TaskRow } from "./registry-log.ts";
 import { isEnd } from "./states-table.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 
 type AgentRow = Extract<RowChange, { table: "agent" }>;
 
 /**
- * Tested: commits in which a framework added to the consumption of a role with a limit.
+ * Tested: atoms in which a framework added to the consumption of a role with a limit.
  *
  * A consumption also rises when an agent returns or an operator reserves, and offers that were made before stay valid. Such increases are
  * therefore allowed on top of the limit until the epoch ends. Executors are not counted, which can only hide a violation.
@@ -19,11 +18,11 @@ export function quota(evidence: Evidence): readonly Verdict[] {
   const tally = new Tally("I42");
   const { commits } = evidence.registry;
   const roles = new Set(commits.flatMap(({ value }) => value.rows.flatMap((row) => (row.table === "quota" ? Object.keys(row.limits ?? {}) : []))));
-  for (const role of roles) withinLimit(tally, commits, role, evidence.calls("setQuota"));
+  for (const role of roles) withinLimit(tally, commits, role);
   return [tally.verdict()];
 }
 
-function withinLimit(tally: Tally, commits: readonly Commit[], role: string, updates: readonly Call<"setQuota">[]): void {
+function withinLimit(tally: Tally, commits: readonly Commit[], role: string): void {
   const consumption = new Consumption(role);
   let limits: Amounts = {};
   let slack: Amounts = {};
@@ -31,33 +30,21 @@ function withinLimit(tally: Tally, commits: readonly Commit[], role: string, upd
   for (const commit of commits) {
     if (commit.epoch !== epoch) slack = {};
     epoch = commit.epoch;
-    const limitsBefore = limits;
-    for (const row of commit.value.rows) if (row.table === "quota") limits = row.limits?.[role] ?? {};
-    const { byFrameworks, byOthers } = consumption.apply(commit);
-    slack = sumOf([slack, byOthers]);
-    if (isRestore(commit)) continue;
-    for (const name of Object.keys(byFrameworks)) {
-      // The launch may have come before or after an update in the same batch.
-      const limit = Math.max(
-        limitsBefore[name] ?? Infinity,
-        limits[name] ?? Infinity,
-        ...(name === "cpus" ? cpuLimitsWithin(commit, role, updates) : []),
-      );
-      if (limit === Infinity) continue;
-      tally.tested();
-      const consumed = consumption.total[name] ?? 0;
-      if (consumed > limit + (slack[name] ?? 0))
-        tally.violated(`role ${role} consumes ${consumed} ${name} at revision ${commit.revision}, above its limit of ${limit}`, commit);
+    for (const atom of atomsOf(commit)) {
+      for (const row of atom) if (row.table === "quota") limits = row.limits?.[role] ?? {};
+      const { byFrameworks, byOthers } = consumption.apply(atom);
+      slack = sumOf([slack, byOthers]);
+      if (isRestore(commit) || hidesOrder(commit, "quota")) continue;
+      for (const name of Object.keys(byFrameworks)) {
+        const limit = limits[name];
+        if (limit === undefined) continue;
+        tally.tested();
+        const consumed = consumption.total[name] ?? 0;
+        if (consumed > limit + (slack[name] ?? 0))
+          tally.violated(`role ${role} consumes ${consumed} ${name} at revision ${commit.revision}, above its limit of ${limit}`, commit);
+      }
     }
   }
-}
-
-/** A batch has only the last write of the quota row (3.2). The limits of earlier updates in it show in the calls that it acknowledged. */
-function cpuLimitsWithin({ epoch, revision, value }: Commit, role: string, updates: readonly Call<"setQuota">[]): number[] {
-  if (!value.rows.some(({ table }) => table === "quota")) return [];
-  return updates
-    .filter((call) => call.value.role === role && call.outcome === "ok" && call.epoch === epoch && call.revision === revision)
-    .map(({ value: { cpus } }) => (cpus === 0 ? Infinity : Math.round(cpus * 1_000)));
 }
 
 /** The consumption of a role and its descendants, computed from the rows (16.2). */
@@ -76,7 +63,7 @@ class Consumption {
   }
 
   /** Returns the increases. */
-  apply({ value: { rows } }: Commit): { readonly byFrameworks: Amounts; readonly byOthers: Amounts } {
+  apply(rows: readonly RowChange[]): { readonly byFrameworks: Amounts; readonly byOthers: Amounts } {
     const byFrameworks: Amounts[] = [];
     const byOthers: Amounts[] = [];
     const returned: string[] = [];

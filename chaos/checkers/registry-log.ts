@@ -252,6 +252,16 @@ function tableOf({ table }: RowChange): RowChange["table"] {
   return table === "executor" ? "task" : table;
 }
 
+/** The changes of a commit in their order. If that is not recorded, they count as one atom. */
+export function atomsOf({ value }: Commit): readonly (readonly RowChange[])[] {
+  return value.atoms ?? [value.rows];
+}
+
+/** Whether the commit writes such a row, and its position among the other changes is not recorded. */
+export function hidesOrder({ value }: Commit, table: RowChange["table"], id?: string): boolean {
+  return value.atoms === undefined && value.rows.some((row) => row.table === table && (id === undefined || row.id === id));
+}
+
 /** What stood at a revision; undefined before the first. */
 export function at<V extends Version>(versions: readonly V[] | undefined, revision: number): V | undefined {
   if (versions === undefined) return undefined;

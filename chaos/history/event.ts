@@ -137,7 +137,9 @@ interface Observations extends FrameworkObservations, HostObservations {
   /** `status`: as of a task; nobody knows it of one that was killed outright. */
   readonly executorExit: { readonly launch: string; readonly executor: string; readonly agent: string; readonly status?: number };
   /** The registry, as its own log shows it: one event a revision. `countedOps` is the number of announced writes that arrived; absent: one for each row. */
-  readonly commit: { readonly master: string; readonly n: number; readonly ops: number; readonly countedOps?: number; readonly rows: readonly RowChange[] };
+  readonly commit: { readonly master: string; readonly n: number; readonly ops: number; readonly countedOps?: number; readonly rows: readonly RowChange[];
+    /** The changes that `rows` merges, in order. Only the simulation knows them. */
+    readonly atoms?: readonly (readonly RowChange[])[] };
   /** Rows written by a transaction without a head, or candidate keys that came and went. */
   readonly foreign: { readonly keys: readonly string[] };
   readonly candidates: { readonly added: readonly string[]; readonly removed: readonly string[] };

@@ -1,11 +1,12 @@
 /** etcd as the simulation has it: the in-memory twin with time, leases that expire, and a log of every revision. */
 import { restoreRegistry } from "../../src/cli/restore-registry.ts";
-import type { Candidate, RestorePort, RevisionChanges, RowWrite, WatchEnd } from "../../src/core/interfaces/registry.ts";
+import type { Batch, BatchResult, Candidate, RestorePort, RevisionChanges, RowWrite, WatchEnd } from "../../src/core/interfaces/registry.ts";
 import { epochText } from "../../src/util/base/epoch.ts";
 import { MemoryStore, type Link } from "../twins/memory-store.ts";
 import { CANDIDATES, MemoryStoreServer, type ServerSnapshot } from "../twins/memory-store-server.ts";
 import type { Unrecorded } from "../history/event.ts";
 import { RegistryMirror } from "../history/registry-mirror.ts";
+import { rowChange } from "../history/rows.ts";
 import type { Chance } from "./chance.ts";
 import { RevisionScale } from "./revision-scale.ts";
 import type { SimProcess, VirtualTime } from "./virtual-time.ts";
@@ -29,6 +30,8 @@ export class SimStoreServer extends MemoryStoreServer {
   #restoredAtS = 0;
   readonly revisions = new RevisionScale();
   readonly mirror = new RegistryMirror();
+  /** The batches that leaders have sent, by their head rows. */
+  readonly batches = new WeakMap<Uint8Array, Batch>();
   /** The differences between loading the rows and following the revisions, checked with each backup (4.6). */
   readonly inconsistencies = new Set<string>();
   /** It holds what it should not, and nothing of that counts. */
@@ -146,7 +149,9 @@ export class SimStoreServer extends MemoryStoreServer {
     const rows = writes.filter(({ key }) => !key.startsWith(CANDIDATES));
     const { head, commit } = this.mirror.apply(revision, rows);
     if (commit !== undefined && head?.epoch !== undefined && head.n > 0) {
-      this.#write({ actor: "registry", kind: "observe", op: "commit", epoch: epochText(head.epoch), revision, value: commit });
+      const { atoms = [] } = this.batches.get(writes.find(({ key }) => key === "head")!.value!)!;
+      const value = { ...commit, atoms: atoms.map((changes) => changes.map(rowChange)) };
+      this.#write({ actor: "registry", kind: "observe", op: "commit", epoch: epochText(head.epoch), revision, value });
       if (commit.rows.some((row) => row.table === "task" && row.task?.state === "TASK_STAGING")) this.#keepCopy();
       this.onCommit();
     }
@@ -193,6 +198,11 @@ export class SimStore extends MemoryStore {
   /** A dead process has none, whatever is healed. */
   override set link(link: Link) {
     super.link = this.#options.process.alive ? link : "hung";
+  }
+
+  override commit(batch: Batch, signal: AbortSignal, onAttempt?: (error: unknown) => void): Promise<BatchResult> {
+    this.#options.server.batches.set(batch.head, batch);
+    return super.commit(batch, signal, onAttempt);
   }
 
   override watch(from: number, onChanges: (changes: readonly RevisionChanges[]) => void, signal: AbortSignal): Promise<WatchEnd> {

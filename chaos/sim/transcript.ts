@@ -33,7 +33,12 @@ function line(event: HistoryEvent): string {
   const { t, actor, kind, op, value, epoch, revision } = event;
   const at = [epoch !== undefined ? `epoch ${epoch}` : "", revision !== undefined ? `r${revision}` : ""].filter(Boolean).join(" ");
   const what = kind === "observe" || kind === "fault" ? op : `${op} ${kind}`;
-  return `${seconds(t)}  ${actor.padEnd(18)} ${what.padEnd(18)} ${JSON.stringify(value)}${at === "" ? "" : `  [${at}]`}`;
+  return `${seconds(t)}  ${actor.padEnd(18)} ${what.padEnd(18)} ${JSON.stringify(value, omitSingleAtom)}${at === "" ? "" : `  [${at}]`}`;
+}
+
+/** It would only repeat the rows of its commit. */
+function omitSingleAtom(key: string, value: unknown): unknown {
+  return key === "atoms" && (value as readonly unknown[]).length <= 1 ? undefined : value;
 }
 
 function seconds(ms: number): string {

@@ -147,9 +147,16 @@ export class Story {
   }
 
   commit(...rows: readonly RowChange[]): this {
+    return this.batch([rows]);
+  }
+
+  /** One commit of several atoms. A real run records only the last write of each row. */
+  batch(atoms: readonly (readonly RowChange[])[], { isOrderRecorded = true } = {}): this {
     this.revision += 1;
     this.#n += 1;
-    return this.observe("commit", "registry", { master: this.#master, n: this.#n, ops: rows.length, rows }, { epoch: this.#epoch, revision: this.revision });
+    const rows = [...new Map(atoms.flat().map((row) => [`${row.table}/${row.id}`, row])).values()];
+    const value = { master: this.#master, n: this.#n, ops: rows.length, rows, ...(isOrderRecorded && { atoms }) };
+    return this.observe("commit", "registry", value, { epoch: this.#epoch, revision: this.revision });
   }
 
   /** The store is set back to a revision, and with it what the registry knows. */

@@ -4,10 +4,7 @@
  */
 import type { BarrierResult, Batch, BatchResult } from "../../core/interfaces/registry.ts";
 import { MAKE_ROOM, StoreFull } from "../../core/interfaces/store-errors.ts";
-import type { Output } from "../../core/master/step/output.ts";
 import { limits } from "../../core/model/limits.ts";
-import type { PipelineBatch } from "../../core/pipeline.ts";
-import type { EncodedWrite } from "../../core/registry/row-encoder.ts";
 import { announcement } from "../../core/registry/state-rows.ts";
 import { DurationWindow } from "../../telemetry/metrics/duration-window.ts";
 import { assert } from "../../util/base/assert.ts";
@@ -18,8 +15,8 @@ import { reportCommit } from "../reporting/commit-telemetry.ts";
 import { BatchLimit } from "./batch-limit.ts";
 import { FenceProof } from "./fence-proof.ts";
 import type { LeaderLoopOptions } from "./leader-contract.ts";
+import type { LeaderBatch } from "./uncommitted.ts";
 
-export type LeaderBatch = PipelineBatch<EncodedWrite, Output>;
 /** With `tooLarge`, no copy of the batch can commit any more. */
 export type TransactionResult = Exclude<BatchResult, { kind: "notCancelled" }> | BarrierResult;
 
@@ -155,8 +152,8 @@ export class Committer {
     return { result: { kind: "committed", revision: cancel.revision }, written: { batch, head, revision: cancel.revision } };
   }
 
-  #request({ writes }: LeaderBatch, head: HeadRecord): Batch {
-    return { fence: this.#options.fence, after: { modRevision: this.headModRevision }, head: encoded(HeadRecord, head), writes };
+  #request({ writes, changes = [] }: LeaderBatch, head: HeadRecord): Batch {
+    return { fence: this.#options.fence, after: { modRevision: this.headModRevision }, head: encoded(HeadRecord, head), writes, atoms: changes };
   }
 
   #advance({ batch, head, revision }: Written, durationMs: number): void {

@@ -19,13 +19,13 @@ import { Timer } from "../../util/async/timer.ts";
 import { type Epoch, epochText } from "../../util/base/epoch.ts";
 import { AllocationTimes } from "../reporting/allocation-times.ts";
 import { tracedStep } from "../reporting/traced-step.ts";
-import { Committer, type LeaderBatch, type TransactionResult } from "./committer.ts";
+import { Committer, type TransactionResult } from "./committer.ts";
 import { FullStore } from "./full-store.ts";
 import { Inbox } from "./inbox.ts";
 import type { LeaderLoopOptions, LeadershipEnd } from "./leader-contract.ts";
 import { Pacer } from "./pacer.ts";
 import { Stalls } from "./stalls.ts";
-import { Uncommitted } from "./uncommitted.ts";
+import { type LeaderBatch, Uncommitted } from "./uncommitted.ts";
 import { startWatchdog } from "./watchdog.ts";
 
 /** The loop yields after this long, so that heartbeats go out and a burst does not look like a hang (2.9). */

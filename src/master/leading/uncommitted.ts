@@ -17,12 +17,19 @@ const MAX_BYTES = 64 * 1024 * 1024;
 /** New work waits while this many batches of the default size are queued: enough to keep etcd busy, and quick to drain. */
 const BACKLOG_BATCHES = 4;
 
+export interface LeaderBatch extends PipelineBatch<EncodedWrite, Output> {
+  /** The changes of each atom, in order. */
+  readonly changes?: readonly (readonly Change[])[];
+}
+
 export class Uncommitted {
   readonly #tables: Tables;
   readonly #pipeline = new Pipeline<EncodedWrite, Output>({ rows: limits.batchRows, bytes: limits.batchBytes }, keyOfWrite, effectOfWrite);
   readonly #order = new EventOrder();
   /** The before-images of each atom, oldest first. */
   #undo: (readonly Change[])[] = [];
+  /** The changes of the same atoms. */
+  #changes: (readonly Change[])[] = [];
 
   constructor(tables: Tables) {
     this.#tables = tables;
@@ -57,6 +64,7 @@ export class Uncommitted {
   /** Queues a step, and returns those of its messages that may be sent immediately. */
   add(step: Step): readonly Output[] {
     for (const undo of step.undo) this.#undo.push(undo);
+    for (const { changes } of step.atoms) this.#changes.push(changes);
     const { now, durable } = this.#order.take(step.messages);
     this.#pipeline.push(step.atoms, durable);
     return now;
@@ -67,12 +75,14 @@ export class Uncommitted {
     this.#pipeline.push([], [message]);
   }
 
-  next(maxRows: number): PipelineBatch<EncodedWrite, Output> | undefined {
-    return this.#pipeline.next(maxRows);
+  next(maxRows: number): LeaderBatch | undefined {
+    const batch = this.#pipeline.next(maxRows);
+    return batch && { ...batch, changes: this.#changes.slice(0, batch.atoms) };
   }
 
-  committed(batch: PipelineBatch<EncodedWrite, Output>): void {
+  committed(batch: LeaderBatch): void {
     this.#undo.splice(0, batch.atoms);
+    this.#changes.splice(0, batch.atoms);
     this.#pipeline.complete();
   }
 
@@ -92,6 +102,7 @@ export class Uncommitted {
     this.#order.clear();
     this.#apply(this.#undo);
     this.#undo = [];
+    this.#changes = [];
   }
 
   /** Reverts a step that was not added. */

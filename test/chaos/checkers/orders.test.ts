@@ -61,13 +61,17 @@ test("I15: nothing is launched on an agent that is out of service", (t) => {
   accepted(t, takenOut(calm().launched("t1")), "I15");
 });
 
-test("I15: only a reactivation of the same agent in the same batch permits such a launch", (t) => {
-  const launched = (agent: string, active: boolean, batchesEarlier = 0): Story => {
-    const story = takenOut(calm().offer("o-t1")).launch("t1").staged("t1").ok();
-    return story.call("setActive", ADMIN, { agent, active }).ok({ revision: story.revision - batchesEarlier });
+test("I15: within a batch, a launch must come while its agent is in service", (t) => {
+  const launched = (steps: readonly (boolean | "launch")[], options = {}): Story => {
+    const story = calm().offer("o-t1").launch("t1");
+    const launch = calm().staged("t1").rowOf("t1");
+    const agent = (active: boolean) => ({ table: "agent", id: "s1", standing: "in", term: 1, total: TOTAL, active });
+    for (const active of steps) if (active !== "launch") story.call("setActive", ADMIN, { agent: "s1", active });
+    return story.batch(steps.map((step) => [step === "launch" ? launch : agent(step)]), options);
   };
-  t.deepEqual(verdictOn(launched("s1", true).events, "I15").findings, []);
-  for (const story of [launched("s2", true), launched("s1", false), launched("s1", true, 1)]) rejected(t, story, "I15", /nothing is offered/);
+  accepted(t, launched([false, true, "launch", false]), "I15");
+  rejected(t, launched([false, "launch", true]), "I15", /nothing is offered/);
+  accepted(t, launched([false, true, "launch", false], { isOrderRecorded: false }), "I15");
 });
 
 test("I11: whom an operator kills was asked for", (t) => {

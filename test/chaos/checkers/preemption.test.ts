@@ -1,6 +1,6 @@
 import test from "ava";
 import { calm, type Story, TOTAL } from "../history-builder.ts";
-import { rejected, verdictOn } from "../verdicts.ts";
+import { accepted, rejected, verdictOn } from "../verdicts.ts";
 
 const hold = (story: Story, priority = "normal"): Story =>
   story.commit({ table: "agent", id: "s1", standing: "in", term: 1, total: TOTAL, hold: { framework: "f2", ids: ["c"], priority } });
@@ -16,19 +16,16 @@ test("I11 and I59: a kill mark needs no request if it preempts a batch task for 
   for (const story of [calm(), hold(calm(), "batch")]) rejected(t, preempt(story, "a"), "I59", /without a stored hold/);
 });
 
-test("I59: a hold may begin and end in one batch only if its victim or a claim above batch has ended in it", (t) => {
-  const inOneBatch = (latest: string, agent: string, withdrawn = "batch", pauseMs = 0): Story => {
-    const story = calm().running("a").observe("claim", "framework/f2", { framework: "f2", id: "c", priority: withdrawn, isOpen: false });
-    story.running("b").running("c").after(pauseMs);
-    const row = story.rowOf("a");
-    const marked = { ...row, task: { ...row.task, latest, killed: true, preempted: true, priority: "batch" } };
-    return story.commit(marked, { table: "agent", id: agent, standing: "in", term: 1, total: TOTAL });
-  };
-  t.deepEqual(findings(inOneBatch("TASK_KILLED", "s1"), "I59"), []);
-  t.deepEqual(findings(inOneBatch("TASK_RUNNING", "s1", "normal"), "I59"), []);
-  rejected(t, inOneBatch("TASK_RUNNING", "s1", "normal", 1_000), "I59", /without a stored hold/);
-  for (const story of [inOneBatch("TASK_RUNNING", "s2", "normal"), inOneBatch("TASK_RUNNING", "s1"), inOneBatch("TASK_KILLED", "s2")])
-    rejected(t, story, "I59", /without a stored hold/);
+test("I59: within a batch, a victim must be marked while its hold is stored", (t) => {
+  const agent = { table: "agent", id: "s1", standing: "in", term: 1, total: TOTAL };
+  const [held, released] = [[{ ...agent, hold: { framework: "f2", ids: ["c"], priority: "normal" } }], [agent]];
+  const marked = [preempt(calm(), "a").rowOf("a")];
+  const batch = (atoms, options = {}): Story => calm().running("a").batch(atoms, options);
+  accepted(t, batch([held, marked, released]), "I59");
+  rejected(t, batch([held, released, marked]), "I59", /without a stored hold/);
+  rejected(t, batch([marked, held]), "I59", /without a stored hold/);
+  accepted(t, batch([held, marked, released], { isOrderRecorded: false }), "I59");
+  rejected(t, batch([marked], { isOrderRecorded: false }), "I59", /without a stored hold/);
 });
 
 test("I60: a claim preempts again only after its hold has expired", (t) => {

@@ -1,7 +1,5 @@
 /** Histories that the checkers of operations, volumes, quota and drains must accept and reject. */
 import test from "ava";
-import { Evidence } from "../../../chaos/checkers/evidence.ts";
-import { quota as checkQuota } from "../../../chaos/checkers/quota.ts";
 import type { OperationRow, RowChange } from "../../../chaos/history/event.ts";
 import { calm, SMALL, type Story, TOTAL } from "../history-builder.ts";
 import { accepted, rejected } from "../verdicts.ts";
@@ -105,19 +103,15 @@ test("I42: a launch stays within the limit of the parent role under the next lea
   rejected(t, launch(limited(1_500), "t2"), "I42", /role db consumes 2000 cpus .* above its limit of 1500/);
 });
 
-test("I42: a launch may use a limit that was raised and lowered again within its batch", (t) => {
-  const quota = { table: "quota", id: "all", limits: { db: { cpus: 500 } } };
-  const task = { task: "t1", framework: "f1", agent: "s1", state: "TASK_STAGING", latest: "TASK_STAGING", role: "db", unreserved: SMALL };
-  const raisedTo = (cpus: number): Story =>
-    calm().commit(quota).call("setQuota", ADMIN, { role: "db", cpus }).commit(quota, { table: "task", id: "l1", task }).ok();
-  const outcome = (story: Story): string => checkQuota(new Evidence(story.events))[0].outcome;
-  t.is(outcome(raisedTo(1)), "held");
-  t.is(outcome(raisedTo(0.9)), "violated");
-
-  const raisedEarlier = calm().call("setQuota", ADMIN, { role: "db", cpus: 1 }).commit(quota).ok();
-  t.is(outcome(raisedEarlier.commit(quota, { table: "task", id: "l1", task })), "violated");
-  const otherRole = calm().commit(quota).call("setQuota", ADMIN, { role: "web", cpus: 1 });
-  t.is(outcome(otherRole.commit(quota, { table: "task", id: "l1", task }).ok()), "violated");
+test("I42: within a batch, a launch must stay within the limit at its own position", (t) => {
+  const limit = (cpus: number) => [{ table: "quota", id: "all", limits: { db: { cpus } } }];
+  const launch = [calm().row("t1", { role: "db", unreserved: SMALL }).rowOf("t1")];
+  const batch = (atoms, options = {}): Story => calm().commit(...limit(500)).launch("t1").batch(atoms, options).ok();
+  accepted(t, batch([limit(1_000), launch, limit(500)]), "I42");
+  rejected(t, batch([limit(900), launch, limit(500)]), "I42", /above its limit of 900/);
+  rejected(t, batch([launch, limit(1_000)]), "I42", /above its limit of 500/);
+  untested(t, batch([limit(1_000), launch, limit(500)], { isOrderRecorded: false }), "I42");
+  rejected(t, batch([launch], { isOrderRecorded: false }), "I42", /above its limit of 500/);
 });
 
 test("I46: a drain kills at its deadline, and finishes", (t) => {
