@@ -5,16 +5,17 @@ import { Tally, type Verdict } from "./verdict.ts";
 /** Tested: starts, and agents at the end. */
 export function everyHost(evidence: Evidence): readonly Verdict[] {
   const tally = new Tally("I62");
-  const byAgent = Map.groupBy(evidence.of("everyHostProcess"), ({ value }) => value.agent);
-  // An instance that the backup does not know may still be stopping when its replacement starts.
-  const restoredAt = evidence.of("restored")[0]?.t ?? Infinity;
-  for (const [agent, processes] of byAgent) {
-    for (const process of processes.filter(({ t }) => t < restoredAt)) {
+  for (const { history, from } of evidence.branches) {
+    const processes = history.of("everyHostProcess");
+    for (const process of processes.filter(({ t }) => t >= from)) {
       tally.tested();
-      const running = processes.filter((other) => other !== process && other.t <= process.t && process.t < (other.value.endedAt ?? Infinity));
-      if (running.length > 0) tally.violated(`${process.value.task} started beside another instance on ${agent}`, process, ...running);
+      const { task, agent } = process.value;
+      const others = processes.filter((other) => other !== process && other.value.agent === agent);
+      const running = others.filter((other) => other.t <= process.t && process.t < (other.value.endedAt ?? Infinity));
+      if (running.length > 0) tally.violated(`${task} started beside another instance on ${agent}`, process, ...running);
     }
   }
+  const byAgent = Map.groupBy(evidence.of("everyHostProcess"), ({ value }) => value.agent);
   for (const wanted of evidence.of("everyHostWanted")) {
     for (const agent of wanted.value.agents) {
       tally.tested();

@@ -2,11 +2,22 @@
 import { pairCalls, type Call, type PairedCalls } from "../history/calls.ts";
 import type { CallName, EventOf, HistoryEvent, ObservationName } from "../history/event.ts";
 import { FaultWindows } from "./fault-windows.ts";
+import { LostWrites } from "./lost-writes.ts";
 import { RegistryLog } from "./registry-log.ts";
 import { isEnd } from "./states-table.ts";
 import { updateLog, type UpdateLog } from "./update-log.ts";
 import type { CheckOptions } from "./verdict.ts";
 import { gatherLives, type Witnesses } from "./witnesses.ts";
+
+/** The history as it stands at the start of the run, or after one restore. */
+export interface Branch {
+  /** The writes up to the backup, and all from the restore to the next one. It has no `restored` event. */
+  readonly history: Evidence;
+  /** The time of the restore. Earlier events are judged in an earlier branch. */
+  readonly from: number;
+  /** Undefined in the first branch. */
+  readonly lost: LostWrites | undefined;
+}
 
 export class Evidence {
   /** In the order of time. */
@@ -19,6 +30,7 @@ export class Evidence {
   #paired: PairedCalls | undefined;
   #callsByOp: Map<string, Call[]> | undefined;
   #registry: RegistryLog | undefined;
+  #branches: readonly Branch[] | undefined;
   #faults: FaultWindows | undefined;
   #witnesses: Witnesses | undefined;
   #attempts: Map<string, Call<"launch">[]> | undefined;
@@ -59,6 +71,25 @@ export class Evidence {
 
   get registry(): RegistryLog {
     return (this.#registry ??= new RegistryLog(this.of("commit"), this.of("restored")));
+  }
+
+  /** A checker that runs on each branch needs no rule for restores. I66 compares the branches with what was lost. */
+  get branches(): readonly Branch[] {
+    if (this.#branches !== undefined) return this.#branches;
+    const losses = this.of("restored").map((restore) => new LostWrites(this, restore));
+    this.#branches = [undefined, ...losses].map((lost, index): Branch => {
+      const next = losses[index]?.restore;
+      const earlier = losses.slice(0, index);
+      const isInTime = ({ op, t, revision }: HistoryEvent): boolean => next === undefined || (op === "commit" ? revision! < next.revision! : t < next.t);
+      const events = this.events.filter((event) => event.op !== "restored" && isInTime(event) && !earlier.some((each) => each.includes(event)));
+      return { history: losses.length === 0 ? this : new Evidence(events, this), from: lost?.restore.t ?? -Infinity, lost };
+    });
+    return this.#branches;
+  }
+
+  /** The history as it stands at this time. */
+  historyAt(time: number): Evidence {
+    return this.branches.findLast(({ from }) => from <= time)!.history;
   }
 
   get faults(): FaultWindows {

@@ -1,6 +1,5 @@
 /** I37 and I38, as clients of a framework's API see them: one instance in each term, and no confirmed change is lost. */
 import type { Evidence } from "./evidence.ts";
-import { undoneAt } from "./lost-writes.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 
 export function frameworkTerms(evidence: Evidence): readonly Verdict[] {
@@ -32,9 +31,9 @@ function writes(evidence: Evidence): Verdict {
   const tally = new Tally("I38");
   for (const read of evidence.of("frameworkRead")) {
     const keys = new Set(read.value.keys);
-    for (const write of evidence.of("frameworkWrite")) {
-      const { framework, key, sentAt = write.t } = write.value;
-      if (framework !== read.value.framework || undoneAt(evidence, sentAt, write.t) < Infinity) continue;
+    for (const write of evidence.historyAt(read.t).of("frameworkWrite")) {
+      const { framework, key } = write.value;
+      if (framework !== read.value.framework) continue;
       tally.tested();
       if (!keys.has(key)) tally.violated(`${write.actor} confirmed ${key}, which ${framework} no longer has`, write, read);
     }

@@ -33,6 +33,7 @@ import { quota } from "./quota.ts";
 import { reads } from "./reads.ts";
 import { registry } from "./registry.ts";
 import { resources } from "./resources.ts";
+import { restores } from "./restores.ts";
 import { releaseSteps } from "./release-steps.ts";
 import { serviceChanges } from "./service-changes.ts";
 import { services } from "./services.ts";
@@ -86,6 +87,7 @@ const CHECKERS: readonly Checker[] = [
   spread,
   subnets,
   preemption,
+  restores,
   core,
   bounds,
   coverage,
@@ -133,6 +135,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I59",
   "I60",
   "I61",
+  "I66",
 ]);
 
 /** Violated, or not put to the test though it was expected to be. */

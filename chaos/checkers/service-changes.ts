@@ -1,7 +1,6 @@
 /** I47 and I48: the services framework destroys only the volumes, and starts only the versions, that its users' changes allow. */
 import type { EventOf } from "../history/event.ts";
 import type { Evidence } from "./evidence.ts";
-import { undoneAt } from "./lost-writes.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 import { volumeOf } from "./volumes.ts";
 
@@ -11,13 +10,16 @@ type Process = EventOf<"serviceProcess">;
 type Change = EventOf<"serviceChange"> & { readonly storedAt: number; readonly deployedAt: number };
 
 export function serviceChanges(evidence: Evidence): readonly Verdict[] {
+  return [volumes(evidence, changesOf(evidence)), versions(evidence)];
+}
+
+function changesOf(evidence: Evidence): Change[] {
   const timeOf = (op: "serviceChangeStored" | "serviceDeployed", change: number): number =>
     evidence.of(op).find(({ value }) => value.change === change)?.t ?? Infinity;
-  const changes = evidence.of("serviceChange").map((event): Change => {
+  return evidence.of("serviceChange").map((event): Change => {
     const { change } = event.value;
     return { ...event, storedAt: timeOf("serviceChangeStored", change), deployedAt: timeOf("serviceDeployed", change) };
   });
-  return [volumes(evidence, changes), versions(evidence, changes)];
 }
 
 /** I47. Tested: volumes that an instance has written to. */
@@ -42,12 +44,12 @@ function volumes(evidence: Evidence, changes: readonly Change[]): Verdict {
 }
 
 /** I48. Tested: starts. Each is judged at the time of its launch, because an agent may start a task much later. */
-function versions(evidence: Evidence, all: readonly Change[]): Verdict {
+function versions(evidence: Evidence): Verdict {
   const tally = new Tally("I48");
   for (const process of evidence.of("serviceProcess")) {
     const { task, service, release } = process.value;
     const launchedAt = evidence.attempts(task)[0]?.invokedAt ?? process.t;
-    const changes = all.filter(({ t, value }) => value.service === service && t <= launchedAt);
+    const changes = changesOf(evidence.historyAt(launchedAt)).filter(({ t, value }) => value.service === service && t <= launchedAt);
     if (changes.length === 0) continue;
     tally.tested();
     const problem = launchProblem(evidence, process, changes, launchedAt);
@@ -62,20 +64,20 @@ function versions(evidence: Evidence, all: readonly Change[]): Verdict {
  */
 function launchProblem(evidence: Evidence, process: Process, changes: readonly Change[], launchedAt: number): string | undefined {
   const { task, service, release, index } = process.value;
-  const holds = (sentAt: number, confirmedAt: number): boolean => confirmedAt < launchedAt && launchedAt < undoneAt(evidence, sentAt, confirmedAt);
-  const lastStored = changes.findLastIndex(({ t, storedAt }) => holds(t, storedAt));
+  const lastStored = changes.findLastIndex(({ storedAt }) => storedAt < launchedAt);
   const current = changes.slice(Math.max(0, lastStored));
   if (current.some(({ value }) => value.release === release)) return undefined;
   if (current.every(({ value }) => value.leaves === release)) return "a rollback had left it";
 
   const since = changes.slice(changes.findLastIndex(({ value }) => value.release === release) + 1);
-  if (since.some(({ t, value, storedAt }) => value.release === undefined && holds(t, storedAt))) return "its service had been stopped since";
-  if (since.some(({ t, deployedAt }) => holds(t, deployedAt))) return "a later release had been deployed";
+  if (since.some(({ value, storedAt }) => value.release === undefined && storedAt < launchedAt)) return "its service had been stopped since";
+  if (since.some(({ deployedAt }) => deployedAt < launchedAt)) return "a later release had been deployed";
 
   const earlier = evidence.of("serviceProcess").filter(({ t, value }) => t < launchedAt && value.service === service && value.index === index);
   if (!earlier.some(({ value }) => value.release === release)) return `it is not current, and never ran in index ${index}`;
   const volume = volumeOf(evidence, task);
-  const writer = earlier.findLast(({ value }) => volume !== undefined && volumeOf(evidence, value.task) === volume);
-  if (writer !== undefined && writer.value.release !== release && holds(0, writer.t)) return `release ${writer.value.release} had used its volume`;
+  const known = new Set(evidence.historyAt(launchedAt).of("serviceProcess"));
+  const writer = earlier.findLast((other) => known.has(other) && volume !== undefined && volumeOf(evidence, other.value.task) === volume);
+  if (writer !== undefined && writer.value.release !== release) return `release ${writer.value.release} had used its volume`;
   return undefined;
 }

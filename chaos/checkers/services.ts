@@ -2,14 +2,11 @@
 import type { EventOf } from "../history/event.ts";
 import type { Evidence } from "./evidence.ts";
 import { instancesOf } from "./hosts/instances.ts";
-import { Periods } from "./hosts/periods.ts";
 import { HostTimeline } from "./hosts/timeline.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 
 type Process = EventOf<"serviceProcess">;
-
-/** An instance is stopped 2 s after its replacement is ready. So a younger replacement was not ready when the stop was decided. */
-const MIN_READY_AGE_MS = 1_000;
+type Capacity = EventOf<"serviceCapacity">;
 
 export function services(evidence: Evidence): readonly Verdict[] {
   const processes = Map.groupBy(evidence.of("serviceProcess"), ({ value }) => value.service);
@@ -41,39 +38,62 @@ function instances(evidence: Evidence, processes: ReadonlyMap<string, readonly P
 /** Tested: starts and stops. */
 function capacities(evidence: Evidence, processes: ReadonlyMap<string, readonly Process[]>): Verdict {
   const tally = new Tally("I44");
-  // After a restore, the instances that the backup does not know run beside their replacements.
-  const restoredAt = evidence.of("restored")[0]?.t ?? Infinity;
   for (const capacity of evidence.of("serviceCapacity")) {
-    const { service, minReady, maxTotal, replacesEarly, until = Infinity } = capacity.value;
-    const all = processes.get(service) ?? [];
-    const replaced = replacesEarly === true ? replacementTimes(evidence, service) : undefined;
-    for (const process of all) {
-      const { task, signalledAt, isBroken } = process.value;
-      if (process.t > capacity.t && process.t < Math.min(restoredAt, until)) {
-        tally.tested();
-        const running = all.filter((other) => runsAt(other, process.t) && process.t < (replaced?.get(other.value.task) ?? Infinity));
-        if (running.length > maxTotal) tally.violated(`${task} is one of ${running.length} instances, but ${maxTotal} are allowed`, ...running);
-      }
-      if (signalledAt === undefined || signalledAt < capacity.t || signalledAt >= until) continue;
-      // A broken instance was never ready, so stopping it takes no capacity away.
-      if (isBroken) continue;
-      // By default an unreachable instance is given up, and the kill arrives when its agent returns.
-      if (replacesEarly === true && evidence.updates(task).some(({ t, value }) => value.state === "TASK_UNREACHABLE" && t < signalledAt)) continue;
-      tally.tested();
-      const ready = all.filter((other) => other !== process && isReadyAt(other, signalledAt));
-      if (ready.length < minReady) tally.violated(`stopping ${task} left ${ready.length} ready instances instead of ${minReady}`, process, ...ready);
-    }
+    withinMaximum(tally, evidence, capacity);
+    aboveMinimum(tally, evidence, capacity, processes.get(capacity.value.service) ?? []);
   }
   return tally.verdict();
+}
+
+function withinMaximum(tally: Tally, evidence: Evidence, capacity: Capacity): void {
+  const { service, maxTotal, replacesEarly, until = Infinity } = capacity.value;
+  const replaced = replacesEarly === true ? replacementTimes(evidence, service) : undefined;
+  for (const { history, from } of evidence.branches) {
+    const all = history.of("serviceProcess").filter(({ value }) => value.service === service);
+    for (const { t, value } of all.filter(({ t }) => t > capacity.t && t >= from && t < until)) {
+      tally.tested();
+      const running = all.filter((other) => runsAt(other, t) && t < (replaced?.get(other.value.task) ?? Infinity));
+      if (running.length > maxTotal) tally.violated(`${value.task} is one of ${running.length} instances, but ${maxTotal} are allowed`, ...running);
+    }
+  }
+}
+
+/** A stop is judged when it is decided, if that is recorded, and again when its signal arrives. */
+function aboveMinimum(tally: Tally, evidence: Evidence, capacity: Capacity, all: readonly Process[]): void {
+  const { minReady, replacesEarly, until = Infinity } = capacity.value;
+  const stops = new Map(evidence.of("instanceStopping").map((stop) => [stop.value.task, stop]));
+  // A broken instance was never ready, so stopping it takes no capacity away.
+  const working = all.filter(({ value }) => !value.isBroken);
+  for (const process of working) {
+    const { task, signalledAt } = process.value;
+    const judge = (time: number, others: readonly Process[]): void => {
+      if (time < Math.max(capacity.t, process.t) || time >= until) return;
+      // By default an unreachable instance is given up, and the kill arrives when its agent returns.
+      if (replacesEarly === true && evidence.updates(task).some(({ t, value }) => value.state === "TASK_UNREACHABLE" && t <= time)) return;
+      tally.tested();
+      const ready = others.filter((other) => other !== process && servesAt(other, time));
+      if (ready.length < minReady) tally.violated(`stopping ${task} left ${ready.length} ready instances instead of ${minReady}`, process, ...ready);
+    };
+    const stop = stops.get(task);
+    if (stop !== undefined) {
+      // The decision of an earlier term may not have been stored.
+      const isStopping = (other?: EventOf<"instanceStopping">): boolean => other?.value.term === stop.value.term && other.t <= stop.t;
+      judge(
+        stop.t,
+        working.filter(({ value }) => !isStopping(stops.get(value.task))),
+      );
+    }
+    if (signalledAt !== undefined) judge(signalledAt, working);
+  }
 }
 
 /** By task: from this time on it may run beside a replacement, because its host had been silent for long enough or was unreachable. */
 function replacementTimes(evidence: Evidence, service: string): Map<string, number> {
   const timeline = new HostTimeline(evidence);
   return new Map(
-    instancesOf(evidence, service).map(({ task, host, launchedAt, unreachableAt }) => {
-      const [first] = timeline.replaceable(host).and(Periods.between(launchedAt, unreachableAt)).all;
-      return [task, first?.[0] ?? unreachableAt];
+    instancesOf(evidence, service).map((instance) => {
+      const [first] = timeline.replaced(instance).all;
+      return [instance.task, Math.min(first?.[0] ?? Infinity, instance.unreachableAt)];
     }),
   );
 }
@@ -82,6 +102,6 @@ function runsAt({ t, value }: Process, time: number): boolean {
   return t <= time && time < (value.endedAt ?? Infinity);
 }
 
-function isReadyAt({ t, value }: Process, time: number): boolean {
-  return !value.isBroken && t + MIN_READY_AGE_MS <= time && time < (value.signalledAt ?? value.endedAt ?? Infinity);
+function servesAt(process: Process, time: number): boolean {
+  return runsAt(process, time) && time < (process.value.signalledAt ?? Infinity);
 }

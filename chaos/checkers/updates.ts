@@ -1,7 +1,7 @@
 /** I17, I18 and I19: updates arrive, repeated ones change nothing, and only their own acknowledgement retires them. */
 import type { HistoryEvent } from "../history/event.ts";
-import type { Evidence } from "./evidence.ts";
-import { isRestored, lasting, type Launch, type LaunchVersion } from "./registry-log.ts";
+import type { Branch, Evidence } from "./evidence.ts";
+import type { Launch } from "./registry-log.ts";
 import { isEnd } from "./states-table.ts";
 import type { UpdateLog, UpdateStream, UpdateWay } from "./update-log.ts";
 import { type CheckOptions, Tally, type Verdict } from "./verdict.ts";
@@ -83,65 +83,44 @@ export function isNobodys(evidence: Evidence, { launch, framework }: UpdateStrea
 /** I18. Tested: updates told again. */
 function repetitions(evidence: Evidence): Verdict {
   const tally = new Tally("I18");
-  const first = new Map<string, Update>();
-  for (const event of evidence.of("update")) {
-    const { uuid, state, task, agent } = event.value;
-    if (uuid === "") continue;
-    const known = first.get(uuid);
-    if (known === undefined) {
-      first.set(uuid, event);
-      continue;
-    }
-    tally.tested();
-    const hasChanged = known.value.state !== state && !isUndoneDrain(evidence, known, event);
-    if (hasChanged || known.value.task !== task || known.value.agent !== agent) {
-      tally.violated(`update ${uuid} of ${task} was ${known.value.state} first, and ${state} when it was told again`, known, event);
-    }
+  for (const branch of evidence.branches) {
+    toldAlike(tally, branch);
+    for (const launch of branch.history.registry.launches.values()) writtenOnce(tally, branch, launch);
   }
-  for (const launch of evidence.registry.launches.values()) writtenOnce(tally, evidence, launch);
   return tally.verdict();
 }
 
-type Update = HistoryEvent & { readonly op: "update" };
-
-/** The master, not the agent, reports a drained task as gone. After a restore from before the drain, it passes on the agent's TASK_KILLED. */
-function isUndoneDrain(evidence: Evidence, first: Update, repeated: Update): boolean {
-  const wasDrained = first.value.state === "TASK_GONE_BY_OPERATOR" && first.value.reason === "REASON_AGENT_DRAINING";
-  return wasDrained && repeated.value.state === "TASK_KILLED" && evidence.of("restored").some(({ seq }) => first.seq < seq && seq < repeated.seq);
+function toldAlike(tally: Tally, { history, from }: Branch): void {
+  for (const [uuid, [first, ...repeated]] of Map.groupBy(history.of("update"), ({ value }) => value.uuid)) {
+    if (uuid === "") continue;
+    for (const event of repeated.filter(({ t }) => t >= from)) {
+      tally.tested();
+      const { state, task, agent } = event.value;
+      if (first!.value.state === state && first!.value.task === task && first!.value.agent === agent) continue;
+      tally.violated(`update ${uuid} of ${task} was ${first!.value.state} first, and ${state} when it was told again`, first, event);
+    }
+  }
 }
 
-/** One write for each update, and one end, of all that was not undone. */
-function writtenOnce(tally: Tally, evidence: Evidence, { task, versions: all }: Launch): void {
-  const versions = lasting(all);
-  const written = new Map<string, HistoryEvent>();
+/** One write for each update, and one end. I66 checks a row that still has the update of a backup. */
+function writtenOnce(tally: Tally, { from }: Branch, { task, versions }: Launch): void {
   for (const [index, { row, past, commit }] of versions.entries()) {
+    if (commit.t < from) continue;
     const before = versions[index - 1];
     // What was given up as unreachable may come back and end after all (4.2).
     if (past !== undefined && versions.slice(0, index).some((version) => version.past !== undefined && isEnd(version.past))) {
       tally.violated(`${task} went to history twice`, commit);
     }
     if (row === undefined || row.uuid === "") continue;
+    const written = versions.find((version) => version.row?.uuid === row.uuid)!.commit;
     if (row.uuid !== before?.row?.uuid) {
-      const known = written.get(row.uuid);
-      if (known !== undefined) tally.violated(`update ${row.uuid} of ${task} was written twice`, known, commit);
-      written.set(row.uuid, commit);
-    } else if (!row.settled && (row.seq !== before.row.seq || row.state !== before.row.state) && !isCaughtUp(all, versions[index]!)) {
-      // A row that the restore left as it was also takes over its agent's state (13.2).
-      const isAfterRestore = evidence.of("restored").some(({ seq }) => before.commit.seq < seq && seq < commit.seq);
-      if (isAfterRestore && row.seq === before.row.seq) continue;
+      if (written !== commit) tally.violated(`update ${row.uuid} of ${task} was written twice`, written, commit);
+    } else if (written.t >= from && !row.settled && (row.seq !== before.row.seq || row.state !== before.row.state)) {
       tally.violated(`the row of ${task} changed with an update it had already`, before.commit, commit);
     } else if (!row.killed && JSON.stringify(row) === JSON.stringify(before.row)) {
       tally.violated(`the row of ${task} was written again as it was`, before.commit, commit);
     }
   }
-}
-
-/** The first news of a row since a restore: it takes over its agent's state, and no update with it (13.2). */
-function isCaughtUp(all: readonly LaunchVersion[], version: LaunchVersion): boolean {
-  const index = all.indexOf(version);
-  const since = all.slice(all.findLastIndex((one, at) => at < index && isRestored(one)), index);
-  const state = since[0]?.row?.state;
-  return since.length > 0 && isRestored(since[0]!) && since.every(({ row }) => row?.state === state);
 }
 
 /** I19. Tested: updates retired, and wrong acknowledgements. */

@@ -46,6 +46,10 @@ export interface FrameworkObservations {
     readonly isBroken: boolean;
     readonly index?: number;
   };
+  /** The first write of an instance's `stopReason`, when it was made. `listed` has the instances that then remain in discovery. */
+  readonly instanceStopping: { readonly task: string; readonly term: string; readonly listed: readonly string[] };
+  /** A write of an instance that is or was marked as `isReplaced`, when it was made. */
+  readonly instanceReplaced: { readonly task: string; readonly isReplaced: boolean };
   /** The framework has received a change of a service, which it may or may not store. */
   readonly serviceChange: {
     readonly change: number;

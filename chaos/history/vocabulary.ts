@@ -88,6 +88,8 @@ const observations: Readonly<Record<ObservationName, true>> = {
   cronProcess: true,
   cronHistory: true,
   frameworkUnfenced: true,
+  instanceStopping: true,
+  instanceReplaced: true,
   serviceChange: true,
   serviceChangeStored: true,
   serviceDeployed: true,

@@ -1,6 +1,7 @@
 /** etcd as the simulation has it: the in-memory twin with time, leases that expire, and a log of every revision. */
 import { restoreRegistry } from "../../src/cli/restore-registry.ts";
 import type { Batch, BatchResult, Candidate, RestorePort, RevisionChanges, RowWrite, WatchEnd } from "../../src/core/interfaces/registry.ts";
+import type { Change } from "../../src/core/registry/change.ts";
 import { epochText } from "../../src/util/base/epoch.ts";
 import { MemoryStore, type Link } from "../twins/memory-store.ts";
 import { CANDIDATES, MemoryStoreServer, type ServerSnapshot } from "../twins/memory-store-server.ts";
@@ -149,7 +150,7 @@ export class SimStoreServer extends MemoryStoreServer {
     const rows = writes.filter(({ key }) => !key.startsWith(CANDIDATES));
     const { head, commit } = this.mirror.apply(revision, rows);
     if (commit !== undefined && head?.epoch !== undefined && head.n > 0) {
-      const { atoms = [] } = this.batches.get(writes.find(({ key }) => key === "head")!.value!)!;
+      const atoms = this.batches.get(writes.find(({ key }) => key === "head")!.value!)!.atoms as readonly (readonly Change[])[];
       const value = { ...commit, atoms: atoms.map((changes) => changes.map(rowChange)) };
       this.#write({ actor: "registry", kind: "observe", op: "commit", epoch: epochText(head.epoch), revision, value });
       if (commit.rows.some((row) => row.table === "task" && row.task?.state === "TASK_STAGING")) this.#keepCopy();

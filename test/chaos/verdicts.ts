@@ -31,6 +31,11 @@ export function accepted(t: ExecutionContext, story: Story, invariant: string, o
   t.is(verdictOn(story.events, invariant, all).outcome, "held");
 }
 
+/** The invariant may be untested, because an exemption skips its clause. No checker finds a violation. */
+export function exempt(t: ExecutionContext, story: Story, invariant: string, options: Partial<CheckOptions> = {}): void {
+  t.deepEqual(violated(story.events, { ...OPTIONS, ...options }), [], `a history that ${invariant} must accept`);
+}
+
 /** Nothing in it could have broken the invariant. */
 export function untested(t: ExecutionContext, story: Story, invariant: string, options: Partial<CheckOptions> = {}): void {
   t.is(verdictOn(story.events, invariant, { ...OPTIONS, ...options }).outcome, "untested");

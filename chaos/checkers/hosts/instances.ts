@@ -11,6 +11,10 @@ export interface InstanceTimeline {
   readonly index: number | undefined;
   readonly event: HistoryEvent | undefined;
   readonly launchedAt: number;
+  /** The framework's first decision to stop it. */
+  readonly stop: EventOf<"instanceStopping"> | undefined;
+  /** The framework's writes of whether it is replaced. */
+  readonly marks: readonly EventOf<"instanceReplaced">[];
   /** When the framework first sent a kill; Infinity if it never did. */
   readonly killedAt: number;
   /** Its process runs. */
@@ -39,6 +43,8 @@ export function instancesOf(evidence: Evidence, service: string): InstanceTimeli
       index: process?.value.index,
       event: process,
       launchedAt,
+      stop: evidence.of("instanceStopping").find(({ value }) => value.task === task),
+      marks: evidence.of("instanceReplaced").filter(({ value }) => value.task === task),
       killedAt,
       running: Periods.between(process?.t ?? Infinity, process?.value.endedAt ?? Infinity),
       live: Periods.between(launchedAt, killedAt).without(lost),

@@ -60,9 +60,4 @@ export class Periods {
   after(ms: number): Periods {
     return new Periods(this.all.map(([from, to]) => [from + ms, to]));
   }
-
-  /** The condition holds, or held at most this long ago. */
-  extended(ms: number): Periods {
-    return new Periods(this.all.map(([from, to]) => [from, to + ms]));
-  }
 }

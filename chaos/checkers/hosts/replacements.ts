@@ -4,7 +4,7 @@ import type { Evidence } from "../evidence.ts";
 import { Tally, type Verdict } from "../verdict.ts";
 import { instancesOf, type InstanceTimeline } from "./instances.ts";
 import { Periods } from "./periods.ts";
-import { checkRule, DECISION_MS, HostTimeline } from "./timeline.ts";
+import { checkRule, HostTimeline } from "./timeline.ts";
 
 type Service = EventOf<"serviceSteady">["value"] & { readonly all: readonly InstanceTimeline[] };
 
@@ -37,8 +37,8 @@ function launches(timeline: HostTimeline, services: readonly Service[]): Verdict
   for (const { service, instances, isExclusive, all } of services) {
     for (const { task, launchedAt, event } of all.filter((instance) => timeline.episodes.has(instance.launchedAt))) {
       tally.tested();
-      const others = all.filter((other) => other.task !== task && other.live.has(launchedAt) && launchedAt < givenUpAt(timeline, other));
-      const counted = others.filter(({ host }) => isExclusive || !timeline.replaceable(host).has(launchedAt));
+      const others = all.filter((other) => other.task !== task && other.live.has(launchedAt) && launchedAt < givenUpAt(other));
+      const counted = others.filter((other) => isExclusive || !timeline.replaced(other).has(launchedAt));
       // A surplus instance cannot stand in for another index.
       const indexes = new Set(counted.map((other) => other.index ?? other.task));
       if (indexes.size >= instances) tally.violated(`${task} was launched, although no instance of ${service} could be replaced yet`, event);
@@ -52,10 +52,8 @@ function launches(timeline: HostTimeline, services: readonly Service[]): Verdict
   return tally.verdict();
 }
 
-/** A stop begins when an instance on a responding host leaves discovery for the last time. I52 checks that its kill follows. */
-function givenUpAt(timeline: HostTimeline, { host, listed, unreachableAt }: InstanceTimeline): number {
-  const unlistedAt = listed.all.at(-1)?.[1] ?? Infinity;
-  return Math.min(unreachableAt, timeline.suspected(host).has(unlistedAt) ? Infinity : unlistedAt);
+function givenUpAt({ stop, unreachableAt }: InstanceTimeline): number {
+  return Math.min(unreachableAt, stop?.t ?? Infinity);
 }
 
 /** When the instance was first on a silent host, or was lost without a kill. */
@@ -65,17 +63,17 @@ function affectedAt(timeline: HostTimeline, { host, live, killedAt }: InstanceTi
   return Math.min(silentAt, endedAt < killedAt ? endedAt : Infinity);
 }
 
-/** I55. Tested: kills. An instance that was unreachable is subject to `unreachableStrategy` instead. */
+/** I55. Tested: decisions to stop, and kills without one. An instance that was unreachable is subject to `unreachableStrategy` instead. */
 function stops(timeline: HostTimeline, services: readonly Service[]): Verdict {
   const tally = new Tally("I55");
   for (const { service, instances, all } of services) {
-    for (const { task, killedAt, unreachableAt, listed, event } of all) {
-      if (!timeline.episodes.has(killedAt) || unreachableAt <= killedAt) continue;
+    for (const { task, stop, killedAt, unreachableAt, listed, event } of all) {
+      const decidedAt = stop?.t ?? killedAt;
+      if (!timeline.episodes.has(decidedAt) || unreachableAt <= decidedAt) continue;
       tally.tested();
-      // Another instance may have become unreachable, and been killed for that, since this stop was decided.
-      const others = all.filter((other) => other.task !== task && (other.killedAt > killedAt || other.unreachableAt <= other.killedAt));
       const wasReady = listed.all.length > 0;
-      const remaining = others.filter((other) => (wasReady ? other.listed : other.live).extended(DECISION_MS).has(killedAt));
+      const isListed = (other: InstanceTimeline): boolean => stop?.value.listed.includes(other.task) ?? other.listed.has(decidedAt);
+      const remaining = all.filter((other) => other.task !== task && (wasReady ? isListed(other) : other.live.has(decidedAt)));
       if (remaining.length < instances) tally.violated(`stopping ${task} left ${service} with ${remaining.length} of ${instances} instances`, event);
     }
   }

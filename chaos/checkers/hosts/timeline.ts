@@ -3,6 +3,7 @@ import type { EventOf, HistoryEvent } from "../../history/event.ts";
 import type { HostState } from "../../history/host-events.ts";
 import type { Evidence } from "../evidence.ts";
 import type { Tally } from "../verdict.ts";
+import type { InstanceTimeline } from "./instances.ts";
 import { type Period, Periods } from "./periods.ts";
 
 /** The deadline for noticing that a host is down, or is back. */
@@ -12,8 +13,6 @@ const FAILOVER_MS = 7_000;
 const HANDOVER_MS = 1_000;
 /** A replacement needs 10 s of silence, and the report may have been under way for a moment. */
 const MIN_SILENCE_MS = 9_500;
-/** A launch or a kill can follow its decision by this time: it waits for a better offer, or for clients to leave. */
-export const DECISION_MS = 2_500;
 
 /** These faults move no deadline. */
 const AGENT_FAULTS = new Set([
@@ -97,14 +96,17 @@ export class HostTimeline {
     return Periods.where(this.#reports.get(host) ?? [], ({ state }) => state === "silent" || state === "overdue");
   }
 
-  /** The instances on the host may get early replacements. Silence counts from the verdict, which a new term learns later. */
-  replaceable(host: string): Periods {
+  /** The instance has a mark as replaced that was set after enough silence. Silence counts from the verdict, which a new term learns later. */
+  replaced({ host, marks }: InstanceTimeline): Periods {
     const verdicts = this.#evidence.of("hostSilent").filter(({ value }) => this.#evidence.hostOf(value.agent) === host);
     const silences = this.suspected(host).all.map(([from, to], index, all): Period => {
       const verdict = verdicts.findLast(({ t }) => t <= from && t > (all[index - 1]?.[1] ?? 0));
       return [verdict?.t ?? from, to];
     });
-    return new Periods(silences).after(MIN_SILENCE_MS).extended(DECISION_MS);
+    const justified = marks.filter(
+      ({ t, value }) => value.isReplaced === false || silences.some(([from, to]) => from + MIN_SILENCE_MS <= t && t <= to),
+    );
+    return Periods.where(justified, ({ value }) => value.isReplaced !== false);
   }
 
   /** The condition has held for this long in a stable cluster. */

@@ -62,6 +62,7 @@ export const meanings: Readonly<Record<string, string>> = {
   I57: "Each subnet is routed to one agent",
   I58: "A release step starts once, before its instances",
   I62: "A service on every host has one instance on each",
+  I66: "What a restore loses ends as the manual says",
   I59: "Only batch tasks are preempted, for a higher priority",
   I60: "A claim has one set of victims",
   I61: "Claims are met, and holds end",

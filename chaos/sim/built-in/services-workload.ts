@@ -1,8 +1,10 @@
 /** Runs the services framework, and compares it with the hosts once the cluster is healed. */
 import { Services, servicesInfo } from "../../../src/frameworks/services/services.ts";
 import { AgentRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
+import { parseEpoch } from "../../checkers/epochs.ts";
 import type { SimCluster } from "../cluster.ts";
 import type { OperatorsWorld } from "../watchers.ts";
+import { DecisionRecorder } from "./decisions.ts";
 import { Instances } from "./instances.ts";
 import type { TaskProcess } from "./processes.ts";
 import { RoutingTableCopy } from "./routing-table.ts";
@@ -28,12 +30,14 @@ export class ServicesWorkload implements BuiltInWorkload {
     this.#restTimes = new Map(definitions.map(({ id }) => [id, []]));
     this.#cluster = cluster;
     this.#restoredAt = cluster.plan.faults.find(({ name }) => name === "restoreBackup")?.at ?? Infinity;
+    const decisions = new DecisionRecorder();
     this.framework = new Instances(world, servicesInfo, async (term, { log, clock, random }) => {
       const newUuid = (): string => [4, 2, 2, 2, 6].map((bytes) => random.hex(bytes)).join("-");
       const services = await Services.start(term, {
         log,
         clock,
         newUuid,
+        onWrites: (writes, queries) => decisions.record(this.framework, term, writes, queries),
         settings: { volumeRetentionMs, replacementsPerSecond: REPLACEMENTS_PER_SECOND, drainMs: 0 },
       });
       services.subscribe((event) => this.commands.receive(event));
@@ -89,13 +93,27 @@ export class ServicesWorkload implements BuiltInWorkload {
   /** The bounds hold from each time of rest until the service next loses an instance to a fault or an operator. */
   #reportCapacity({ id, capacity }: SimService, processes: readonly TaskProcess[]): void {
     if (capacity === undefined) return;
-    const losses = [...processes.flatMap(({ loss }) => loss ?? []), { from: this.#restoredAt, until: Infinity }];
+    const losses = [...processes.flatMap(({ loss }) => loss ?? []), ...this.#restores()];
     let until = 0;
     for (const time of this.#restTimes.get(id)!) {
       if (time < until) continue;
       until = Math.min(...losses.filter((loss) => loss.until >= time).map(({ from }) => from));
       if (until > time) this.framework.observe("serviceCapacity", { service: id, ...capacity, ...(until < Infinity && { until }) }, time);
     }
+  }
+
+  /** The framework keeps its old state from a restore until its first term in the new generation. */
+  #restores(): { readonly from: number; readonly until: number }[] {
+    const { history } = this.#cluster;
+    return history
+      .filter(({ op }) => op === "restored")
+      .map(({ t, seq }) => {
+        const epoch = history.find((event) => event.seq > seq && event.op === "commit")?.epoch;
+        const generation = epoch === undefined ? Infinity : parseEpoch(epoch).generation;
+        const terms = history.filter((event) => event.op === "frameworkTerm");
+        const next = terms.find(({ value }) => value.framework === this.framework.name && value.generation! >= generation);
+        return { from: t, until: next?.t ?? Infinity };
+      });
   }
 
   #problemOf({ queries }: Services, { id }: SimService): string | undefined {

@@ -4,7 +4,6 @@
  * Keys here are relative ("t/<launch>"); the adapter adds its prefix. Rule numbers are those of docs/protocol.
  * Implemented by `src/master/etcd` and, for tests, by an in-memory twin; both pass one contract suite.
  */
-import type { Change } from "../registry/change.ts";
 
 /** One row to write; `value` absent deletes it. */
 export interface RowWrite {
@@ -37,7 +36,7 @@ export interface Batch {
   /** At most `limits.batchRows` rows unless `isLarge`, no key twice; never `head` itself. */
   readonly writes: readonly RowWrite[];
   /** The changes that `writes` merges, atom by atom. A store ignores them; the simulation records them. */
-  readonly atoms?: readonly (readonly Change[])[];
+  readonly atoms?: unknown;
   /** The batch may exceed the limits of a member. If a member rejects it, the result is `tooLarge`, not `invalid` (3.19). */
   readonly isLarge?: boolean;
   /** An earlier batch with the same `after`, of which a copy may still commit. At most one of the two takes effect. */

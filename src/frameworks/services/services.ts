@@ -1,6 +1,6 @@
 /** Runs the services machine during one term. It knows no transport and checks no permissions: the APIs on top of it do. */
 import { randomUUID } from "node:crypto";
-import { type Clock, type SchedulerEvent, systemClock, type Term } from "../../sdk/index.ts";
+import { type Clock, type PipelineChange, type SchedulerEvent, systemClock, type Term } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
 import { loadStore } from "../common/load-store.ts";
 import { MachineRunner, type Output } from "../common/machine-runner.ts";
@@ -37,6 +37,8 @@ export interface ServicesOptions {
   readonly clock?: Clock | undefined;
   /** Returns a random UUID. For tests and simulations. */
   readonly newUuid?: (() => string) | undefined;
+  /** Called with the machine's writes when it makes them, before they are stored. For simulations. */
+  readonly onWrites?: ((writes: readonly PipelineChange[], queries: Queries) => void) | undefined;
 }
 
 /** Launches wait above this share. A write that does not fit would end the term, and the next term would repeat it. */
@@ -219,6 +221,7 @@ export class Services {
   #take(): Output<ServicesEvent> {
     this.#machine.isStoreFull = this.#runner.isStoreFullerThan(FULL_SHARE_OF_STORE);
     const { writes, calls, events, abandoned, wakeAt } = this.#machine.take(this.#now());
+    this.#options.onWrites?.(writes, this.queries);
     if (this.#machine.isReconciled) this.#reconciled.resolve();
     this.routing.notify();
     for (const taskId of abandoned) this.#options.log.warn("a task belongs to no service, and is left running", { taskId });

@@ -33,6 +33,26 @@ test("I44: too many instances, or a stop without a ready replacement, is a viola
   rejected(t, instance(updating(), "new", { endedAt: stoppedAt - 1 }), "I44", /stopping old left 0 ready/);
 });
 
+test("I44: a stop is judged when it is decided, and counts the other stops of its term", (t) => {
+  const running = (): History =>
+    instance(calm(), "old").observe("serviceCapacity", "operator/services", { service: "web", minReady: 1, maxTotal: 2 });
+  const stop = (history: History, task: string, term = "1-1"): History =>
+    history.observe("instanceStopping", "framework/services", { task, term, listed: [] });
+  accepted(t, stop(instance(running(), "new"), "old"), "I44");
+  rejected(t, instance(stop(running(), "old"), "new"), "I44", /stopping old left 0 ready/);
+  rejected(t, stop(stop(instance(running(), "new"), "old"), "new"), "I44", /stopping new left 0 ready/);
+  accepted(t, stop(stop(instance(running(), "new"), "old"), "new", "1-2"), "I44");
+});
+
+test("I44: after a restore, only an instance whose launch was lost may exceed the maximum", (t) => {
+  const replaced = (backup: number): History => {
+    const history = calm().observe("serviceCapacity", "operator/services", { service: "web", minReady: 0, maxTotal: 1 });
+    return instance(instance(history.running("old"), "old").restored(backup), "new");
+  };
+  accepted(t, replaced(calm().revision), "I44");
+  rejected(t, replaced(calm().running("old").revision), "I44", /new is one of 2 instances/);
+});
+
 test("I45: a run that is repeated, unrecorded or recorded wrongly is a violation", (t) => {
   const job = (starts: readonly number[], ...entries: readonly Partial<CronEntry>[]): History => {
     const history = calm();

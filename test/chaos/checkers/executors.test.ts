@@ -1,7 +1,7 @@
 /** I33 to I35: task groups and executors. */
 import test, { type ExecutionContext } from "ava";
 import { calm, SMALL, type Story } from "../history-builder.ts";
-import { accepted as acceptedWith, rejected, untested, verdictOn } from "../verdicts.ts";
+import { accepted as acceptedWith, exempt, rejected, untested } from "../verdicts.ts";
 
 /** These tasks write no heartbeats. */
 const accepted = (t: ExecutionContext, story: Story, invariant: string): void => acceptedWith(t, story, invariant, { beatGapMs: Infinity });
@@ -80,7 +80,7 @@ test("I33: a task that keeps running after another of its group failed is a viol
 test("I10: a group may be killed while a full disk keeps its agent from recording which task failed", (t) => {
   const first = (status: number): Story =>
     runs(runs(group(), "t1"), "t2").fault("fullDisk", "agent/h-s1").exits("t1", status).signal("t2").exits("t2", 143).after(5_000);
-  t.not(verdictOn(first(1).events, "I10").outcome, "violated");
+  exempt(t, first(1), "I10");
   rejected(t, first(0), "I10", /t2 got TERM, and nobody had asked for it/);
 });
 
@@ -102,9 +102,16 @@ test("I33: a task that is killed without recording its exit counts as ended when
 
 test("I33: the agent must end the rest of a group itself, regardless of faults elsewhere", (t) => {
   const cut = (target: string): Story =>
-    runs(runs(group(), "t1"), "t2").fault("cut", target).exits("t1", 1).ended("t1", "TASK_FAILED").after(60_000).exits("t2", 0).over("cut");
+    runs(runs(group(), "t1"), "t2")
+      .fault("cut", target)
+      .exits("t1", 1)
+      .ended("t1", "TASK_FAILED")
+      .after(60_000)
+      .exits("t2", 0)
+      .over("cut")
+      .ended("t2");
   rejected(t, done(cut("master/m1")), "I33", /t2 of its group ran on/, { beatGapMs: Infinity });
-  t.is(verdictOn(done(cut("agent/h-s1")).events, "I33").outcome, "held");
+  accepted(t, done(isGone(cut("agent/h-s1"))), "I33");
 });
 
 const inExecutor = (): Story => runs(launched(begins(executor(calm(), true)), "t1"), "t1");
@@ -138,7 +145,7 @@ test("I34: a task has ended once its agent reports it, regardless of acknowledge
     launched(executor(calm(), hasProcess), "t1").witnessStarts("t1").journals("t1", "TASK_RUNNING").written("t1").told("t1").exits("t1");
   const known = (story: Story): Story => story.journals("t1", "TASK_FINISHED").row("t1", { latest: "TASK_FINISHED" });
   for (const hasProcess of [false, true]) {
-    t.is(verdictOn(done(isGone(known(unacknowledged(hasProcess)))).events, "I34").outcome, "held");
+    accepted(t, done(isGone(known(unacknowledged(hasProcess)))), "I34");
     rejected(t, done(isGone(unacknowledged(hasProcess))), "I34", /t1 goes on without its executor e/);
   }
   rejected(t, done(known(unacknowledged(false))), "I34", /executor e is over, and the registry keeps what it took/);
@@ -202,10 +209,10 @@ test("I35: terminating an executor is a violation, unless it was requested or th
 });
 
 test("I35: a task may be killed once its agent has forgotten another of its group that never started", (t) => {
-  const killed = (story: Story): Story => done(story.signal("t2").exits("t2", 143));
-  const dropped = (): Story => runs(group(), "t2").row("t1", { state: "TASK_DROPPED", settled: true });
+  const killed = (story: Story): Story => done(isGone(story.signal("t2").exits("t2", 143).ended("t2", "TASK_KILLED")));
+  const dropped = (): Story => runs(group(), "t2").row("t1", { state: "TASK_DROPPED", settled: true }).toldByMaster("t1", "TASK_DROPPED");
   rejected(t, killed(dropped()), "I35", /t2 got TERM, and nobody had asked for it/);
-  t.is(verdictOn(killed(dropped().forgets("t1")).events, "I35").outcome, "held");
+  accepted(t, killed(dropped().forgets("t1")), "I35");
   rejected(t, killed(runs(runs(group(), "t2"), "t1").finished("t1")), "I35", /t2 got TERM/);
 });
 

@@ -1,17 +1,14 @@
 /** Each test shows a history that an exemption in a checker accepts, and similar ones that the checker still rejects. */
-import test, { type ExecutionContext } from "ava";
+import test from "ava";
 import { calm, SMALL, type Story, TOTAL } from "../history-builder.ts";
-import { OPTIONS, rejected, verdictOn } from "../verdicts.ts";
+import { accepted, exempt, rejected } from "../verdicts.ts";
 
 const ADMIN = "operator/admin";
 
-/** Other invariants are ignored, so that a history needs only the events that concern the exemption. */
-function exempt(t: ExecutionContext, story: Story, invariant: string): void {
-  t.deepEqual(verdictOn(story.events, invariant).findings, []);
-}
-
 const agentRow = (fields = {}) => ({ table: "agent", id: "s1", standing: "in", term: 1, total: TOTAL, ...fields });
 const drain = (story: Story, fields = {}): Story => story.call("drain", ADMIN, { agent: "s1", deadlineMs: 0, markGone: false, ...fields });
+/** Follows a drain. */
+const evicted = (story: Story): Story => story.commit(agentRow({ drain: "draining" })).row("t1", { evicted: true, killed: true });
 const setDown = (story: Story, down: boolean, host = "h-s1"): Story => story.call("setDown", ADMIN, { host, down });
 const markGone = (story: Story, agent = "s1"): Story => story.call("markGone", ADMIN, { agent });
 const mark = (story: Story, name: string, master = "m1"): Story => story.observe("mark", `master/${master}`, { name });
@@ -31,7 +28,7 @@ function stream(story: Story, table: string, id: string, ...events: [string, num
 
 test("I3: a command is without effect only for an agent that is gone", (t) => {
   const deactivate = (story: Story): Story => story.call("setActive", ADMIN, { agent: "s1", active: false }).ok();
-  exempt(t, deactivate(calm().commit(agentRow({ standing: "gone", active: true }))), "I3");
+  exempt(t, deactivate(markGone(calm()).commit(agentRow({ standing: "gone", active: true }))), "I3");
   rejected(t, deactivate(calm().commit(agentRow({ standing: "unreachable", active: true }))), "I3", /whether s1 is in service/);
 });
 
@@ -50,28 +47,34 @@ test("I7: TASK_DROPPED follows TASK_ERROR only if the ACCEPT was repeated", (t) 
 
 test("I7: TASK_GONE_BY_OPERATOR comes from an agent only after a drain that removes it", (t) => {
   const running = (): Story => calm().running("t1");
-  const gone = (story: Story, reason = "REASON_AGENT_DRAINING"): Story => story.told("t1", { state: "TASK_GONE_BY_OPERATOR", uuid: "u9", reason });
+  const gone = (story: Story, reason = "REASON_AGENT_DRAINING"): Story => {
+    evicted(story).exits("t1", 143).journals("t1", "TASK_KILLED").row("t1", { state: "TASK_GONE_BY_OPERATOR", uuid: "u-t1-2", seq: 2 });
+    return story.told("t1", { state: "TASK_GONE_BY_OPERATOR", reason });
+  };
   exempt(t, gone(drain(running(), { markGone: true })), "I7");
   rejected(t, gone(drain(running(), { markGone: true }), ""), "I7", /comes from its agent/);
   rejected(t, gone(drain(running())), "I7", /comes from its agent/);
 });
 
 test("I7: only the row of an evicted task has TASK_GONE_BY_OPERATOR", (t) => {
-  const written = (fields: object): Story => calm().running("t1").row("t1", fields);
-  exempt(t, written({ state: "TASK_GONE_BY_OPERATOR", evicted: true }), "I7");
-  rejected(t, written({ state: "TASK_GONE_BY_OPERATOR" }), "I7", /says TASK_GONE_BY_OPERATOR/);
-  rejected(t, written({ state: "TASK_UNREACHABLE", evicted: true }), "I7", /says TASK_UNREACHABLE/);
+  const running = (): Story => calm().running("t1");
+  const written = (story: Story, state: string): Story => story.exits("t1", 143).row("t1", { state, uuid: "u2", seq: 2 });
+  exempt(t, written(evicted(drain(running())), "TASK_GONE_BY_OPERATOR"), "I7");
+  rejected(t, written(running(), "TASK_GONE_BY_OPERATOR"), "I7", /says TASK_GONE_BY_OPERATOR/);
+  rejected(t, written(evicted(drain(running())), "TASK_UNREACHABLE"), "I7", /says TASK_UNREACHABLE/);
 });
 
 test("I7: a deleted row returns in a new generation, but not after a mere failover", (t) => {
-  const returned = (epoch: string): Story => calm().running("t1").past("t1").failsOver("m2", epoch).staged("t1");
+  const returned = (epoch: string): Story =>
+    calm().launched("t1").after(80_000).cutOff("s1").past("t1").failsOver("m2", epoch).agent("s1", "in").staged("t1");
   exempt(t, returned("2-40"), "I7");
   rejected(t, returned("1-40"), "I7", /came back after it had been forgotten/);
 });
 
 test("I11: a kill needs no request if the task is evicted, or its own framework or agent is being removed", (t) => {
   const killed = (cause: (story: Story) => Story): Story => cause(calm().running("t1")).ordered("kill", "t1");
-  const causes = [(story) => story.row("t1", { evicted: true }), (story) => story.teardown(), (story) => story.framework("f1", "removed"), markGone];
+  const timesOut = (story: Story): Story => story.disconnected().framework("f1", "disconnected").beats("t1", 600_000, 900).framework("f1", "removed");
+  const causes = [(story) => evicted(drain(story)), (story) => story.teardown(), timesOut, markGone];
   for (const cause of causes) exempt(t, killed(cause), "I11");
   const others = [
     (story) => story.teardown().fail(),
@@ -131,7 +134,7 @@ test("I22: a response is ignored only while the verdict may be waiting for its c
 
 for (const [invariant, effect, finding] of [
   ["I22", (story: Story) => story.cutOff("s1"), /s1 is unreachable/],
-  ["I46", (story: Story) => story.row("t1", { evicted: true }), /t1 was evicted/],
+  ["I46", (story: Story) => story.launch("t1").row("t1", { evicted: true }), /t1 was evicted/],
 ] as const) {
   test(`${invariant}: maintenance is an excuse only while the agent's own machine may be down`, (t) => {
     const down = (): Story => setDown(calm(), true).ok();
@@ -154,7 +157,7 @@ test("I22: a full store resets the brake only between two verdicts, and with a s
   const silent = (): Story => calm().joins("s2").after(80_000);
   const between = mark(silent().cutOff("s1"), "read-only leader").after(20_000).cutOff("s2");
   const before = mark(silent(), "read-only leader").cutOff("s1").after(20_000).cutOff("s2");
-  t.is(verdictOn(between.events, "I22", { ...OPTIONS, ...options }).outcome, "held");
+  accepted(t, between, "I22", options);
   rejected(t, between, "I22", /2 agents became unreachable/);
   rejected(t, before, "I22", /2 agents became unreachable/, options);
 });
@@ -176,7 +179,7 @@ test("I13: a restored row of a task that has ended may remain only on a replaced
     const story = calm().running("t1");
     const backup = story.revision;
     story.finished("t1").observe("agentSetUp", "agent/h-s1", { agent: replacedAgent });
-    return story.restored(backup).after(120_000).phase("final");
+    return story.restored(backup).after(120_000).phase("final").cutOff("s1");
   };
   exempt(t, restored("s1"), "I13");
   rejected(t, restored("s7"), "I13", /has t1 as TASK_RUNNING/);
@@ -184,7 +187,8 @@ test("I13: a restored row of a task that has ended may remain only on a replaced
 
 test("I25: an event may be replaced at the next revision only if its own batch changed the state again", (t) => {
   // t1 is staging at revision 13, and running from 14 on.
-  const story = (): Story => calm().launched("t1").journals("t1", "TASK_STARTING").update("t1", "TASK_RUNNING").commit().commit();
+  const story = (): Story =>
+    calm().launched("t1").journals("t1", "TASK_STARTING").journals("t1", "TASK_RUNNING", [1]).written("t1").commit().commit();
   const replaced = (state: string, revision: number): Story => stream(story(), "task", "L-t1", [state, revision], ["TASK_RUNNING", revision + 1]);
   exempt(t, replaced("TASK_STARTING", 14), "I25");
   rejected(t, replaced("TASK_STARTING", 15), "I25", /L-t1 is TASK_STARTING/);
@@ -208,7 +212,7 @@ test("I39: an operation stays pending only for a while, or on an unreachable age
       .after(ms)
       .commit();
   exempt(t, pending(15_000), "I39");
-  exempt(t, pending(25_000).agent("s1", "unreachable"), "I39");
+  exempt(t, pending(80_000).cutOff("s1"), "I39");
   rejected(t, pending(25_000), "I39", /u1 on s1 is still pending/);
 });
 
@@ -226,7 +230,7 @@ test("I41: only the leader that destroyed a volume may have an offer of it in fl
 
 test("I42: an adopted task or an operator's reservation excuses only its own amount, and under the same leader", (t) => {
   const limited = (): Story => calm().commit({ table: "quota", id: "all", limits: { db: { cpus: 1_000 } } });
-  const launch = (story: Story, task: string, fields = {}): Story => story.row(task, { role: "db", unreserved: SMALL, ...fields });
+  const launch = (story: Story, task: string, fields = {}): Story => story.launch(task).row(task, { role: "db", unreserved: SMALL, ...fields });
   const change = { "cpus db r1 ": 1_000 };
   const reserved = (framework = ""): Story => limited().commit(agentRow({ reserved: change }), operationRow("u1", { framework, change }));
   const adopted = (): Story => launch(limited(), "t0", { state: "TASK_RUNNING" });
@@ -241,7 +245,16 @@ test("I42: an adopted task or an operator's reservation excuses only its own amo
 test("I46: an acknowledged drain is missing only if the agent is gone, or a concurrent command ended it", (t) => {
   const cancelling = (agent = "s1"): Story => calm().call("cancelDrain", ADMIN, { agent });
   const activating = (active: boolean): Story => calm().call("setActive", ADMIN, { agent: "s1", active });
-  for (const story of [calm().agent("s1", "gone"), cancelling(), activating(true)]) exempt(t, drain(story).ok(), "I46");
+  const inactive = (story: Story): Story => story.commit(agentRow({ active: false }));
+  exempt(t, drain(markGone(calm()).agent("s1", "gone")).ok(), "I46");
+  exempt(t, inactive(drain(cancelling())).ok(), "I46");
+  exempt(
+    t,
+    drain(activating(true))
+      .commit(agentRow({ active: true }))
+      .ok(),
+    "I46",
+  );
   for (const story of [calm(), cancelling().ok(), cancelling("s2"), activating(false)]) rejected(t, drain(story).ok(), "I46", /is not in its row/);
 });
 
@@ -257,7 +270,7 @@ test("I46: a response without a revision allows for a late watcher, within a bou
 
 test("I46: only an unreachable agent is drained while a task runs", (t) => {
   const drained = (standing: string): Story =>
-    drain(calm().running("t1"))
+    drain(calm().running("t1").fault("cutAgentFromAll", "link/s1").beats("t1", 80_000, 900))
       .commit(agentRow({ standing, drain: "drained" }))
       .beats("t1", 3_000);
   exempt(t, drained("unreachable"), "I46");
@@ -269,12 +282,4 @@ test("complaints: a wrong backup excuses only later errors about that backup", (
   exempt(t, logged(calm().fault("mistakeBackup"), "etcd was set back"), "complaints");
   rejected(t, logged(calm(), "etcd was set back").fault("mistakeBackup"), "complaints", /set back/);
   rejected(t, logged(calm().fault("mistakeBackup"), "assertion failed"), "complaints", /assertion failed/);
-});
-
-test("I18: a row changes its state without an update only once after a restore", (t) => {
-  const restore = (story: Story): Story => story.restored(story.revision);
-  const catchUp = (story: Story): Story => story.row("t1", { state: "TASK_KILLING" });
-  exempt(t, catchUp(restore(calm().running("t1"))), "I18");
-  rejected(t, catchUp(calm().running("t1")), "I18", /had already/);
-  rejected(t, catchUp(restore(calm().running("t1"))).row("t1", { state: "TASK_KILLED" }), "I18", /had already/);
 });

@@ -1,17 +1,16 @@
 import test from "ava";
 import { Story } from "../history-builder.ts";
-import { rejected, verdictOn } from "../verdicts.ts";
+import { accepted, rejected } from "../verdicts.ts";
 
 const MASTERS = ["m1", "m2"];
 
-/** Two masters and the agents s1 to s3. The service has `web.a` on s1, and `web.b` on s2. */
+/** Two masters and the agents s1 to s3. */
 class Hosts extends Story {
-  constructor({ isExclusive = false } = {}) {
+  constructor() {
     super();
     this.leads("m1", "1-5").subscribes("services");
     for (const agent of ["s1", "s2", "s3"]) this.joins(agent).reach(agent, MASTERS);
-    this.instance("a", "s1", 0).instance("b", "s2", 1).lists("a", "b").after(5_000);
-    this.record("hostEpisodes", { on: true }).record("serviceSteady", { service: "/web", instances: 2, isExclusive }).after(5_000);
+    this.after(5_000).record("hostEpisodes", { on: true }).after(5_000);
   }
 
   record(op, value) {
@@ -35,6 +34,20 @@ class Hosts extends Story {
     return this.reach(agent, MASTERS).reports({ [agent]: "responding" });
   }
 
+  /** The agent has been down for longer than the ping timeout. */
+  givesUp(agent, task) {
+    return this.after(75_000).cutOff(agent).toldByMaster(task, "TASK_UNREACHABLE");
+  }
+}
+
+/** The service has `web.a` on s1, and `web.b` on s2. */
+class Web extends Hosts {
+  constructor({ isExclusive = false } = {}) {
+    super();
+    this.record("hostEpisodes", { on: false }).instance("a", "s1", 0).instance("b", "s2", 1).lists("a", "b");
+    this.record("hostEpisodes", { on: true }).record("serviceSteady", { service: "/web", instances: 2, isExclusive }).after(5_000);
+  }
+
   instance(name, agent, index?) {
     const task = `web.${name}`;
     return this.running(task, { framework: "services", agent }).record("serviceProcess", {
@@ -46,16 +59,25 @@ class Hosts extends Story {
     });
   }
 
+  /** The framework decides to stop the instance, and the others remain in discovery. */
+  stops(name, ...others) {
+    const listed = others.map((other) => `web.${other}`);
+    return this.record("instanceStopping", { task: `web.${name}`, term: "1-1", listed }).lists(...others);
+  }
+
+  replaces(name, isReplaced = true) {
+    return this.record("instanceReplaced", { task: `web.${name}`, isReplaced });
+  }
+
   lists(...names) {
     return this.record("serviceDiscovery", { service: "/web", tasks: names.map((name) => `web.${name}`) });
   }
 }
 
-/** The histories are partial, so only the named invariant is checked. */
 function assertions(t, invariant) {
   const finished = (history) => history.after(30_000).record("hostEpisodes", { on: false });
   return {
-    accepts: (history) => t.like(verdictOn(finished(history).events, invariant), { outcome: "held", violations: 0 }),
+    accepts: (history) => accepted(t, finished(history), invariant, { beatGapMs: Infinity }),
     rejects: (history, problem) => rejected(t, finished(history), invariant, problem),
   };
 }
@@ -98,7 +120,7 @@ test("I49: an agent beyond the ping timeout must be overdue or unreachable", (t)
 test("I50: a host that a master can reach must not be declared silent", (t) => {
   const { accepts, rejects } = assertions(t, "I50");
   const declared = (history, ms = 2_000) => history.after(ms).record("hostSilent", { master: "m1", agent: "s1" });
-  accepts(declared(new Hosts().reach("s1", [])));
+  accepts(declared(new Hosts().reach("s1", [])).reports({ s1: "silent" }));
   accepts(declared(new Hosts().reach("s1", []).after(2_000).reach("s1", MASTERS), 200));
   rejects(declared(new Hosts().reach("s1", MASTERS, false)), /m1 could reach it/);
   rejects(declared(new Hosts().reach("s1", ["m2"])), /m2 could reach it/);
@@ -117,7 +139,7 @@ test("I51: a leader that reaches fewer than half of a standby's agents must hand
   const { accepts, rejects } = assertions(t, "I51");
   const cutOff = () => new Hosts().reach("s1", ["m2"]).reach("s2", ["m2"]).after(10_000);
   accepts(cutOff().failsOver("m2", "1-50"));
-  accepts(cutOff().reach("s2", []).after(20_000).failsOver("m2", "1-50"));
+  accepts(cutOff().loses("s2").after(18_000).failsOver("m2", "1-50"));
   rejects(cutOff(), /m1 is cut off/);
   rejects(cutOff().reach("s2", []).reach("s3", []), /m1 is cut off/);
 });
@@ -132,80 +154,78 @@ test("I51: a leader must hand over before it gives up a single agent that a stan
 
 test("I52: discovery must drop a silent instance, restore it, and keep the last ones", (t) => {
   const { accepts, rejects } = assertions(t, "I52");
-  const dropped = () => new Hosts().loses("s1").lists("b").after(5_000);
-  rejects(new Hosts().loses("s1"), /web.a is listed, although h-s1 is silent/);
+  const dropped = () => new Web({ isExclusive: true }).loses("s1").lists("b").after(5_000);
+  rejects(new Web().loses("s1"), /web.a is listed, although h-s1 is silent/);
   accepts(dropped().regains("s1").lists("a", "b"));
   rejects(dropped().regains("s1"), /web.a is not listed, although h-s1 responds/);
   accepts(dropped().loses("s2").lists("a", "b"));
   rejects(dropped().loses("s2").lists(), /has no responding instance/);
-  accepts(new Hosts().lists("b").after(2_000).killed("web.a"));
-  rejects(new Hosts().lists("b").after(4_000).killed("web.a"), /web.a is not listed/);
 });
 
-test("I52: the wait before a kill starts again with a new term of the framework", (t) => {
+/** Host s1 has been silent for this long, and `web.a` is then marked as replaced. */
+const silent = (ms = 10_000, options = {}) => new Web(options).loses("s1").lists("b").after(ms).replaces("a");
+/** Index 0 has a second instance, `web.c` on s3. */
+const withSurplus = () => silent().instance("c", "s3", 0).regains("s1").lists("a", "b", "c");
+
+test("I52: a responding instance leaves discovery only when its stop is decided, however late its kill follows", (t) => {
   const { accepts, rejects } = assertions(t, "I52");
-  const takenOver = (unlistedMs, framework = "services") => {
-    const history = new Hosts().lists("b").after(unlistedMs).fault("loseInstanceHost", "framework/services");
-    return history.after(7_100).record("frameworkTerm", { framework, term: 2 });
-  };
-  accepts(takenOver(300).after(2_510).killed("web.a"));
-  rejects(takenOver(300).after(3_000).killed("web.a"), /web.a is not listed/);
-  rejects(takenOver(4_000).after(2_510).killed("web.a"), /web.a is not listed/);
-  rejects(takenOver(300, "cron").after(2_510).killed("web.a"), /web.a is not listed/);
+  accepts(withSurplus().stops("a", "b", "c").after(20_000).killed("web.a"));
+  rejects(withSurplus().lists("b", "c").after(500).stops("a", "b", "c").killed("web.a"), /web.a is not listed/);
+  rejects(withSurplus().lists("b", "c").after(500).killed("web.a"), /web.a is not listed/);
 });
 
 test("I53: a replacement must run within 20 s", (t) => {
   const { accepts, rejects } = assertions(t, "I53");
-  accepts(new Hosts().loses("s1").after(17_000).instance("c", "s3"));
-  rejects(new Hosts().loses("s1").after(19_000).instance("c", "s3"), /fewer than 2 instances/);
+  accepts(silent(17_000).instance("c", "s3"));
+  rejects(silent(19_000).instance("c", "s3"), /fewer than 2 instances/);
 });
 
 test("I54: a replacement needs 10 s of silence, or an unreachable agent if its service is exclusive", (t) => {
   const { accepts, rejects } = assertions(t, "I54");
-  const silent = (ms, options) => new Hosts(options).loses("s1").after(ms);
   accepts(silent(10_000).instance("c", "s3"));
   rejects(silent(8_000).instance("c", "s3"), /web.c was launched/);
-  const reportedLate = (ms) => new Hosts().record("hostSilent", { master: "m1", agent: "s1" }).loses("s1", ms);
-  accepts(reportedLate(10_000).instance("c", "s3"));
-  rejects(reportedLate(8_000).instance("c", "s3"), /web.c was launched/);
-  rejects(silent(6_000).regains("s1").loses("s1").after(6_000).instance("c", "s3"), /web.c was launched/);
+  const reportedLate = (ms) => {
+    const history = new Web().reach("s1", []).after(2_000).record("hostSilent", { master: "m1", agent: "s1" });
+    return history.fault("loseInstanceHost", "framework/services").after(7_000).loses("s1", 0).lists("b").after(ms).replaces("a");
+  };
+  accepts(reportedLate(3_000).instance("c", "s3"));
+  rejects(reportedLate(1_000).instance("c", "s3"), /web.c was launched/);
+  rejects(new Web().loses("s1").after(6_000).regains("s1").loses("s1").after(6_000).replaces("a").instance("c", "s3"), /web.c was launched/);
   rejects(silent(75_000, { isExclusive: true }).instance("c", "s3"), /web.c was launched/);
-  accepts(silent(75_000, { isExclusive: true }).toldByMaster("web.a", "TASK_UNREACHABLE").instance("c", "s3"));
+  accepts(new Web({ isExclusive: true }).loses("s1").lists("b").givesUp("s1", "web.a").instance("c", "s3"));
 });
 
 test("I54: an instance behind a flapping link must be replaced only once", (t) => {
   const { accepts, rejects } = assertions(t, "I54");
-  const flapped = () => new Hosts().loses("s1").after(10_000).instance("c", "s3").regains("s1");
-  rejects(flapped().killed("web.c").loses("s1").after(10_000).instance("d", "s3"), /2 replacements for 1 instances/);
-  accepts(flapped().killed("web.a").loses("s3").after(10_000).instance("d", "s1"));
+  const keeps = (kept, stopped, agent) =>
+    withSurplus().stops(stopped, kept, "b").killed(`web.${stopped}`).loses(agent).lists("b").after(10_000).replaces(kept);
+  rejects(keeps("a", "c", "s1").instance("d", "s3"), /2 replacements for 1 instances/);
+  accepts(keeps("c", "a", "s3").instance("d", "s1"));
 });
 
 test("I54: a surplus instance does not prevent the replacement of another index", (t) => {
   const { accepts, rejects } = assertions(t, "I54");
-  const withSurplus = () => new Hosts().loses("s1").after(10_000).instance("c", "s3", 0).regains("s1");
-  accepts(withSurplus().loses("s2").after(10_000).instance("d", "s3", 1));
-  rejects(withSurplus().loses("s3").after(10_000).instance("d", "s2", 0), /web.d was launched/);
+  accepts(withSurplus().loses("s2").lists("a", "c").after(10_000).replaces("b").instance("d", "s3", 1));
+  rejects(withSurplus().loses("s3").after(10_000).replaces("c").replaces("a", false).instance("d", "s2", 0), /web.d was launched/);
 });
 
-test("I54: an instance that left discovery counts as stopping, unless its host was silent", (t) => {
+test("I54: a launch may follow its decision at any time, but needs one that was made during the silence", (t) => {
   const { accepts, rejects } = assertions(t, "I54");
-  const withSurplus = () => new Hosts().loses("s1").after(10_000).instance("c", "s3", 0).regains("s1").after(30_000);
-  const relaunched = (history) => history.lists("b", "c").ended("web.c", "TASK_GONE").instance("d", "s3", 0);
-  accepts(relaunched(withSurplus()));
-  rejects(relaunched(withSurplus().loses("s1")), /web.d was launched/);
+  const undecided = () => new Web().loses("s1").after(10_000);
+  accepts(silent().regains("s1").lists("a", "b").after(5_000).instance("c", "s3"));
+  rejects(undecided().regains("s1").replaces("a").instance("c", "s3"), /web.c was launched/);
+  rejects(undecided().instance("c", "s3"), /web.c was launched/);
 });
 
-test("I55: an instance may be stopped only if enough others are ready", (t) => {
+test("I55: an instance may be stopped only if enough others are ready when that is decided", (t) => {
   const { accepts, rejects } = assertions(t, "I55");
-  const silent = () => new Hosts().loses("s1").lists("b").after(10_000);
   const returned = () => silent().instance("c", "s3").regains("s1").lists("a", "b");
-  accepts(returned().lists("b", "c").killed("web.a"));
-  accepts(returned().killed("web.c"));
-  const givenUp = () => returned().toldByMaster("web.b", "TASK_UNREACHABLE").killed("web.b").lists("c");
-  accepts(givenUp().after(1_500).killed("web.a"));
-  rejects(givenUp().after(3_000).killed("web.a"), /stopping web.a left/);
+  accepts(withSurplus().stops("a", "b", "c").killed("web.a"));
+  accepts(returned().stops("c", "a", "b").killed("web.c"));
+  accepts(withSurplus().stops("a", "b", "c").loses("s2").lists("c").after(5_000).killed("web.a").regains("s2").lists("b", "c"));
+  rejects(returned().stops("a", "b").lists("b", "c").killed("web.a"), /stopping web.a left/);
   rejects(returned().killed("web.a"), /with 1 of 2 instances/);
-  rejects(silent().killed("web.a"), /with 1 of 2 instances/);
+  rejects(silent().stops("a", "b"), /with 1 of 2 instances/);
 });
 
 test("I56: instances must be even among zones, and among the hosts of a zone", (t) => {
@@ -222,7 +242,13 @@ test("I56: instances must be even among zones, and among the hosts of a zone", (
 test("I44: only an instance that may be replaced early is left out of the maximum", (t) => {
   const { accepts, rejects } = assertions(t, "I44");
   const replaced = (ms, replacesEarly) =>
-    new Hosts().record("serviceCapacity", { service: "/web", minReady: 1, maxTotal: 2, replacesEarly }).loses("s1").after(ms).instance("c", "s3");
+    new Web()
+      .record("serviceCapacity", { service: "/web", minReady: 1, maxTotal: 2, replacesEarly })
+      .loses("s1")
+      .lists("b")
+      .after(ms)
+      .replaces("a")
+      .instance("c", "s3");
   accepts(replaced(10_000, true));
   rejects(replaced(10_000, undefined), /web.c is one of 3/);
   rejects(replaced(8_000, true), /web.c is one of 3/);
@@ -233,10 +259,11 @@ test("I44: only an instance that may be replaced early is left out of the maximu
 test("I44: an instance may be stopped below the minimum only if it was unreachable, and its service gives those up", (t) => {
   const { accepts, rejects } = assertions(t, "I44");
   const stopped = (replacesEarly) => {
-    const history = new Hosts().record("serviceCapacity", { service: "/web", minReady: 3, maxTotal: 3, replacesEarly });
-    return history.record("serviceProcess", { task: "web.c", service: "/web", signalledAt: history.now + 20_000 }).cutOff("s3");
+    const history = new Hosts().running("web.c", { framework: "services", agent: "s3" });
+    history.record("serviceCapacity", { service: "/web", minReady: 1, maxTotal: 1, replacesEarly });
+    return history.record("serviceProcess", { task: "web.c", service: "/web", signalledAt: history.now + 100_000 }).loses("s3");
   };
-  accepts(stopped(true).toldByMaster("web.c", "TASK_UNREACHABLE"));
-  rejects(stopped(undefined).toldByMaster("web.c", "TASK_UNREACHABLE"), /stopping web.c left 2/);
-  rejects(stopped(true), /stopping web.c left 2/);
+  accepts(stopped(true).givesUp("s3", "web.c"));
+  rejects(stopped(undefined).givesUp("s3", "web.c"), /stopping web.c left 0/);
+  rejects(stopped(true), /stopping web.c left 0/);
 });

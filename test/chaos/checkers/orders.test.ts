@@ -1,7 +1,7 @@
 /** What operators order: it is done, kept, and a reason for what follows from it. */
 import test from "ava";
 import { calm, type Story, TOTAL } from "../history-builder.ts";
-import { accepted, rejected, verdictOn } from "../verdicts.ts";
+import { accepted, rejected } from "../verdicts.ts";
 
 const ADMIN = "operator/admin";
 

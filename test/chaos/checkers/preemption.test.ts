@@ -1,15 +1,14 @@
 import test from "ava";
 import { calm, type Story, TOTAL } from "../history-builder.ts";
-import { accepted, rejected, verdictOn } from "../verdicts.ts";
+import { accepted, exempt, rejected } from "../verdicts.ts";
 
 const hold = (story: Story, priority = "normal"): Story =>
   story.commit({ table: "agent", id: "s1", standing: "in", term: 1, total: TOTAL, hold: { framework: "f2", ids: ["c"], priority } });
 const preempt = (story: Story, task: string, more = {}): Story =>
   story.running(task).row(task, { killed: true, preempted: true, priority: "batch", ...more });
-const findings = (story: Story, invariant: string) => verdictOn(story.events, invariant).findings;
 
 test("I11 and I59: a kill mark needs no request if it preempts a batch task for a higher priority", (t) => {
-  for (const invariant of ["I11", "I59"]) t.deepEqual(findings(preempt(hold(calm()), "a"), invariant), []);
+  for (const invariant of ["I11", "I59"]) exempt(t, preempt(hold(calm()), "a"), invariant);
   rejected(t, preempt(hold(calm()), "a", { preempted: undefined }), "I11", /nobody had asked/);
   rejected(t, preempt(hold(calm()), "a", { priority: undefined }), "I59", /priority normal/);
   rejected(t, preempt(hold(calm()), "a", { volumes: ["v"] }), "I59", /persistent volume/);
@@ -31,7 +30,7 @@ test("I59: within a batch, a victim must be marked while its hold is stored", (t
 test("I60: a claim preempts again only after its hold has expired", (t) => {
   const twice = (ms: number): Story => preempt(preempt(hold(calm()), "a").after(ms), "b");
   rejected(t, twice(5_000), "I60", /and then/);
-  t.deepEqual(findings(twice(25_000), "I60"), []);
+  exempt(t, twice(25_000), "I60");
 });
 
 test("I61: a hold, or a claim above batch, does not stay open", (t) => {
@@ -39,19 +38,19 @@ test("I61: a hold, or a claim above batch, does not stay open", (t) => {
   const claim = (priority: string): Story => calm().observe("claim", "framework/f1", { framework: "f1", id: "c", priority, isOpen: true });
   rejected(t, later(hold(calm())), "I61", /lasted/);
   rejected(t, later(claim("normal")), "I61", /not met/);
-  t.deepEqual(findings(later(claim("batch")), "I61"), []);
+  exempt(t, later(claim("batch")), "I61");
 });
 
 test("I61: a new leader offers a stored hold once its agent and its claimant have returned", (t) => {
   const claim = (story: Story, isOpen: boolean): Story =>
     story.observe("claim", "framework/f2", { framework: "f2", id: "c", priority: "normal", isOpen });
   const promoted = (): Story => hold(claim(calm(), true)).after(1_000).observe("leads", "master/m2", { master: "m2" });
-  const withAgent = (story: Story): Story => story.observe("agentObeys", "agent/a1", { agent: "s1" });
-  const withClaimant = (story: Story): Story => story.observe("subscribed", "framework/f2", { framework: "f2" });
+  const withAgent = (story: Story): Story => story.obeys("s1");
+  const withClaimant = (story: Story): Story => story.subscribes("f2");
   const ready = (): Story => withClaimant(withAgent(promoted()));
   const later = (story: Story): Story => story.after(19_000).phase("final");
   rejected(t, later(ready()), "I61", /restored hold/);
   for (const story of [claim(ready(), false), withAgent(promoted()), withClaimant(promoted())]) {
-    t.deepEqual(findings(later(story), "I61"), []);
+    exempt(t, later(story), "I61");
   }
 });

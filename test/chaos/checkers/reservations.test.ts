@@ -2,7 +2,7 @@
 import test from "ava";
 import type { OperationRow, RowChange } from "../../../chaos/history/event.ts";
 import { calm, SMALL, type Story, TOTAL } from "../history-builder.ts";
-import { accepted, rejected } from "../verdicts.ts";
+import { accepted, rejected, untested } from "../verdicts.ts";
 
 const ADMIN = "operator/admin";
 const DISK = { "disk db r1 ": 16_000 };
@@ -106,7 +106,12 @@ test("I42: a launch stays within the limit of the parent role under the next lea
 test("I42: within a batch, a launch must stay within the limit at its own position", (t) => {
   const limit = (cpus: number) => [{ table: "quota", id: "all", limits: { db: { cpus } } }];
   const launch = [calm().row("t1", { role: "db", unreserved: SMALL }).rowOf("t1")];
-  const batch = (atoms, options = {}): Story => calm().commit(...limit(500)).launch("t1").batch(atoms, options).ok();
+  const batch = (atoms, options = {}): Story =>
+    calm()
+      .commit(...limit(500))
+      .launch("t1")
+      .batch(atoms, options)
+      .ok();
   accepted(t, batch([limit(1_000), launch, limit(500)]), "I42");
   rejected(t, batch([limit(900), launch, limit(500)]), "I42", /above its limit of 900/);
   rejected(t, batch([launch, limit(1_000)]), "I42", /above its limit of 500/);

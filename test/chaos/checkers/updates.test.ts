@@ -1,7 +1,7 @@
 /** I17, I18 and I19: updates, repeated updates, and acknowledgements. */
 import test from "ava";
-import { calm, type Story } from "../history-builder.ts";
-import { accepted, rejected, untested, verdictOn } from "../verdicts.ts";
+import { calm, type Story, TOTAL } from "../history-builder.ts";
+import { accepted, rejected, untested } from "../verdicts.ts";
 
 test("I17: an update that is told although no agent journaled it is found", (t) => {
   rejected(t, calm().running("t1").told("t1", { uuid: "u-forged" }), "I17", /f1 was told TASK_RUNNING of t1, which no agent has journaled/);
@@ -73,15 +73,18 @@ test("I18: an update told again is the same update", (t) => {
   accepted(t, calm().running("t1").told("t1"), "I18");
 });
 
-test("I18: a drained task's end is repeated as TASK_KILLED only after a restore", (t) => {
-  const drained = (reason = "REASON_AGENT_DRAINING") =>
-    calm().running("t1").journals("t1", "TASK_KILLED").written("t1").told("t1", { state: "TASK_GONE_BY_OPERATOR", reason });
-  const restore = (story) => story.restored(story.revision);
-  const changed = /TASK_GONE_BY_OPERATOR first/;
-  t.is(verdictOn(restore(drained()).told("t1").events, "I18").outcome, "held");
-  rejected(t, drained().told("t1"), "I18", changed);
-  rejected(t, restore(drained()).told("t1", { state: "TASK_FINISHED" }), "I18", changed);
-  rejected(t, restore(drained("REASON_RECONCILIATION")).told("t1"), "I18", changed);
+test("I18 and I66: a drained task's end is repeated as TASK_KILLED only after a restore has undone its drain", (t) => {
+  const drained = (reason = "REASON_AGENT_DRAINING") => {
+    const story = calm().running("t1").call("drain", "operator/admin", { agent: "s1", deadlineMs: 0, markGone: true });
+    story.commit({ table: "agent", id: "s1", standing: "in", term: 1, total: TOTAL, drain: "draining" }).row("t1", { killed: true, evicted: true });
+    story.exits("t1", 143).journals("t1", "TASK_KILLED").row("t1", { state: "TASK_GONE_BY_OPERATOR", uuid: "u-t1-2", seq: 2 });
+    return story.told("t1", { state: "TASK_GONE_BY_OPERATOR", reason });
+  };
+  const restore = (story) => story.restored(calm().running("t1").revision).failsOver("m1", "2-5").subscribes().written("t1");
+  accepted(t, restore(drained()).told("t1"), "I66");
+  rejected(t, drained().told("t1"), "I18", /TASK_GONE_BY_OPERATOR first/);
+  rejected(t, restore(drained()).told("t1", { state: "TASK_FINISHED" }), "I66", /TASK_GONE_BY_OPERATOR before the restore/);
+  rejected(t, restore(drained("REASON_RECONCILIATION")).told("t1"), "I66", /TASK_GONE_BY_OPERATOR before the restore/);
 });
 
 test("I18: an update that is written twice is found", (t) => {
