@@ -18,8 +18,10 @@ import { AgentMachine } from "../core/agent/machine.ts";
 import { executorGraceOf, graceOf } from "../core/agent/launches.ts";
 import type { Output } from "../core/agent/output.ts";
 import type { AgentSettings } from "../core/agent/settings.ts";
-import { type AgentState, executorKey, hasProcess, isExecutor, livingIn, type Run, runIdOf } from "../core/agent/state.ts";
+import { type AgentState, executorKey, hasProcess, isExecutor, livingIn, latestUpdate, type Run, runIdOf } from "../core/agent/state.ts";
 import { containerInGroup, sharesGroupIpc } from "../core/model/group-container.ts";
+import { IMAGE_LABEL, labelOf } from "../core/model/labels.ts";
+import { isServiceInstance } from "../core/model/task-name.ts";
 import { limits } from "../core/model/limits.ts";
 import type { Checkpoint, Storage } from "../core/interfaces/checkpoint.ts";
 import type { Checks } from "../core/interfaces/checks.ts";
@@ -262,6 +264,7 @@ export class Agent implements Component {
       isTold = true;
     };
     retryWithBackoff(() => this.#provisioner.releaseOthers(runIds, isLiving), { ...this.#ports, signal: this.#scope.signal, onProblem }).catch(() => {});
+    void this.#findImages();
     this.#runner.watch();
     this.#ports.containers.limitDisk?.((runId) => diskLimitOf(this.state.runs.get(runId)));
     this.launchVolumes?.begin();
@@ -292,6 +295,21 @@ export class Agent implements Component {
     await Promise.all(
       [...this.state.runs.values()].map((run) => find(run).catch((error: unknown) => log.warn("cannot determine the network addresses of a task", { ...runLogFields(this.state, run.id), error }))),
     );
+  }
+
+  /** Reports the images of the instances that an earlier process started without reporting them. Never rejects. */
+  async #findImages(): Promise<void> {
+    for (const task of [...this.state.tasks.values()]) {
+      const [info, runId] = [task.accepted.task, task.run.id];
+      if (task.ended || !isServiceInstance(info) || labelOf(latestUpdate(task)?.status, IMAGE_LABEL) !== undefined) continue;
+      try {
+        const facts = await this.#provisioner.imageFactsOf(runId, info!);
+        if (facts !== undefined) this.#mailbox.deliver({ kind: "imageRead", runId, facts });
+      } catch (error) {
+        if (this.#scope.signal.aborted) return;
+        this.#ports.telemetry.log.warn("cannot read the image of a running task", { ...runLogFields(this.state, runId), error });
+      }
+    }
   }
 
   async #useOfTasks(): Promise<ReadonlyMap<string, RunUsage>> {
@@ -435,7 +453,7 @@ export class Agent implements Component {
     const volumes = task && { volumes: runVolumesOf(task, (runId) => this.#ports.sandboxes.path(runId)), mountsVolumes: needsContainerForVolumes(task.run) };
     const group = host !== undefined && host !== run && { runId: host.id, sandbox: this.#ports.sandboxes.path(host.id), container: accepted.task?.executor?.container };
     const [command, own] = [commandBehind(accepted)!, containerBehind(accepted)];
-    if (!group) return { command, container: own, ...volumes };
+    if (!group) return { command, container: own, ...volumes, ...(isServiceInstance(accepted.task) && { instance: accepted.task }) };
     return { command, container: containerInGroup(own, group.container), sharesGroupIpc: sharesGroupIpc(own, group.container), group, ...volumes };
   }
 

@@ -42,6 +42,7 @@ secrets: { password: { environment: PASSWORD } }
 configs: { page: { content: "{{hello}}" } }`,
   ".env": "TAG=1\nPASSWORD='pa$s'",
   "init/1.sh": "#!/bin/sh\nls /docker-entrypoint-initdb.d",
+  "bare.yaml": "services: { store: { image: 'store:1', environment: { LEVEL: '${LEVEL}' }, x-mesarch: { minReadySeconds: 0 } } }",
   "role.yaml": "x-mesarch: { role: ads }",
 };
 
@@ -56,6 +57,11 @@ test.before(async () => {
   const config = { Entrypoint: ["/entry-point"], StopSignal: "SIGINT", Volumes: { "/var/lib/db": {} } };
   await cluster.pushImage("db:1", [fileLayer({ "/entry-point": ENTRY_POINT }), DATA_LAYER], config);
   await cluster.pushImage("plain:1");
+  await cluster.pushImage("store:1", ["mkdir -p srv/rows; echo image > srv/rows/log"], {
+    Cmd: ["sh", "-c", "echo $LEVEL >> /srv/rows/log; trap exit TERM; sleep 999 & wait"],
+    Volumes: { "/srv/rows": {} },
+    Healthcheck: { Test: ["CMD", "test", "-d", "/srv/rows"], StartInterval: 1e9 },
+  });
   await sh("mkdir -p /root/shop/init");
   for (const [path, text] of Object.entries(FILES)) cluster.hosts[0].write(`/root/shop/${path}`, text);
   await sh("chmod 700 /root/shop/init/1.sh");
@@ -92,6 +98,19 @@ step("a tenant is told to name a role, and then owns the image's files in its vo
   await t.throwsAsync(sh(apply), { message: /x-mesarch: \{ role: NAME \}/ });
   await sh(`${apply} shop/role.yaml`);
   t.is(await inside("ads/my-db", "stat -c %u /var/lib/db/log; cat /var/lib/db/log"), `${await sh("id -u mesarch-t-ads")}\nimage\nstart`);
+});
+
+step("an image's health check runs, and its volume outlasts an update", async (t) => {
+  const apply = (level: string) => sh(`mesarch service apply -p bare shop/bare.yaml --var LEVEL=${level}`);
+  await apply("one");
+  await apply("two");
+  t.is(await inside("bare/store", "cat /srv/rows/log"), "image\none\ntwo");
+  t.like(JSON.parse(await sh("mesarch service status bare/store -o json")).counts, { healthy: 1 });
+});
+
+step("a tenant without a role for volumes is warned of its image's volume", async (t) => {
+  const output = await sh("MESARCH_IDENTITY=/root/ads.pem mesarch service apply -p ads-bare shop/bare.yaml --var LEVEL=one");
+  t.regex(output, /warning.*\/srv\/rows is deleted when the instance is replaced/);
 });
 
 step("without the cluster network, a Compose file is refused with the command that enables it", async (t) => {

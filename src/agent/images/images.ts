@@ -7,7 +7,7 @@ import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import { trustHostAuthorities } from "../../util/net/host-trust.ts";
 import { checkFreeSpace, freeFraction } from "../util/free-space.ts";
-import type { Images, RootFileSystem, ImageRequest } from "../../core/interfaces/images.ts";
+import type { ImageConfig, Images, RootFileSystem, ImageRequest } from "../../core/interfaces/images.ts";
 import { ImagesService } from "../../wire/gen/containerd/images.ts";
 import { type Info, SnapshotsService } from "../../wire/gen/containerd/snapshots.ts";
 import type { Mount } from "../../wire/gen/containerd/types.ts";
@@ -102,6 +102,15 @@ class ContainerdImages implements Images {
       const note = warning !== undefined && (code === "refused" || code === "not_found") ? `; ${warning}` : "";
       throw new MesarchError(code, `image ${printable(request.reference)}: ${message}${note}`, { remedy, cause: error });
     }
+  }
+
+  configOf(runId: string): Promise<ImageConfig | undefined> {
+    return this.#withContainerd(async (containerd) => {
+      const { snapshotter } = containerd;
+      const root = await containerd.call(SnapshotsService.stat, { snapshotter, key: `run-${runId}` }).catch(ignoreNotFound);
+      const image = root?.info && knownImage(snapshotter, root.info.labels);
+      return image && readConfigFile(await containerd.read(image.config)).image;
+    });
   }
 
   async release(runId: string): Promise<void> {

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
+import { checkCommandOf } from "../../core/model/docker-health.ts";
 import { parseSignal } from "../../core/model/signals.ts";
 import type { ImageConfig } from "../../core/interfaces/images.ts";
 import { isDigest } from "../../core/model/image-reference.ts";
@@ -67,7 +68,7 @@ export function readDocument(bytes: Uint8Array): Document {
 /** Throws `invalid`. */
 export function readConfigFile(bytes: Uint8Array): ConfigFile {
   const { architecture, config, rootfs } = parse(bytes);
-  const { Entrypoint, Cmd, Env, WorkingDir, User, StopSignal, Volumes } = asObject(config ?? {});
+  const { Entrypoint, Cmd, Env, WorkingDir, User, StopSignal, Volumes, ExposedPorts, Healthcheck, Shell } = asObject(config ?? {});
   const diffIds = asStrings(asObject(rootfs)["diff_ids"]);
   if (!diffIds.every(isDigest)) throw invalidMetadata("its layers have no digests");
   const entrypoint = asStrings(Entrypoint);
@@ -75,6 +76,8 @@ export function readConfigFile(bytes: Uint8Array): ConfigFile {
   // An image clears the entry point of its base image with a single empty string.
   const isCleared = entrypoint.length === 1 && entrypoint[0] === "";
   const stopSignal = parseSignal(asString(StopSignal));
+  const ports = Object.keys(ExposedPorts ?? {}).flatMap((port) => /^(\d{1,5})(?:\/tcp)?$/.exec(port)?.[1] ?? []);
+  const healthCheck = readHealthCheck(Healthcheck, asStrings(Shell));
   return {
     architecture: asString(architecture),
     diffIds,
@@ -86,8 +89,27 @@ export function readConfigFile(bytes: Uint8Array): ConfigFile {
       user: asString(User),
       ...(stopSignal !== undefined && { stopSignal }),
       ...(volumes.length > 0 && { volumes }),
+      ...(ports.length > 0 && { ports: ports.map(Number) }),
+      ...(healthCheck && { healthCheck }),
     },
   };
+}
+
+/** A malformed check is left out, because most tasks do not use it. Durations are in nanoseconds. */
+function readHealthCheck(value: unknown, shell: readonly string[]): ImageConfig["healthCheck"] {
+  const { Test, Interval, Timeout, StartPeriod, StartInterval, Retries } = (value ?? {}) as JsonObject;
+  const command = checkCommandOf(asStrings(Test), shell);
+  const seconds = (duration: unknown): number | undefined => (typeof duration === "number" ? duration / 1e9 : undefined);
+  return (
+    command && {
+      command,
+      intervalSeconds: seconds(Interval),
+      timeoutSeconds: seconds(Timeout),
+      startPeriodSeconds: seconds(StartPeriod),
+      startIntervalSeconds: seconds(StartInterval),
+      retries: Number.isSafeInteger(Retries) ? (Retries as number) : undefined,
+    }
+  );
 }
 
 /** Returns the manifest for this platform, in its most basic variant. Throws `invalid` with a list of the available platforms. */

@@ -7,7 +7,9 @@ import type { GroupIpc } from "../../core/interfaces/group-ipc.ts";
 import type { Images } from "../../core/interfaces/images.ts";
 import type { NameFiles, Networks, NetworkRequest } from "../../core/interfaces/networks.ts";
 import type { RunVolumes } from "../../core/interfaces/task-volumes.ts";
-import type { CommandInfo, ContainerInfo, NetworkInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import type { CommandInfo, ContainerInfo, NetworkInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import type { ImageFacts } from "../../core/model/image-facts.ts";
+import { imageFactsOf } from "./image-facts.ts";
 import { nameRequestOf, withNames } from "./container-names.ts";
 import type { Preparation } from "./preparation/pipeline.ts";
 import { asContainer, imageOf, imageVolumesOf, isContainer, type Isolation } from "./run-container.ts";
@@ -30,6 +32,8 @@ export interface ProvisionerOptions {
 export interface ContainerRequest {
   readonly command: CommandInfo;
   readonly container: ContainerInfo | undefined;
+  /** The task, if it is an instance of a service. The facts of its image are then reported. */
+  readonly instance?: TaskInfo | undefined;
   /** Absent if the run has no persistent volumes within reach. */
   readonly volumes?: RunVolumes | undefined;
   /** Whether its persistent volumes require a container. */
@@ -114,6 +118,12 @@ export class Provisioner {
     const found = requestedNetworks(runId, containerRequest);
     const network = found && (await this.#options.networks?.joined(found.runId));
     return network && networkInfosOf(network, found.wanted);
+  }
+
+  /** For a run that got its image before an agent restart. Propagates the errors of `Images`. */
+  async imageFactsOf(runId: string, task: TaskInfo): Promise<ImageFacts | undefined> {
+    const config = task.container && imageOf(task.container) && (await this.#options.images?.configOf(runId));
+    return config && imageFactsOf(task, config);
   }
 
   async #restriction({ grant, user = "" }: RunSpec): Promise<{ readonly user?: UserIds }> {

@@ -9,7 +9,6 @@ import { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import { Semaphore } from "../../util/async/semaphore.ts";
 import { toMesarchError } from "../../util/base/errors.ts";
 import type { Random } from "../../util/base/random.ts";
-import type { Input } from "../../core/agent/input.ts";
 import type { Containers, RunLimits, RunSpec, RunState } from "../../core/interfaces/containers.ts";
 import { describeError, type Preparation, type PreparationStep, runSteps } from "./preparation/pipeline.ts";
 import { preparationSteps, type StepDependencies } from "./preparation/steps.ts";
@@ -18,7 +17,6 @@ import { StartTrouble } from "./start-trouble.ts";
 
 export interface TaskRunnerOptions extends StepDependencies {
   readonly containers: Containers;
-  readonly deliver: (input: Input) => void;
   readonly onProblem: (runId: string, what: string, error: unknown) => void;
   readonly clock: Clock;
   readonly random: Random;

@@ -36,7 +36,7 @@ export function readDependencies(drafts: Drafts): void {
 /** Docker would repeat a step with a restart policy until `other` is ready. Here it runs once, so it waits for the health check. */
 function awaitsOnlyStart(draft: Draft, other: Draft, entry: Field): boolean {
   const isRepeatedStep = isStep(draft) && (scalarAt(draft.keys.self, "restart") ?? "no") !== "no";
-  return !isStep(other) && hasCheck(other) && scalarAt(entry, "condition") !== "service_healthy" && !isRepeatedStep;
+  return !isStep(other) && mayHaveCheck(other) && scalarAt(entry, "condition") !== "service_healthy" && !isRepeatedStep;
 }
 
 function isStep({ kind, keys }: Draft): boolean {
@@ -48,8 +48,9 @@ function scalarAt(field: Field, key: string): unknown {
   return node?.kind === "scalar" ? node.value : undefined;
 }
 
-function hasCheck({ keys }: Draft): boolean {
-  return ["healthcheck.test", "x-mesarch.healthChecks"].some((path) => fieldAt(keys.self, path) !== undefined);
+/** Unless the file disables it, the image may have one. */
+function mayHaveCheck({ keys }: Draft): boolean {
+  return String(scalarAt(keys.self, "healthcheck.disable")) !== "true" || fieldAt(keys.self, "x-mesarch.healthChecks") !== undefined;
 }
 
 function edgesOf({ keys, project: { report } }: Draft, drafts: Drafts): Edges {
@@ -66,8 +67,8 @@ function edgesOf({ keys, project: { report } }: Draft, drafts: Drafts): Edges {
       if (entry.flag("required") === false && !drafts.has(name)) return;
       const other = add(name, field);
       if (condition === "service_completed_successfully") other.kind = "step";
-      if (condition === "service_healthy" && !hasCheck(other)) {
-        report.warn(field, `waits only until ${name} runs, because the HEALTHCHECK of an image is not used`, `Give ${name} a healthcheck.`);
+      if (condition === "service_healthy" && !mayHaveCheck(other)) {
+        report.warn(field, `waits only until ${name} runs, because its healthcheck is disabled`, `Give ${name} a healthcheck.`);
       }
     });
   for (const [name, field] of keys.read("depends_on", entriesOf) ?? []) report.attempt(() => readEntry(name, field));

@@ -1,6 +1,7 @@
 /** Translates one service of a Compose file into a definition. */
 import { DocumentError, documentOf, type DocumentNode, plainValueOf, type Problem } from "../../frameworks/common/documents/document.ts";
 import { Field } from "../../frameworks/common/documents/field.ts";
+import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { readApp } from "../../frameworks/services/definitions/read-app.ts";
 import type { Json } from "../../frameworks/services/definitions/write-app.ts";
 import { checkLaunchable } from "../../frameworks/services/launch/launchable.ts";
@@ -48,7 +49,7 @@ export function translateService(draft: Draft): Json {
   readFileReferences(draft, "configs");
   readFileReferences(draft, "secrets");
   const portMappings = readPorts(draft);
-  readHealth(draft);
+  readImageUse(draft);
   readRestOfDeploy(draft, deploy);
   const extension = keys.read("x-mesarch", (field) => readExtension(draft, field));
   keys.refuseUnknown();
@@ -71,13 +72,15 @@ export function translateService(draft: Draft): Json {
   return plainValueOf(definition) as Json;
 }
 
-function readHealth({ keys, fields, project }: Draft): void {
-  keys.object("healthcheck", (health) => {
-    const check = readHealthCheck(health);
-    fields["healthChecks"] = check && [check];
-    if (health.get("test") !== undefined || health.flag("disable") === true) return;
-    project.report.warn(health.self, "has no test, and the HEALTHCHECK of an image is not used", "Copy the image's command into test.");
-  });
+/** Checks in `x-mesarch` replace that of the image. A step has neither checks nor volumes. */
+function readImageUse({ keys, fields, kind }: Draft): void {
+  const { healthChecks, imageHealthCheck = true } = keys.object("healthcheck", readHealthCheck) ?? {};
+  fields["healthChecks"] = healthChecks;
+  if (kind === "step") return;
+  const hasSettings = Object.values(imageHealthCheck).some((value) => value !== undefined);
+  const isUsed = imageHealthCheck !== false && fieldAt(keys.self, "x-mesarch.healthChecks") === undefined;
+  fields["imageHealthCheck"] = isUsed && (hasSettings ? imageHealthCheck : true);
+  fields["imageVolumes"] = true;
 }
 
 function readRestOfDeploy(draft: Draft, deploy: Keys | undefined): void {

@@ -32,6 +32,7 @@ function addMount(draft: Draft, mount: Mount): void {
   else if (type === "volume" && source !== "") addNamedVolume(draft, mount);
   else if (type === "volume") {
     draft.addParameter(field, "volume", target);
+    if (draft.kind === "replicated" && draft.replicas === 1) return;
     draft.project.report.warn(field, "an anonymous volume is emptied at each restart", "To keep its data, use a named volume.");
   } else if (source.startsWith("/")) addHostPath(draft, mount);
   else addLocalFiles(draft, mount);

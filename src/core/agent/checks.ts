@@ -4,12 +4,14 @@
  */
 import { sameContent } from "../../util/base/same-content.ts";
 import type { ListeningSocket, ProbeResult } from "../interfaces/checks.ts";
-import { labelOf, LOOPBACK_ONLY_LABEL, START_INTERVAL_LABEL } from "../model/labels.ts";
+import type { ImageFacts } from "../model/image-facts.ts";
+import { IMAGE_LABEL, labelOf, LOOPBACK_ONLY_LABEL, START_INTERVAL_LABEL } from "../model/labels.ts";
 import { type CheckStatusInfo, type Label, TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 import { failureLabel, otherPortsLabel, withLabels } from "./diagnosis.ts";
 import { addressChanges, needsAddress } from "./host-address.ts";
+import { healthCheckOf } from "./image-check.ts";
 import { orderKill } from "./launches.ts";
-import { listensOnlyOnLoopback, publishedPorts, scheduleScan } from "./loopback.ts";
+import { listensOnlyOnLoopback, openPortsLabel, publishedPorts, scheduleScan } from "./loopback.ts";
 import { type AgentState, type AgentTask, type CheckKind, idOf, latestUpdate, phaseOf } from "./state.ts";
 import { addUpdate } from "./status-stream.ts";
 import { newUuid, nothingFound } from "./statuses.ts";
@@ -28,8 +30,8 @@ const MAX_DURATION_MS = 10 * 365 * 24 * 60 * 60 * 1000;
 
 /** Schedules the checks of a running task. After an agent restart, the checks keep their original schedule and the task keeps its health. */
 export function beginChecks(state: AgentState, step: Step, task: AgentTask, startedAt: number): void {
-  const { command, healthCheck } = task.accepted.task ?? {};
-  if (command === undefined) return;
+  if (task.accepted.task?.command === undefined) return;
+  const healthCheck = healthCheckOf(task);
   task.checking = { startedAt, failures: 0, graceUntil: step.now + milliseconds(healthCheck?.gracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) };
   scheduleScan(state, task, step.now);
   for (const which of ["check", "health"] as const) {
@@ -39,6 +41,22 @@ export function beginChecks(state: AgentState, step: Step, task: AgentTask, star
     const first = startedAt + times.delayMs;
     const missed = Math.max(0, Math.ceil((step.now - first) / intervalMs));
     state.deadlines.set(`${which}/${idOf(task)}`, first + missed * intervalMs);
+  }
+}
+
+/** The facts arrive before the task starts. They are late only if an older agent started it, or this one was restarted during the start. */
+export function handleImageFacts(state: AgentState, step: Step, runId: string, facts: ImageFacts): void {
+  const run = state.runs.get(runId);
+  if (run === undefined) return;
+  run.image = facts;
+  for (const task of run.tasks.values()) {
+    if (!isChecked(task) || labelOf(latestUpdate(task)?.status, IMAGE_LABEL) !== undefined) continue;
+    const wasUnchecked = healthCheckOf(task) === undefined;
+    reportLabels(state, step, task, [{ key: IMAGE_LABEL, value: JSON.stringify(facts) }]);
+    if (wasUnchecked && facts.healthCheck !== undefined) {
+      task.checking = { ...task.checking!, graceUntil: step.now + milliseconds(facts.healthCheck.gracePeriodSeconds) };
+      state.deadlines.set(`health/${idOf(task)}`, step.now);
+    }
   }
 }
 
@@ -63,7 +81,8 @@ export function repeatStatuses(state: AgentState, step: Step): void {
 export function checkDue(state: AgentState, step: Step, launchId: string, which: CheckKind): void {
   const task = state.tasks.get(launchId);
   if (task === undefined || !isChecked(task)) return;
-  step.output({ kind: "check", which, task: task.accepted, timeoutMs: timesOf(task, which)!.timeoutMs });
+  const accepted = { ...task.accepted, task: { ...task.accepted.task!, healthCheck: healthCheckOf(task) } };
+  step.output({ kind: "check", which, task: accepted, timeoutMs: timesOf(task, which)!.timeoutMs });
 }
 
 export function handleCheckResult(state: AgentState, step: Step, launchId: string, which: CheckKind, finding: ProbeResult): void {
@@ -103,7 +122,7 @@ export function handleScanResult(
   const isLoopbackOnly = listensOnlyOnLoopback(state, task, sockets);
   const isNew = isLoopbackOnly !== undefined && labelOf(latestUpdate(task)?.status, LOOPBACK_ONLY_LABEL) !== String(isLoopbackOnly);
   const loopback = isNew ? [{ key: LOOPBACK_ONLY_LABEL, value: String(isLoopbackOnly) }] : [];
-  reportLabels(state, step, task, [...loopback, ...otherPortsLabel(task, otherPorts)]);
+  reportLabels(state, step, task, [...loopback, ...otherPortsLabel(task, otherPorts), ...openPortsLabel(task, sockets)]);
 }
 
 function checkStatusOf(task: AgentTask, finding: ProbeResult): CheckStatusInfo {
@@ -141,7 +160,7 @@ function failed(state: AgentState, step: Step, task: AgentTask, finding: ProbeRe
   const what = `its health check failed${failures === 1 ? "" : ` ${failures} times in a row`}: ${describeResult(finding)}`;
   const message = `Unhealthy, because ${what}`;
   report(state, step, task, { ...withLabels(task, labels), healthy: false, reason: Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED, message });
-  if (failures >= (task.accepted.task!.healthCheck!.consecutiveFailures ?? DEFAULT_FAILURES)) {
+  if (failures >= (healthCheckOf(task)!.consecutiveFailures ?? DEFAULT_FAILURES)) {
     orderKill(state, step, task, { reason: what });
   }
 }
@@ -203,8 +222,8 @@ function intervalOf(task: AgentTask, which: CheckKind, now: number): number {
 }
 
 /** Returns undefined if the task has no check of this kind. */
-function timesOf({ accepted: { task } }: AgentTask, which: CheckKind) {
-  const check = which === "check" ? task?.check : task?.healthCheck;
+function timesOf(task: AgentTask, which: CheckKind) {
+  const check = which === "check" ? task.accepted.task?.check : healthCheckOf(task);
   if (check === undefined) return undefined;
   const { delaySeconds, intervalSeconds, timeoutSeconds } = check;
   return {

@@ -20,7 +20,7 @@ export function failureLabel(task: AgentTask, which: CheckKind, failure: ProbeRe
 
 /** Whether the agent should look for the ports on which the task listens instead of its published ones. */
 export function needsOtherPorts(state: AgentState, task: AgentTask | undefined, sockets: readonly ListeningSocket[]): boolean {
-  return task !== undefined && isDiagnosed(task) && listensOnlyOnLoopback(state, task, sockets) === undefined;
+  return task !== undefined && isDiagnosed(task) && publishedPorts(task) !== undefined && listensOnlyOnLoopback(state, task, sockets) === undefined;
 }
 
 /** Returns the label for these ports, if it has changed. */

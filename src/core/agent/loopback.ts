@@ -1,15 +1,20 @@
 /**
- * Finds out whether a task listens only on loopback, where its checks reach it but its clients do not (7.7). Only tasks with
- * `PUBLISHED_PORTS_LABEL` are scanned. The result is a label of the task's status, so the journal stores it.
+ * Finds out whether a task listens only on loopback, where its checks reach it but its clients do not (7.7). Tasks with
+ * `PUBLISHED_PORTS_LABEL` are scanned, and so are instances of services whose start no check observes. The results are labels of the
+ * task's status, so the journal stores them.
  */
+import type { Label } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { ListeningSocket } from "../interfaces/checks.ts";
 import { hostOf } from "../model/host-port.ts";
 import { ipVersion } from "../model/ip-address.ts";
-import { PUBLISHED_PORTS_LABEL } from "../model/labels.ts";
+import { labelOf, OPEN_PORTS_LABEL, PUBLISHED_PORTS_LABEL } from "../model/labels.ts";
+import { isServiceInstance } from "../model/task-name.ts";
+import { healthCheckOf } from "./image-check.ts";
 import { runAddress } from "./networks.ts";
-import { type AgentState, type AgentTask, idOf } from "./state.ts";
+import { type AgentState, type AgentTask, idOf, latestUpdate } from "./state.ts";
 
 const MAX_PORTS = 256;
+const MAX_OPEN_PORTS = 16;
 /** Most servers open their ports soon after they start, so scans are frequent during this time. */
 const STARTUP_MS = 30_000;
 /** A scan of a task's own network starts a process, so it is less frequent. */
@@ -23,7 +28,7 @@ export function publishedPorts({ accepted }: AgentTask): number[] | undefined {
 
 /** Scans are due at multiples of their interval, so that all tasks on the host's network share one read of its sockets. */
 export function scheduleScan(state: AgentState, task: AgentTask, now: number): void {
-  if (publishedPorts(task) === undefined) return;
+  if (publishedPorts(task) === undefined && !reportsOpenPorts(task)) return;
   const { startup, later } = INTERVALS_MS[task.run.networks === undefined ? "host" : "own"];
   const intervalMs = now - task.checking!.startedAt < STARTUP_MS ? startup : later;
   state.deadlines.set(`scan/${idOf(task)}`, (Math.floor(now / intervalMs) + 1) * intervalMs);
@@ -37,13 +42,32 @@ export function listensOnlyOnLoopback(state: AgentState, task: AgentTask, socket
   const { check, healthCheck } = task.accepted.task!;
   const checkedPorts = [check, healthCheck].flatMap((each) => (each?.http ?? each?.tcp)?.port ?? []);
   const published = publishedAddress(state, task);
-  const isLocal = ({ address }: ListeningSocket): boolean => address !== published && (address === "::1" || address.startsWith("127."));
+  const isLocal = ({ address }: ListeningSocket): boolean => address !== published && isLoopbackSocket(address);
   for (const ports of [new Set(publishedPorts(task)), new Set(checkedPorts)]) {
     const open = sockets.filter(({ port }) => ports.has(port));
     const reachable = new Set(open.filter((socket) => !isLocal(socket)).map(({ port }) => port));
     if (open.length > 0) return open.some(({ port }) => !reachable.has(port));
   }
   return undefined;
+}
+
+/** Returns the label if it has changed. Ports are only added, so a program that opens many causes few updates. */
+export function openPortsLabel(task: AgentTask, sockets: readonly ListeningSocket[]): Label[] {
+  if (!reportsOpenPorts(task)) return [];
+  const known = labelOf(latestUpdate(task)?.status, OPEN_PORTS_LABEL)?.split(",") ?? [];
+  const open = sockets.flatMap(({ address, port }) => (isLoopbackSocket(address) ? [] : [port])).sort((a, b) => a - b);
+  const ports = [...new Set([...known, ...open.map(String)])].slice(0, MAX_OPEN_PORTS);
+  return ports.length > known.length ? [{ key: OPEN_PORTS_LABEL, value: ports.join(",") }] : [];
+}
+
+/** On the host's network, most of the sockets belong to other programs. */
+function reportsOpenPorts(task: AgentTask): boolean {
+  const { accepted, run } = task;
+  return run.networks !== undefined && isServiceInstance(accepted.task) && accepted.task?.check === undefined && healthCheckOf(task) === undefined;
+}
+
+function isLoopbackSocket(address: string): boolean {
+  return address === "::1" || address.startsWith("127.");
 }
 
 /** On the host's network, frameworks take the address from the agent's offers, or from the status if those have only a name. */

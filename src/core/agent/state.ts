@@ -1,4 +1,5 @@
 /** What an agent knows. The durable part is a fold of its journal; the rest is learned anew by each process. */
+import type { ImageFacts } from "../model/image-facts.ts";
 import type { Epoch } from "../../util/base/epoch.ts";
 import type { Random } from "../../util/base/random.ts";
 import type { RecentFrameworks } from "../model/recent-frameworks.ts";
@@ -53,6 +54,8 @@ export interface Run {
   awaited: { readonly until: number; readonly isSecondHalf: boolean };
   /** Of its own, as far as this process knows; undefined: it has the network of its host. */
   networks: readonly NetworkInfo[] | undefined;
+  /** Waits here for the task's first status. From then on the status has the facts, so the journal stores them. */
+  image?: ImageFacts;
 }
 
 /** The part of an executor's SUBSCRIBE that did not fit into its first step. */

@@ -2,7 +2,7 @@
 import type { Random } from "../../util/base/random.ts";
 import { containerIdError, containerName } from "../model/container-ids.ts";
 import { exactMillisecondsOf } from "../model/duration.ts";
-import { EXIT_STATUS_LABEL } from "../model/labels.ts";
+import { EXIT_STATUS_LABEL, IMAGE_LABEL } from "../model/labels.ts";
 import type { RunState } from "../interfaces/containers.ts";
 import type { CheckInfo, CheckStatusInfo, ContainerID, ContainerStatus, Label, Resource, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import {
@@ -50,6 +50,8 @@ export function statusOf(state: AgentState, task: AgentTask, verdict: Verdict, w
   const last = latestUpdate(task)?.status;
   const agentId = state.identity.agentId || accepted.task?.agentId?.value;
   const taskId = accepted.task?.taskId;
+  const labels = verdict.exitStatus === undefined ? [] : [exitLabel(verdict.exitStatus)];
+  if (last === undefined && task.run.image !== undefined) labels.push({ key: IMAGE_LABEL, value: JSON.stringify(task.run.image) });
   return {
     taskId,
     state: verdict.state,
@@ -65,7 +67,7 @@ export function statusOf(state: AgentState, task: AgentTask, verdict: Verdict, w
     // What was found last goes with every update.
     healthy: last?.healthy,
     checkStatus: last?.checkStatus ?? nothingFound(accepted.task?.check),
-    labels: verdict.exitStatus === undefined ? undefined : { labels: [exitLabel(verdict.exitStatus)] },
+    labels: labels.length === 0 ? undefined : { labels },
     // Some frameworks take element 0 without looking.
     containerStatus: {
       containerId: containerIdOf(task),

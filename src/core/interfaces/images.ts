@@ -1,4 +1,5 @@
 /** Root file systems from container images. An image is pulled and unpacked once, and each run gets its own root on top of it. */
+import type { CheckCommand, DockerCheckSettings } from "../model/docker-health.ts";
 import type { UserIds } from "../model/run-user.ts";
 
 export interface ImageRequest {
@@ -34,6 +35,10 @@ export interface ImageConfig {
   readonly user: string;
   /** The paths that the image declares as volumes. */
   readonly volumes?: readonly string[];
+  /** The TCP ports that the image exposes. */
+  readonly ports?: readonly number[];
+  /** Absent if the image has none, or disables that of its base image. */
+  readonly healthCheck?: DockerCheckSettings & { readonly command: CheckCommand };
   /** The number of the stop signal. Absent if the image names no valid signal. */
   readonly stopSignal?: number;
 }
@@ -49,6 +54,8 @@ export interface Images extends AsyncDisposable {
    * For additional images of a run, pass `<run id>/<name>` as the id. May also reject with the signal's reason.
    */
   rootFor(runId: string, request: ImageRequest, signal: AbortSignal): Promise<RootFileSystem>;
+  /** Returns the configuration of the image that a run already has, or undefined if it has none. Never pulls. */
+  configOf(runId: string): Promise<ImageConfig | undefined>;
   /** Releases all root file systems of the run. Does nothing for an unknown run. */
   release(runId: string): Promise<void>;
   /** Called when the agent starts. Releases all runs of earlier processes except `runIds`. */

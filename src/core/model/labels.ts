@@ -36,6 +36,18 @@ export const OTHER_PORTS_LABEL = "mesarch.other_ports";
 /** A task label with any value. Until its health check first passes in the grace period, the check's delay replaces a longer interval. */
 export const START_INTERVAL_LABEL = "mesarch.start_interval";
 
+/** A status label of a service's instance: the `ImageFacts` as JSON. */
+export const IMAGE_LABEL = "mesarch.image";
+
+/** A task label: `DockerCheckSettings` as JSON. The agent runs the image's health check with these overrides. */
+export const IMAGE_HEALTH_CHECK_LABEL = "mesarch.image_health_check";
+
+/** A task label with any value. If the `ImageFacts` list a volume, the task is not started, and ends with TASK_ERROR and those facts. */
+export const REQUIRES_VOLUMES_LABEL = "mesarch.requires_volumes";
+
+/** A status label of a service's instance: the TCP ports on which it has listened beyond loopback, separated by commas. */
+export const OPEN_PORTS_LABEL = "mesarch.open_ports";
+
 /** A variable of a task's command, with the address in the offer. It asks the agent for `HOST_ADDRESS_LABEL`. */
 export const HOST_ADDRESS_VARIABLE = "MESARCH_HOST_ADDRESS";
 
@@ -49,9 +61,11 @@ export const RECONCILED_LABELS: readonly string[] = [
   CHECK_FAILURE_LABEL,
   OTHER_PORTS_LABEL,
   HOST_ADDRESS_LABEL,
+  IMAGE_LABEL,
+  OPEN_PORTS_LABEL,
 ];
 
-interface Labelled {
+export interface Labelled {
   readonly labels?: { readonly labels: readonly { readonly key?: string | undefined; readonly value?: string | undefined }[] } | undefined;
 }
 

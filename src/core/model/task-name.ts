@@ -15,6 +15,11 @@ export function instanceOf(task: Named | undefined): string | undefined {
   return first?.key === INSTANCE_LABEL ? first.value : undefined;
 }
 
+/** Release steps and one-off commands have the label too, but no discovery information. */
+export function isServiceInstance(task: (Named & { readonly discovery?: unknown }) | undefined): boolean {
+  return instanceOf(task) !== undefined && task?.discovery !== undefined;
+}
+
 /** The name that people see. */
 export function displayName(task: Named | undefined): string {
   return instanceOf(task) || task?.name || "";

@@ -124,7 +124,7 @@ export interface AcmeView {
   readonly email?: string | undefined;
 }
 
-/** A condition of running instances that their counts do not show. All but `min_ready` are warnings. */
+/** A condition of running instances that their counts do not show. All but `min_ready` and `image_volume_kept` are warnings. */
 export interface Notice {
   readonly code:
     | "min_ready"
@@ -142,6 +142,8 @@ export interface Notice {
     | "host_silent"
     | "listed_while_silent"
     | "listed_while_failing"
+    | "image_volume"
+    | "image_volume_kept"
     | "surplus";
   readonly message: string;
   readonly indexes: readonly number[];
@@ -340,6 +342,8 @@ export interface ChangeOptions {
   readonly renewedOwner?: Owner | undefined;
   /** The caller's principal, for the history. */
   readonly author?: string | undefined;
+  /** The services for which the caller may not reserve a volume. Their `imageVolumes` is dropped. */
+  readonly withoutImageVolumes?: ReadonlySet<string> | undefined;
   /** The caller needs no grant to claim host names and public ports. */
   readonly isAdmin?: boolean | undefined;
 }

@@ -184,3 +184,22 @@ test("a port that the ingress reserves is published on another one", (t) => {
   t.like(apps.web.routes, [{ publicPort: 15_050 }, { publicPort: 10_022 }]);
   t.regex(notes.join(), /port 5050 of the hosts belongs to the masters/);
 });
+
+test("a healthcheck overrides that of the image key by key, or disables it", (t) => {
+  const use = (keys: string) => {
+    const { healthChecks, imageHealthCheck } = web(keys);
+    return [healthChecks.length, imageHealthCheck];
+  };
+  t.deepEqual(use("init: true"), [0, {}]);
+  t.deepEqual(use("healthcheck: { interval: 5s, retries: 2, test: [] }"), [0, { intervalSeconds: 5, retries: 2 }]);
+  t.deepEqual(use("healthcheck: { test: ok, start_interval: 2s }"), [1, { startIntervalSeconds: 2 }]);
+  for (const keys of ["healthcheck: { disable: true, test: ok }", "healthcheck: { test: [NONE] }"]) t.deepEqual(use(keys), [0, false]);
+  t.deepEqual(use("x-mesarch: { healthChecks: [{ port: 80 }] }"), [1, false]);
+  t.deepEqual(web("depends_on: [db]", "  db: { image: a }").awaitOnlyStartOf, ["/shop/db"], "the image may have a check");
+});
+
+test("the data of an image's volumes is kept, unless the file declares it disposable", (t) => {
+  t.deepEqual(web("init: true").imageVolumes, {});
+  t.deepEqual(web("x-mesarch: { imageVolumes: { size: 5000 } }").imageVolumes, { size: 5_000 });
+  t.false(web("x-mesarch: { imageVolumes: false }").imageVolumes);
+});

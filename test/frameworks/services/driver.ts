@@ -9,7 +9,7 @@ import type { State } from "../../../src/frameworks/services/machine/state.ts";
 import { parseOneOffTaskId, parseStepTaskId } from "../../../src/frameworks/services/machine/instances/task-ids.ts";
 import type { ChangeResult, InstanceView, ServicesEvent, ServiceView } from "../../../src/frameworks/services/views.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
-import { TaskStatus_Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import { TaskStatus_Reason, TaskStatus_Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Harness } from "../kit/harness.ts";
 import { type AgentOptions, type SimulatedTask, START } from "../kit/scripted-agent.ts";
 import { definitions } from "./definitions.ts";
@@ -117,7 +117,8 @@ export class SimulatedCluster extends Harness<Uint8Array> {
   protected override stepMachine(): boolean {
     for (const event of this.connection.inbox.splice(0)) {
       const isFromMaster = event.type === "update" && event.status.source === TaskStatus_Source.SOURCE_MASTER;
-      if (isFromMaster && event.status.state === TaskState.TASK_ERROR) assert.fail(event.status.message);
+      const isFirstReport = isFromMaster && event.status.reason !== TaskStatus_Reason.REASON_RECONCILIATION;
+      if (isFirstReport && event.status.state === TaskState.TASK_ERROR) assert.fail(event.status.message);
       this.machine.handle(event, this.now);
     }
     const output = this.machine.take(this.now);

@@ -1,6 +1,11 @@
 /** The steps that prepare a run. Whatever they create is released with the run, whether or not it starts. */
+import type { Input } from "../../../core/agent/input.ts";
 import type { Fetcher } from "../../../core/interfaces/fetcher.ts";
 import type { TaskVolumes } from "../../../core/interfaces/task-volumes.ts";
+import { labelOf, REQUIRES_VOLUMES_LABEL } from "../../../core/model/labels.ts";
+import { MesarchError } from "../../../util/base/errors.ts";
+import { printable } from "../../../util/base/printable.ts";
+import { imageFactsOf } from "../image-facts.ts";
 import type { Provisioner } from "../provisioner.ts";
 import { imageOf } from "../run-container.ts";
 import type { Preparation, PreparationStep } from "./pipeline.ts";
@@ -8,6 +13,7 @@ import type { Preparation, PreparationStep } from "./pipeline.ts";
 export interface StepDependencies {
   readonly fetcher: Fetcher;
   readonly provisioner: Provisioner;
+  readonly deliver: (input: Input) => void;
   /** Applies the run's current disk limit to its sandbox. Absent if the host cannot enforce one. */
   readonly limitDisk?: ((runId: string) => Promise<void>) | undefined;
   /** Closes the run's private ports to outsiders. Returns undefined if there is nothing to wait for. */
@@ -16,7 +22,7 @@ export interface StepDependencies {
   readonly volumes?: Pick<TaskVolumes, "prepare"> | undefined;
 }
 
-export function preparationSteps({ fetcher, provisioner, limitDisk, protectPorts, volumes }: StepDependencies): readonly PreparationStep[] {
+export function preparationSteps({ fetcher, provisioner, deliver, limitDisk, protectPorts, volumes }: StepDependencies): readonly PreparationStep[] {
   const forContainers = (run: PreparationStep["run"]): PreparationStep => ({
     run: (preparation, signal) => (provisioner.isNeededFor(preparation.containerRequest) ? run(preparation, signal) : preparation),
     failure: (runId, reason) => ({ kind: "provisionFailed", runId, reason }),
@@ -26,12 +32,29 @@ export function preparationSteps({ fetcher, provisioner, limitDisk, protectPorts
     ...(protectPorts === undefined ? [] : [closePrivatePorts(protectPorts)]),
     fetchUris(fetcher),
     forContainers((preparation, signal) => provisioner.pullImages(preparation, signal)),
+    reportImage(deliver),
     forContainers((preparation) => provisioner.joinNetworks(preparation)),
     forContainers((preparation) => provisioner.joinGroupIpc(preparation)),
     forContainers((preparation) => provisioner.describeContainer(preparation)),
     forContainers((preparation) => provisioner.nameContainer(preparation)),
     ...(volumes === undefined ? [] : [provideVolumes(volumes)]),
   ];
+}
+
+/** A task that requires volumes is refused before its program can write anything that would be lost. */
+function reportImage(deliver: (input: Input) => void): PreparationStep {
+  return {
+    run: (preparation) => {
+      const { spec, containerRequest, provided } = preparation;
+      const { instance } = containerRequest;
+      if (instance === undefined || provided?.root === undefined) return preparation;
+      const facts = imageFactsOf(instance, provided.root.config);
+      deliver({ kind: "imageRead", runId: spec.runId, facts });
+      if (facts.volumes.length === 0 || labelOf(instance, REQUIRES_VOLUMES_LABEL) === undefined) return preparation;
+      throw new MesarchError("refused", `its image needs a volume at ${printable(facts.volumes.join(", "))}`);
+    },
+    failure: (runId, reason) => ({ kind: "startFailed", runId, reason: `Not started, because ${reason}`, isInvalid: true }),
+  };
 }
 
 /** Must follow the fetcher, which could otherwise write into a volume, and the description of the container, which determines the user. */

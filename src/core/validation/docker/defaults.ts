@@ -20,7 +20,7 @@ export const DEFAULTS: ParameterTable = {
   interactive: eitherWay,
   isolation: only(["default", ""]),
   "kernel-memory": only(["0"], "kernel memory counts toward the memory limit"),
-  // The HEALTHCHECK of an image never runs: Mesos has health checks of its own.
+  // The HEALTHCHECK of an image runs only if a label of the task asks for it.
   "no-healthcheck": eitherWay,
   pull: only(["missing"], "use force_pull_image"),
   quiet: eitherWay,

@@ -5,6 +5,7 @@ import type { SnapshotCache } from "../../common/waiting/snapshot.ts";
 import { type App, isStateful } from "../definitions/app.ts";
 import { differences } from "../definitions/difference.ts";
 import { resolveId, ROOT } from "../definitions/ids.ts";
+import { wantsImageVolumes, withImageVolumes } from "../definitions/image-volumes.ts";
 import type { Definitions } from "../definitions/read-definitions.ts";
 import { withoutSecrets } from "../definitions/redaction.ts";
 import type { ServiceNames } from "../dns/service-names.ts";
@@ -170,11 +171,12 @@ async function commandAs(
       planned.changes.flatMap(({ id }) => (named.has(id) ? [] : [id])),
     );
     for (const check of launchChecks) await takeTurn().then(check);
+    const withoutImageVolumes = await withoutRightToReserve(user, planned);
     const renewedOwner = await authorize(user, planned);
     const redacted = await unreadableServices(user, planned);
     await takeTurn();
     // The command fails if its effects are no longer those of the dry run.
-    const result = await run({ ...options, ...rights, authorized: planned, renewedOwner, deferLaunchCheck: () => {} });
+    const result = await run({ ...options, ...rights, authorized: planned, renewedOwner, withoutImageVolumes, deferLaunchCheck: () => {} });
     return { ...result, changes: result.changes.map((change) => (redacted.has(change.id) ? redactChange(change) : change)) };
   } catch (error) {
     throw await withoutHiddenNames(context.services.queries, user, error, written);
@@ -211,6 +213,20 @@ async function authorize(user: User, planned: ChangeResult): Promise<Owner | und
     if (after !== undefined && (isOwnAgain || !onlyStops(change))) owner = await authorizeLaunch(user, after);
   }
   return owner;
+}
+
+/** The framework adds a volume for an image's `VOLUME` at the first launch, so the caller's right to that is checked in advance. */
+async function withoutRightToReserve(user: User, { changes }: ChangeResult): Promise<Set<string>> {
+  const refused = new Set<string>();
+  for (const change of changes) {
+    const { id, after } = change;
+    if (after === undefined || onlyStops(change) || isStateful(after) || !wantsImageVolumes(after)) continue;
+    await authorizeLaunch(user, withImageVolumes(after, [])).catch((error: unknown) => {
+      if (!(error instanceof MesarchError) || error.code !== "refused") throw error;
+      refused.add(id);
+    });
+  }
+  return refused;
 }
 
 /** The default role of a service with volumes is not among the roles that a tenant has by default. */

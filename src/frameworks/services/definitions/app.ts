@@ -1,5 +1,6 @@
 /** The normalized definition of a service, which Marathon calls an app. It is plain JSON data with all defaults filled in. */
 import type { FileAccess } from "../../../core/model/docker-annotations.ts";
+import type { DockerCheckSettings } from "../../../core/model/docker-health.ts";
 import type { Priority } from "../../../sdk/index.ts";
 import type { Constraint } from "../../common/constraints.ts";
 import type { Artifact } from "../../common/task-parts.ts";
@@ -67,6 +68,10 @@ export interface App {
   readonly aliases?: readonly string[] | undefined;
   /** Leaves out `HOST`, `PORT…` and `MARATHON_…`. Many images give the first two another meaning. */
   readonly marathonVariables?: false | undefined;
+  /** The image's `HEALTHCHECK` runs, with these overrides. An own `COMMAND` check takes only the timing from it. */
+  readonly imageHealthCheck?: DockerCheckSettings | false | undefined;
+  /** A single instance gets a persistent volume for its image's `VOLUME`s; see image-volumes.ts. `false` declares their data disposable. */
+  readonly imageVolumes?: { readonly size?: number | undefined } | false | undefined;
   readonly releaseStep?: ReleaseStep | undefined;
   /** A rollout without progress for this long fails and stops. */
   readonly progressDeadlineSeconds?: number | undefined;

@@ -32,11 +32,15 @@ function isObject(value: unknown): value is object {
 
 const NO_SCHEDULER_FIELDS = maskWithout("restarts");
 
-/** Whether running instances must be replaced. Of a release step, only the command counts. */
+/**
+ * Whether running instances must be replaced. Of a release step, only the command counts. Release 0.3.0 translated Compose files without
+ * `imageHealthCheck`, so adding that field waits for the next restart.
+ */
 export function needsRestart(from: App, to: App): boolean {
   const [before, after] = [from, to].map(({ releaseStep, ...app }) => ({
     ...app,
     ...NO_SCHEDULER_FIELDS,
+    ...(from.imageHealthCheck === undefined && { imageHealthCheck: undefined }),
     releaseStep: releaseStep && { cmd: releaseStep.cmd, args: releaseStep.args },
   }));
   return !sameContent(before, after);

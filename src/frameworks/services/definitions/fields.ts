@@ -52,6 +52,8 @@ const FIELDS: Readonly<Record<keyof App, FieldTraits>> = {
   files: { restarts: true, inMarathon: false },
   aliases: { restarts: false, inMarathon: false },
   marathonVariables: { restarts: true, inMarathon: false },
+  imageHealthCheck: { restarts: true, inMarathon: false },
+  imageVolumes: { restarts: false, inMarathon: false },
   releaseStep: { restarts: true, inMarathon: false },
   progressDeadlineSeconds: { restarts: false, inMarathon: false },
   autoRollback: { restarts: false, inMarathon: false },

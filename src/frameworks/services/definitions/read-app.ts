@@ -11,6 +11,7 @@ import type { Artifact } from "../../common/task-parts.ts";
 import { readContainer } from "./read-container.ts";
 import { checkEveryHost, readHostUpgradeStrategy } from "./read-every-host.ts";
 import { readFiles } from "./read-files.ts";
+import { readImageUse } from "./read-image-use.ts";
 import { readNetworking } from "./read-networking.ts";
 import { checkStep, readRelease } from "./read-release.ts";
 import { readRoutes, type RoutesReader } from "./read-routes.ts";
@@ -68,6 +69,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     networks,
     ports,
     ...readChecks(fields, ports),
+    ...readImageUse(fields),
     ...readOwnDependencies(fields, parentOf(id)),
     upgradeStrategy: everyHost
       ? readHostUpgradeStrategy(fields.get("upgradeStrategy"))

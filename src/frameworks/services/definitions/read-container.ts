@@ -11,7 +11,7 @@ export interface ContainerNetworking {
   readonly portMappings?: Field | undefined;
 }
 
-const SIZE_MIB = { min: 1, max: 2 ** 40 } as const;
+export const SIZE_MIB = { min: 1, max: 2 ** 40 } as const;
 
 export function readContainer(field: Field | undefined, secrets: App["secrets"]): { container?: Container; networking: ContainerNetworking } {
   if (field === undefined) return { networking: {} };

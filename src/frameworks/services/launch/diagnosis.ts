@@ -2,6 +2,7 @@
 import { CHECK_FAILURE_LABEL, DIAGNOSE_LABEL, HEALTH_FAILURE_LABEL, labelOf, OTHER_PORTS_LABEL } from "../../../core/model/labels.ts";
 import type { TaskStatus } from "../../../sdk/index.ts";
 import { type App, type Labels, usesHostNetwork } from "../definitions/app.ts";
+import { usesImageCheck } from "./image.ts";
 
 /** The values of the agent's labels. Each is empty if there is no such problem. */
 export interface Diagnosis {
@@ -15,7 +16,7 @@ const MAX_LENGTH = 200;
 /** A service on the host's network gets a port by default, so without checks and routes it need not use that port. */
 export function diagnosisRequestOf(app: App): Labels {
   const uses = app.healthChecks.length + app.readinessChecks.length + (app.routes?.length ?? 0);
-  return uses > 0 || (!usesHostNetwork(app) && app.ports.length > 0) ? { [DIAGNOSE_LABEL]: "true" } : {};
+  return uses > 0 || usesImageCheck(app) || (!usesHostNetwork(app) && app.ports.length > 0) ? { [DIAGNOSE_LABEL]: "true" } : {};
 }
 
 /** Returns undefined if the status has none of the labels, as when the master generated it. */

@@ -15,6 +15,8 @@ export interface Launch {
   readonly searchDomain?: string | undefined;
   /** One for each of the service's ports; null if it has no host port. */
   readonly hostPorts: readonly (number | null)[];
+  /** The agent does not start the task if its image has a `VOLUME` at which nothing is mounted. */
+  readonly requiresVolumes?: boolean | undefined;
   /** Returns the value of a stored secret, or throws. */
   readonly readSecret: (source: string) => Uint8Array;
   /** Returns the value of a template's placeholder, or throws. */

@@ -10,6 +10,7 @@ import { checksOf } from "./checks.ts";
 import { containerOf, labelsOf } from "./container.ts";
 import { diagnosisRequestOf } from "./diagnosis.ts";
 import { environmentOf } from "./environment.ts";
+import { imageRequestOf, usesImageCheck } from "./image.ts";
 import type { Launch } from "./launch.ts";
 import { loopbackRequestOf } from "./loopback.ts";
 import { withTemplates } from "./templates.ts";
@@ -35,7 +36,8 @@ export function taskInfoOf(launch: Launch, shownName: string = instanceName(laun
       ...loopbackRequestOf(launch),
       ...(app.everyHost && { [STOPS_LAST_LABEL]: "true" }),
       ...diagnosisRequestOf(app),
-      ...(app.healthChecks.length > 0 && { [START_INTERVAL_LABEL]: "true" }),
+      ...imageRequestOf(launch),
+      ...((app.healthChecks.length > 0 || usesImageCheck(app)) && { [START_INTERVAL_LABEL]: "true" }),
     }),
     discovery: discoveryOf(launch),
   };

@@ -22,6 +22,7 @@ import type { HealthState } from "../../../core/model/workload-health.ts";
 import type { LaunchOrigin, Owner, Silence } from "../../../sdk/index.ts";
 import type { Certificate } from "../../routing/table.ts";
 import type { App, Group } from "../definitions/app.ts";
+import type { InstanceImage } from "../launch/image.ts";
 import type { Action, GrantView, HistoryEvent, RolloutFailure, StepView, StopReason } from "../views.ts";
 
 export const RECORD_FORMAT = 1;
@@ -91,6 +92,8 @@ export interface RolloutRules {
   readonly minReadyMs?: number | undefined;
   /** An old instance answered at its published address, so a new one counts only if it does too. */
   readonly needsPublishedAddress?: boolean | undefined;
+  /** Undeclared ports on which a new instance without checks must listen before it counts. If the list is empty, any port will do. */
+  readonly awaitedPorts?: readonly number[] | undefined;
   /** The rollout was cancelled without a rollback, so instances keep their versions. */
   readonly isHalted?: boolean | undefined;
 }
@@ -153,6 +156,9 @@ export interface InstanceRecord {
   readonly isReplaced?: boolean | undefined;
   /** Undefined unless its agent has reported where it answers. */
   readonly isLoopbackOnly?: boolean | undefined;
+  /** Undefined until its agent has reported them; see launch/image.ts. */
+  readonly image?: InstanceImage | undefined;
+  readonly openPorts?: readonly number[] | undefined;
 }
 
 export interface HistoryRecord extends Pick<ServiceRecord, "createdAt"> {

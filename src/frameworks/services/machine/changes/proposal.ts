@@ -11,9 +11,11 @@ import { isStopped } from "../rollout/rollout-view.ts";
 import { RouteAdmission, withServicePorts } from "../routing/admission.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
 import { Usage } from "../usage.ts";
+import { imageVolumeWarnings } from "../views/image-notices.ts";
 import { checkStorageChange, keptVolumeWarnings, volumesOf } from "../volumes/storage-changes.ts";
 import { groupBytes, storedBytes } from "./catalog.ts";
 import { dependenciesAfter, dependencyOrder, type Overlay } from "./dependency-order.ts";
+import { withInheritedMounts } from "./image-edits.ts";
 import { checkRoles } from "./owners.ts";
 import { readSecret } from "./secrets.ts";
 import { servicePortAssigner } from "./service-ports.ts";
@@ -73,7 +75,8 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     state,
     request.edits.flatMap(({ app }) => app ?? []),
   );
-  const edits = [...request.edits, ...bystanders(state, request)].map((edit) => {
+  const edits = [...request.edits, ...bystanders(state, request)].map((requested) => {
+    const edit = withInheritedMounts(state, requested, options);
     const service = state.services.get(edit.id);
     return { ...edit, app: edit.app && withServicePorts(assignPorts(edit.app, service && currentVersion(service).app)) };
   });
@@ -95,6 +98,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     warnings: [
       ...routes.warnings,
       ...missingDependencies(state, overlay),
+      ...imageVolumeWarnings(state, changes),
       ...keptVolumeWarnings(
         state,
         changes.filter(({ edit }) => edit.restores === undefined),

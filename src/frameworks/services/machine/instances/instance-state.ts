@@ -12,8 +12,8 @@ import { ReplacementQueue } from "./replacement-queue.ts";
 export interface Instance {
   record: InstanceRecord;
   readonly service: Service;
-  /** The definition that it runs. */
-  readonly app: App;
+  /** The definition that it runs, with the health check of its image once that is known. */
+  app: App;
   phase: InstanceView["phase"];
   status: Pick<TaskStatus, "state" | "message"> | undefined;
   addresses: readonly string[];

@@ -2,6 +2,7 @@
 import { TaskState } from "../../../../sdk/index.ts";
 import { isStateful } from "../../definitions/app.ts";
 import { healthChecksOf } from "../../launch/checks.ts";
+import { withImageCheck } from "../../launch/image.ts";
 import type { InstanceChange, StopReason } from "../../views.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { type InstanceRecord, keys } from "../records.ts";
@@ -24,7 +25,7 @@ export function addInstance(state: State, service: Service, record: InstanceReco
   const instance: Instance = {
     record,
     service,
-    app: service.versions.get(record.runVersion)!.app,
+    app: withImageCheck(service.versions.get(record.runVersion)!.app, record.image),
     phase: record.launch === undefined ? "waiting" : "unconfirmed",
     status: undefined,
     addresses: [],

@@ -25,6 +25,7 @@ import { needsGrowth } from "../volumes/reservation-plan.ts";
 import { awaitAgent } from "../volumes/volume-agents.ts";
 import { createOperations, reservedPorts, reservedScalar, volumeResources } from "../volumes/volume-resources.ts";
 import { saveVolume } from "../volumes/volumes.ts";
+import { awaitsImageVolumes } from "./images.ts";
 import type { Instance } from "./instance-state.ts";
 import { addInstance, emitInstance } from "./instances.ts";
 import { newTaskId } from "./task-ids.ts";
@@ -164,6 +165,7 @@ function place(state: State, instance: Instance, { offer, ports }: LaunchContext
     app,
     ...launchContextOf(state, service, location),
     hostPorts,
+    requiresVolumes: awaitsImageVolumes(instance),
     readPeer: (reference) => readPeer(state, instance, volume, reference),
   });
   if (volume !== undefined) saveVolume(state, service, volume);

@@ -18,6 +18,7 @@ import { recordFailedChecks, recordFailure, recordInstanceEvent, recordRestart }
 import { healthOf, stateName } from "../views/instance-view.ts";
 import { isCreated } from "../volumes/lifecycle.ts";
 import { confirmVolume, saveVolume } from "../volumes/volumes.ts";
+import { addImageVolumes, recordImage } from "./images.ts";
 import type { Instance } from "./instance-state.ts";
 import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
 import { applyOneOffChange } from "./one-offs.ts";
@@ -53,7 +54,7 @@ export function applyTaskChange(state: State, change: TaskChange): void {
   const hasLaunched = !MAY_NOT_HAVE_LAUNCHED.has(change.status?.state) && !wasNeverSent(state, instance, change.status);
   if (change.task.hasStarted || hasLaunched) confirmVolume(state, instance);
   if (change.type === "updated") update(state, instance, change.status);
-  else end(state, instance, change.status, change.error);
+  else if (!addImageVolumes(state, instance, change.status)) end(state, instance, change.status, change.error);
 }
 
 /**
@@ -84,6 +85,7 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   if (instance.published.isListed && addresses.length > 0 && addresses[0] !== instance.addresses[0]) backendsChanged(state, instance.service);
   if (addresses.length > 0) instance.addresses = addresses;
   followHostAddress(state, instance, labelOf(status, HOST_ADDRESS_LABEL));
+  recordImage(state, instance, status);
   const loopbackOnly = isLoopbackOnly(status) ?? instance.record.isLoopbackOnly;
   if (loopbackOnly !== instance.record.isLoopbackOnly) updateInstance(state, instance, { isLoopbackOnly: loopbackOnly });
   instance.diagnosis = diagnosisOf(status) ?? instance.diagnosis;

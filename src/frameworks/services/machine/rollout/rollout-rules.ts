@@ -1,5 +1,6 @@
 /** Fixes the rules of a rollout when it begins, and applies them to instances. */
 import { isStateful } from "../../definitions/app.ts";
+import { awaitedPortsOf, lacksAwaitedPort } from "./awaited-ports.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import type { RolloutRules, VersionRecord } from "../records.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
@@ -36,6 +37,7 @@ export function rulesFor(state: State, service: Service, { app, runVersion, inde
     fallbackIndexes: isRollback && left === proven ? [] : indexes.filter((index) => fallback.has(index)),
     minReadyMs: app.minReadySeconds === undefined ? defaultMs : app.minReadySeconds * 1_000,
     needsPublishedAddress: wasReachable && app.upgradeStrategy.minimumHealthCapacity > 0,
+    awaitedPorts: app.upgradeStrategy.minimumHealthCapacity > 0 ? (awaitedPortsOf(app, working) ?? earlier.awaitedPorts) : undefined,
   };
 }
 
@@ -66,6 +68,7 @@ export function availableAt(instance: Instance): number | undefined {
 
 /** Without a check of its port, an instance can be ready before it listens, and then listen only on loopback. */
 export function isYetToListen(instance: Instance): boolean {
+  if (lacksAwaitedPort(instance, rulesOf(instance).awaitedPorts)) return true;
   const hasPort = instance.app.ports.some(({ protocol }) => protocol !== "udp");
   return hasPort && instance.record.isLoopbackOnly === undefined && rulesOf(instance).needsPublishedAddress === true;
 }

@@ -2,6 +2,7 @@
 import { checkResultText } from "../../../../core/model/check-result.ts";
 import { type HealthCheck, usesHostNetwork } from "../../definitions/app.ts";
 import { healthChecksOf } from "../../launch/checks.ts";
+import { IMAGE_COMMAND } from "../../launch/image.ts";
 import type { CheckResult, Notice } from "../../views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 
@@ -10,6 +11,7 @@ type Check = Partial<Pick<HealthCheck, "path" | "command">>;
 /** Instances with other results than the first few are left to the list of instances. */
 const MAX_NOTICES = 3;
 const NEEDS_LOGIN = "Give the check a path that needs no login";
+const IMAGE_REMEDY = "It is the HEALTHCHECK of the image. If that does not suit this service, override or disable it";
 const HTTP_REMEDIES: ReadonlyMap<string, string> = new Map([
   ["400", "The program may reject the host name 127.0.0.1, which the check sends"],
   ["401", NEEDS_LOGIN],
@@ -44,7 +46,12 @@ function resultOf(
   if (check === undefined || (hasPassed === undefined && failure === "")) return undefined;
   if (failure === "") return { kind, isPassing: hasPassed === true, result: checkResultText(check, hasPassed === true ? "passed" : "failed") };
   const remedies = check.command === undefined ? HTTP_REMEDIES : COMMAND_REMEDIES;
-  return { kind, isPassing: false, result: checkResultText(check, failure), remedy: remedies.get(failure) };
+  return {
+    kind,
+    isPassing: false,
+    result: checkResultText(check, failure),
+    remedy: check.command === IMAGE_COMMAND ? IMAGE_REMEDY : remedies.get(failure),
+  };
 }
 
 function noticesBy(code: Notice["code"], running: readonly Instance[], textOf: (instance: Instance) => string): Notice[] {

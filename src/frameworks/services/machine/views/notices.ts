@@ -6,6 +6,7 @@ import { isHalted, isHeldForLoopback, isYetToListen, LISTEN_TIMEOUT_MS } from ".
 import { currentVersion, isDeploying, type Service } from "../state.ts";
 import { needsGrowth } from "../volumes/reservation-plan.ts";
 import { checkNotices } from "./check-results.ts";
+import { imageNotices } from "./image-notices.ts";
 
 const LOOPBACK = "answers only on loopback, not at the address that discovery publishes";
 
@@ -66,7 +67,7 @@ export function noticesOf(service: Service): Notice[] {
     ({ app, record }) => needsGrowth(service.volumes.get(record.index), app),
     `a volume has kept its old size, because it could not grow on its host. Make room on that disk, and run mesarch service restart ${id}`,
   );
-  return notices;
+  return [...notices, ...imageNotices(service, running)];
 }
 
 /** Without a check, an instance is ready whether or not it listens. */

@@ -1,6 +1,7 @@
 /** Checks and describes what a change of definitions does to persistent volumes. */
 import { MesarchError, type Owner, sameContent } from "../../../../sdk/index.ts";
 import { type App, persistentVolumes, roleOf } from "../../definitions/app.ts";
+import { addedVolumeOf, keptImagePaths } from "../../definitions/image-volumes.ts";
 import type { ServiceChange, VolumeView } from "../../views.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { persistenceId } from "./volume-resources.ts";
@@ -10,6 +11,12 @@ import type { VolumeHolder } from "./volume-state.ts";
 export function checkStorageChange(service: Service, after: App, isRollback: boolean): void {
   if (service.volumes.size === 0) return;
   const before = currentVersion(service).app;
+  if (addedVolumeOf(before) !== undefined && !sameContent(fixedPartOf(before), fixedPartOf(after))) {
+    const kept = `${after.id} keeps its image's volume ${keptImagePaths(before).join(", ")} in a persistent volume`;
+    throw new MesarchError("invalid", `${kept}, so it cannot change its role, get a separate volume, or give this one up`, {
+      remedy: `Copy out the data that you need, run mesarch service remove ${after.id}, and apply the change again.`,
+    });
+  }
   if (!sameContent(fixedPartOf(before), fixedPartOf(after))) {
     throw new MesarchError(
       "invalid",

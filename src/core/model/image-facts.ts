@@ -1,0 +1,35 @@
+/**
+ * What the image of a service's instance declares. Only the agent can always read an image: it has the credentials and the archives,
+ * and it knows which image a tag names on its host. It reports these facts as JSON in the status label `IMAGE_LABEL`.
+ */
+import type { CheckCommand, CheckTiming } from "./docker-health.ts";
+import { IMAGE_LABEL, type Labelled, labelOf } from "./labels.ts";
+
+export interface ImageFacts {
+  /** The paths of `VOLUME` and of anonymous volumes at which nothing is mounted, so that their data ends with the task. */
+  readonly volumes: readonly string[];
+  /** The TCP ports of `EXPOSE`. */
+  readonly ports: readonly number[];
+  /** The `HEALTHCHECK` with the task's overrides, if the task has `IMAGE_HEALTH_CHECK_LABEL`. The agent runs it. */
+  readonly healthCheck?: (CheckTiming & { readonly command: CheckCommand }) | undefined;
+}
+
+/** An image chooses these sizes, and every status of its task repeats the facts. */
+export const FACT_LIMITS = { entries: 16, pathLength: 200, commandLength: 4_096 } as const;
+
+/** Only for the status of a command task, which its agent has written. Returns undefined if it has no facts. */
+export function imageFactsIn(status: Labelled | undefined): ImageFacts | undefined {
+  const { volumes, ports, healthCheck } = jsonLabelOf(status, IMAGE_LABEL) ?? {};
+  return Array.isArray(volumes) && Array.isArray(ports) ? ({ volumes, ports, healthCheck } as ImageFacts) : undefined;
+}
+
+/** Returns undefined unless the label holds a JSON object. */
+export function jsonLabelOf(message: Labelled | undefined, key: string): Readonly<Record<string, unknown>> | undefined {
+  const text = labelOf(message, key);
+  if (text?.startsWith("{") !== true) return undefined;
+  try {
+    return JSON.parse(text) as Record<string, unknown>;
+  } catch {
+    return undefined;
+  }
+}

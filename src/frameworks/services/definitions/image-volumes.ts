@@ -1,0 +1,102 @@
+/**
+ * Adds the mounts that keep the data of an image's `VOLUME`s to a definition. They are ordinary mounts of a persistent volume, so every
+ * release of the agent and of the framework treats them like any other data.
+ *
+ * For `/var/lib/mysql`, the mount's source is `VOLUME/image/%2Fvar%2Flib%2Fmysql`. VOLUME is the service's first writable persistent
+ * volume, because the list of those cannot change. A service that has none gets one.
+ */
+import { parameterValues } from "../../../core/model/container-requests.ts";
+import { COPY_IMAGE_ANNOTATION } from "../../../core/model/docker-annotations.ts";
+import { MOUNT_PARAMETERS, parseMountParameter } from "../../../core/model/docker-mounts.ts";
+import { type App, type Image, isStep, type PersistentVolume, persistentVolumes, type Volume } from "./app.ts";
+
+const ADDED_VOLUME = "image-volumes";
+const DEFAULT_SIZE_MIB = 1_024;
+
+/** Whether the service asks for such mounts, and nothing in its definition rules out a persistent volume. */
+export function wantsImageVolumes(app: App): boolean {
+  const mayReserve = app.role !== "*" && app.acceptedResourceRoles?.includes("*") !== false;
+  return typeof app.imageVolumes === "object" && mayReserve && canHaveMounts(app);
+}
+
+/** The paths whose data is kept. */
+export function keptImagePaths({ container }: App): string[] {
+  return container?.volumes.filter(isKeptMount).map(({ containerPath }) => containerPath) ?? [];
+}
+
+/** The result is the same in whichever order paths were added. A path at which the service mounts something itself is left out. */
+export function withImageVolumes(app: App, paths: readonly string[], minimumSize: number = 0): App {
+  const container = app.container!;
+  const own = container.volumes.filter((volume) => !isKeptMount(volume));
+  const existing = persistentVolumes(app).find(({ mode }) => mode === "RW");
+  const name = existing?.containerPath ?? ADDED_VOLUME;
+  const size = Math.max(minimumSize, (app.imageVolumes || {}).size ?? existing?.persistent.size ?? DEFAULT_SIZE_MIB);
+  const added: PersistentVolume[] = name === ADDED_VOLUME ? [{ containerPath: name, mode: "RW", persistent: { type: "root", size } }] : [];
+  const kept = [...new Set([...keptImagePaths(app), ...paths]).difference(mountPointsOf(own, container.docker!))].sort();
+  const mounts = kept.map((path): Volume => ({ containerPath: path, hostPath: name + directoryOf(path), mode: "RW" }));
+  const annotations = new Set(kept.map(copyAnnotation));
+  const others = container.docker!.parameters.filter(({ value }) => !annotations.has(value));
+  const parameters = [...others, ...Array.from(annotations, (value) => ({ key: "annotation", value }))];
+  const volumes = [...own.filter(({ containerPath }) => containerPath !== ADDED_VOLUME), ...added, ...mounts];
+  return {
+    ...app,
+    container: { ...container, volumes, docker: { ...container.docker!, parameters } },
+    upgradeStrategy: { ...app.upgradeStrategy, maximumOverCapacity: 0 },
+    unreachableStrategy: "disabled",
+  };
+}
+
+/** The user's files do not have the mounts, so each new definition inherits them from the `current` one. */
+export function inheritImageVolumes(app: App, current: App): App {
+  const added = addedVolumeOf(current);
+  const paths = keptImagePaths(current);
+  if ((added === undefined && paths.length === 0) || app.imageVolumes === false || !canHaveMounts(app)) return app;
+  if (added === undefined) return withImageVolumes(app, paths);
+  const namedSize = persistentVolumes(app).reduce((sum, { persistent }) => sum + persistent.size, 0);
+  return withImageVolumes(storedInAddedVolume(app, paths), paths, Math.max(added.persistent.size, namedSize));
+}
+
+/**
+ * A service cannot get further persistent volumes, so those that are named later become directories of the added one. A mount at one of
+ * the kept `paths` continues with the data there. A volume without a mount is used through the sandbox, and cannot be moved.
+ */
+function storedInAddedVolume(app: App, paths: readonly string[]): App {
+  const { volumes } = app.container!;
+  const sourceOf = (volume: Volume): string | undefined => ("hostPath" in volume ? volume.hostPath.split("/", 1)[0] : undefined);
+  const mounted = new Set(volumes.map(sourceOf));
+  const movable = persistentVolumes(app).filter(({ containerPath, persistent }) => persistent.type === "root" && mounted.has(containerPath));
+  const names = new Set(movable.map(({ containerPath }) => containerPath).filter((name) => name !== ADDED_VOLUME));
+  const moved = volumes.flatMap((volume): Volume[] => {
+    if ("persistent" in volume) return names.has(volume.containerPath) ? [] : [volume];
+    if (!("hostPath" in volume) || !names.has(sourceOf(volume)!)) return [volume];
+    return paths.includes(volume.containerPath) ? [] : [{ ...volume, hostPath: `${ADDED_VOLUME}/named/${volume.hostPath}` }];
+  });
+  return { ...app, container: { ...app.container!, volumes: moved } };
+}
+
+/** The persistent volume that the service has only for its image's paths. */
+export function addedVolumeOf(app: App): PersistentVolume | undefined {
+  return app.imageVolumes === false ? undefined : persistentVolumes(app).find(({ containerPath }) => containerPath === ADDED_VOLUME);
+}
+
+function canHaveMounts(app: App): boolean {
+  return app.container?.docker !== undefined && app.everyHost !== true && !isStep(app);
+}
+
+function directoryOf(path: string): string {
+  return `/image/${encodeURIComponent(path.toWellFormed())}`;
+}
+
+function isKeptMount(volume: Volume): boolean {
+  return "hostPath" in volume && volume.hostPath === volume.hostPath.split("/", 1)[0] + directoryOf(volume.containerPath);
+}
+
+function copyAnnotation(path: string): string {
+  return `${COPY_IMAGE_ANNOTATION}=${path}`;
+}
+
+function mountPointsOf(own: readonly Volume[], { parameters }: Image): Set<string> {
+  const mounts = MOUNT_PARAMETERS.flatMap((name) => parameterValues(parameters, name).map((value) => parseMountParameter(name, value)));
+  const targets = mounts.flatMap((mount) => (mount.ok && mount.value.kind !== "anonymous" ? [mount.value.target] : []));
+  return new Set([...own.map(({ containerPath }) => containerPath), ...targets]);
+}

@@ -1,0 +1,73 @@
+/**
+ * Acts on what agents report about the images of instances.
+ *
+ * A service learns the `VOLUME`s of its image at its first launch. The agent refuses that launch, the version gets mounts for the paths,
+ * and the next launch reserves a volume. No instance of the version has run by then, so the version is changed in place.
+ */
+import { MesarchError, sameContent, type TaskStatus } from "../../../../sdk/index.ts";
+import type { App } from "../../definitions/app.ts";
+import { keptImagePaths, wantsImageVolumes, withImageVolumes } from "../../definitions/image-volumes.ts";
+import { limits } from "../../definitions/limits.ts";
+import { instanceImageOf, openPortsOf, withImageCheck } from "../../launch/image.ts";
+import { checkLaunchable } from "../../launch/launchable.ts";
+import { addVersion, storedBytes } from "../changes/catalog.ts";
+import { writeVersion } from "../changes/stored-versions.ts";
+import { type State, updateInstance } from "../state.ts";
+import { recordEvent } from "../views/history.ts";
+import type { Instance } from "./instance-state.ts";
+import { forgetInstance } from "./instances.ts";
+
+/** NAME_MAX of Linux. */
+const MAX_NAME_LENGTH = 255;
+
+/** The facts are stored, because masters of release 0.3.0 do not repeat them in a reconciliation. */
+export function recordImage(state: State, instance: Instance, status: TaskStatus): void {
+  const { record } = instance;
+  const image = record.image ?? instanceImageOf(status);
+  const openPorts = openPortsOf(status) ?? record.openPorts;
+  if (image === record.image && sameContent(openPorts, record.openPorts)) return;
+  updateInstance(state, instance, { image, openPorts });
+  instance.app = withImageCheck(instance.app, image);
+}
+
+/** Whether the instance is the only one of a version that may still get mounts. */
+export function awaitsImageVolumes(instance: Instance): boolean {
+  const { app, service, record } = instance;
+  if (!wantsImageVolumes(app) || service.record.indexes.length !== 1 || service.record.proven.includes(record.runVersion)) return false;
+  return service.instances.values().every((other) => other === instance || other.record.runVersion !== record.runVersion);
+}
+
+/** Call this for an instance that has ended. Returns whether it was refused for its image's volumes, and is launched again. */
+export function addImageVolumes(state: State, instance: Instance, status: TaskStatus | undefined): boolean {
+  const { app, service, record } = instance;
+  const paths = (status && instanceImageOf(status)?.volumes) ?? [];
+  if (paths.length === 0 || record.startedAt !== undefined || record.stopReason !== undefined || !awaitsImageVolumes(instance)) return false;
+  const isKept = canKeep(app, paths);
+  // Instances use the definition of the run version, which is the oldest. With that one last, a takeover in between only repeats this.
+  for (const version of [...service.versions.values()].reverse().filter(({ runVersion }) => runVersion === record.runVersion)) {
+    const changed = { ...version, app: isKept ? withImageVolumes(version.app, paths) : { ...version.app, imageVolumes: undefined } };
+    addVersion(state, service, changed, storedBytes(changed.app));
+    writeVersion(state, service, changed, false);
+  }
+  const outcome = isKept ? "is kept in a persistent volume" : "cannot be kept";
+  recordEvent(state, service, { kind: "rollout", message: `the data in the image's volume ${paths.join(", ")} ${outcome}` });
+  instance.status = { state: status!.state, message: status!.message };
+  forgetInstance(state, instance);
+  return true;
+}
+
+/** If the mounts would not change or could not work, the service runs without them, and a notice warns of that. */
+function canKeep(app: App, paths: readonly string[]): boolean {
+  const changed = withImageVolumes(app, paths);
+  const { volumes, docker } = changed.container!;
+  const fits = volumes.length <= limits.volumes && docker!.parameters.length <= limits.entries && storedBytes(changed) <= limits.definitionBytes;
+  if (!fits || keptImagePaths(changed).length === keptImagePaths(app).length) return false;
+  if (paths.some((path) => encodeURIComponent(path).length > MAX_NAME_LENGTH)) return false;
+  try {
+    checkLaunchable(changed, () => new Uint8Array(), app);
+    return true;
+  } catch (error) {
+    if (error instanceof MesarchError) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,46 @@
+/** Explains what happens to the data in the `VOLUME`s of a service's image. */
+import { FACT_LIMITS } from "../../../../core/model/image-facts.ts";
+import { addedVolumeOf, keptImagePaths, wantsImageVolumes } from "../../definitions/image-volumes.ts";
+import type { Notice, ServiceChange } from "../../views.ts";
+import type { Instance } from "../instances/instance-state.ts";
+import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
+
+const MAX_WARNINGS = 50;
+const MOUNT_IT = "Mount a named or persistent volume there, or set imageVolumes to false if the data is disposable";
+
+export function imageNotices(service: Service, running: readonly Instance[]): Notice[] {
+  const { app } = currentVersion(service);
+  const notices: Notice[] = [];
+  const losing = app.imageVolumes === false ? [] : running.filter(({ record }) => (record.image?.volumes.length ?? 0) > 0);
+  if (losing.length > 0) {
+    const isKeptLater = wantsImageVolumes(app) && service.record.indexes.length === 1;
+    const remedy = isKeptLater ? "Copy it out before the next update or restart, after which it is kept" : MOUNT_IT;
+    const message = `the data in the image's volume ${pathsOf(losing)} is deleted when the instance is replaced. ${remedy}`;
+    notices.push({ code: "image_volume", message, indexes: [...new Set(losing.map(({ record }) => record.index))] });
+  }
+  const added = isDeploying(service) ? addedVolumeOf(app) : undefined;
+  const paths = added === undefined ? [] : keptImagePaths(app);
+  if (paths.length > 0) {
+    const message = `the image's volume ${paths.join(", ")} is kept in a persistent volume of ${added!.persistent.size} MiB, which ties the service to its host (imageVolumes)`;
+    notices.push({ code: "image_volume_kept", message, indexes: service.record.indexes });
+  }
+  return notices;
+}
+
+/** Warns of the data that a change deletes, also in a dry run. */
+export function imageVolumeWarnings(state: State, changes: readonly ServiceChange[]): string[] {
+  const warnings = changes.flatMap(({ id, action, after }) => {
+    if (action !== "restart" || after!.imageVolumes === false) return [];
+    const started = [...state.services.get(id)!.instances.values()].filter(({ record }) => record.startedAt !== undefined);
+    const paths = pathsOf(started);
+    if (paths !== "") return [`this update of ${id} deletes the data in its image's volume ${paths}`];
+    const isUnknown = after!.imageVolumes !== undefined && started.some(({ record }) => record.image === undefined);
+    return isUnknown ? [`if the image of ${id} has a VOLUME, this update may delete its data. Upgrade the agents, which then report it`] : [];
+  });
+  return warnings.slice(0, MAX_WARNINGS);
+}
+
+/** The instances of a service have the same paths, except during an update or if a tag has moved. */
+function pathsOf(instances: readonly Instance[]): string {
+  return [...new Set(instances.flatMap(({ record }) => record.image?.volumes ?? []))].slice(0, FACT_LIMITS.entries).join(", ");
+}

@@ -1,0 +1,219 @@
+import test from "ava";
+import { imageFactsOf } from "../../../src/agent/runs/image-facts.ts";
+import { IMAGE_LABEL, labelOf, OPEN_PORTS_LABEL, REQUIRES_VOLUMES_LABEL } from "../../../src/core/model/labels.ts";
+import { restart, rollback } from "../../../src/frameworks/services/machine/commands.ts";
+import { TaskState, TaskStatus_Reason } from "../../../src/sdk/index.ts";
+import { SimulatedCluster, type SimulatedTask } from "./driver.ts";
+
+const COMPOSE = { imageHealthCheck: true, imageVolumes: true };
+
+/** Its agents report the facts of `image`, unless that is undefined, as agents of 0.3.0 do. */
+class ImageCluster extends SimulatedCluster {
+  image?: object;
+
+  constructor(image?: object) {
+    super();
+    this.image = image;
+  }
+
+  deploy(fields: object, options: object = {}) {
+    const result = this.apply(
+      { container: { docker: { image: "db" } }, networks: [{ mode: "container", name: "n" }], minReadySeconds: 0, ...fields },
+      options,
+    );
+    this.run(15_000);
+    return result;
+  }
+
+  override skip(ms: number): void {
+    super.skip(ms);
+    for (const task of this.live) {
+      if (this.image === undefined || task.status.state !== TaskState.TASK_STAGING) continue;
+      const facts = imageFactsOf(task.info, this.image);
+      const isRefused = facts.volumes.length > 0 && labelOf(task.info, REQUIRES_VOLUMES_LABEL) !== undefined;
+      const labels = { labels: [{ key: IMAGE_LABEL, value: JSON.stringify(facts) }] };
+      this.report(task, { state: isRefused ? TaskState.TASK_ERROR : TaskState.TASK_RUNNING, labels });
+    }
+  }
+
+  /** Where the only task's data at this path is stored, or undefined if it ends with the task. */
+  storageOf(path: string): string | undefined {
+    const [{ info, agent }] = this.liveTasks();
+    const source = info.container.volumes.find(({ containerPath }) => containerPath === path)?.hostPath;
+    const disk = info.resources.find(({ disk }) => disk?.volume?.containerPath === source?.split("/")[0] && disk?.persistence)?.disk;
+    return disk && `${agent.id}:${disk.persistence.id}:${source}`;
+  }
+
+  notice(code: string): string | undefined {
+    return this.service().notices.find((notice) => notice.code === code)?.message;
+  }
+
+  listen(task: SimulatedTask, ports: string): void {
+    this.report(task, { labels: { labels: [{ key: OPEN_PORTS_LABEL, value: ports }] } });
+    this.run(5_000);
+  }
+}
+
+test("a single instance keeps its image's volumes through updates, takeovers and rollbacks", (t) => {
+  const cluster = new ImageCluster({ volumes: ["/data"] });
+  cluster.deploy(COMPOSE);
+  const storage = cluster.storageOf("/data");
+  t.truthy(storage);
+  t.like(cluster.service(), { status: "running", lastFailure: undefined });
+  t.like(cluster.deploy(COMPOSE).changes, [{ action: "none" }]);
+  cluster.takeOver();
+  const launches = cluster.tasks.size;
+  t.deepEqual(cluster.deploy({ ...COMPOSE, env: { A: "1" } }).warnings, []);
+  t.is(cluster.tasks.size, launches + 1, "the update needs no refused launch");
+  t.is(cluster.storageOf("/data"), storage);
+
+  cluster.image = { volumes: ["/data", "/logs"] };
+  cluster.deploy({ imageVolumes: { size: 2_000 } });
+  const logs = cluster.storageOf("/logs");
+  t.truthy(logs);
+  t.like(cluster.service().app.container.volumes[0], { persistent: { size: 2_000 } });
+  cluster.command((state) => rollback(state, "/web", undefined, {}));
+  cluster.run(15_000);
+  t.like(cluster.liveTasks(), [{ env: { A: "1" } }]);
+  t.deepEqual([cluster.storageOf("/data"), cluster.storageOf("/logs")], [storage, logs]);
+});
+
+test("a takeover at any point of the first launch ends with the volume", (t) => {
+  for (let effects = 0; effects < 25; effects++) {
+    const cluster = new ImageCluster({ volumes: ["/data"] });
+    cluster.apply({ container: { docker: { image: "db" } }, ...COMPOSE });
+    cluster.crashAfter(effects);
+    cluster.run(120_000);
+    t.is(cluster.liveTasks().length, 1, `after ${effects}`);
+    t.truthy(cluster.storageOf("/data"), `after ${effects}`);
+  }
+});
+
+test("a service that has a persistent volume keeps the image's other volumes inside it", (t) => {
+  const cluster = new ImageCluster({ volumes: ["/data", "/config"] });
+  const volumes = [
+    { containerPath: "own", persistent: { size: 100 } },
+    { containerPath: "/data", hostPath: "own/data" },
+  ];
+  cluster.deploy({ ...COMPOSE, container: { docker: { image: "db" }, volumes } });
+  t.is(cluster.storageOf("/config"), cluster.storageOf("/data").replace(/data$/, "image/%2Fconfig"));
+});
+
+test("applying what 0.3.0 deployed restarts nothing and warns, and the next restart keeps the data", (t) => {
+  const cluster = new ImageCluster({ volumes: ["/data"] });
+  cluster.deploy({});
+  const tasks = cluster.liveTasks();
+  t.like(cluster.deploy({ ...COMPOSE, imageHealthCheck: { retries: 9 } }).changes, [{ action: "update" }]);
+  t.true(cluster.liveTasks()[0] === tasks[0]);
+  t.regex(cluster.notice("image_volume"), /\/data is deleted.*Copy it out/);
+  t.regex(cluster.command((state) => restart(state, "/web", { dryRun: true })).warnings.join(), /deletes the data in its image's volume \/data/);
+  cluster.command((state) => restart(state, "/web", {}));
+  cluster.run(15_000);
+  const storage = cluster.storageOf("/data");
+  t.truthy(storage);
+  t.is(cluster.notice("image_volume"), undefined);
+  cluster.command((state) => rollback(state, "/web", tasks[0].env["MARATHON_APP_VERSION"], {}));
+  cluster.run(15_000);
+  t.is(cluster.storageOf("/data"), storage, "a rollback to the version without the mount keeps it");
+});
+
+test("a service that cannot keep the data runs, with a warning unless the data is disposable", (t) => {
+  const cases = [
+    [{ ...COMPOSE, instances: 2 }],
+    [{ ...COMPOSE, role: "*" }],
+    [COMPOSE, { withoutImageVolumes: new Set(["/web"]) }],
+    [COMPOSE, {}, `/data${"/a".repeat(90)}`],
+    [{}],
+  ];
+  for (const [fields, options, path = "/data"] of cases) {
+    const cluster = new ImageCluster({ volumes: [path] });
+    cluster.deploy(fields, options);
+    cluster.takeOver();
+    cluster.run(0);
+    t.is(cluster.service().status, "running");
+    t.regex(cluster.notice("image_volume"), /\/data.* is deleted.*Mount a named/);
+  }
+  const cluster = new ImageCluster({ volumes: ["/data"] });
+  cluster.deploy({ imageVolumes: false });
+  t.deepEqual([cluster.storageOf("/data"), cluster.service().notices], [undefined, []]);
+});
+
+test("an update warns if an older agent has not reported the image", (t) => {
+  const cluster = new ImageCluster();
+  cluster.deploy(COMPOSE);
+  t.regex(cluster.deploy({ ...COMPOSE, env: { A: "1" } }).warnings.join(), /may delete its data. Upgrade the agents/);
+});
+
+test("volumes that are named later are stored with the image's, and one at the same path gets its data", (t) => {
+  const cluster = new ImageCluster({ volumes: ["/data"] });
+  cluster.deploy(COMPOSE);
+  const storage = cluster.storageOf("/data");
+  const volumes = ["data", "logs"].flatMap((name) => [
+    { containerPath: name, persistent: { size: 1_000 } },
+    { containerPath: `/${name}`, hostPath: `${name}/data` },
+  ]);
+  const named = { ...COMPOSE, container: { docker: { image: "db" }, volumes } };
+  cluster.deploy(named);
+  t.is(cluster.storageOf("/data"), storage);
+  t.is(cluster.storageOf("/logs"), storage.replace("image/%2Fdata", "named/logs/data"));
+  t.like(cluster.service().app.container.volumes[1], { persistent: { size: 2_000 } });
+  t.like(cluster.deploy(named).changes, [{ action: "none" }]);
+});
+
+test("a change that would leave the kept data behind is refused", (t) => {
+  const cluster = new ImageCluster({ volumes: ["/data"] });
+  cluster.deploy(COMPOSE);
+  const volumes = [{ containerPath: "in-sandbox", persistent: { size: 100 } }];
+  for (const fields of [{ imageVolumes: false }, { ...COMPOSE, role: "other" }, { ...COMPOSE, container: { docker: { image: "db" }, volumes } }])
+    t.throws(() => cluster.deploy(fields), { code: "invalid", message: /keeps its image's volume \/data/ });
+});
+
+test("the image's health check decides when an instance is ready, and when it is replaced", (t) => {
+  const cluster = new ImageCluster({ healthCheck: { command: { value: "check" }, retries: 5 } });
+  cluster.deploy({ imageHealthCheck: { retries: 2 } });
+  const [task] = cluster.liveTasks();
+  const report = (healthy: boolean) => {
+    cluster.report(task, { healthy, reason: TaskStatus_Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED });
+    cluster.run(5_000);
+  };
+  cluster.takeOver();
+  cluster.run(5_000);
+  t.is(cluster.service().counts.ready, 0);
+  report(true);
+  t.like(cluster.service().counts, { ready: 1, healthy: 1 });
+  report(false);
+  t.is(task.killedAt, undefined);
+  report(false);
+  t.not(task.killedAt, undefined);
+});
+
+test("an update waits until the new instance listens on the ports that no definition declares", (t) => {
+  const cases = [
+    { old: "8000,9100,40000", early: "9100", ready: "9100,8000" },
+    { image: { ports: [50_051] }, old: "9100,50051", early: "9100", ready: "50051" },
+    { fields: { routes: [{ host: "a.test", port: 81 }] }, old: "80", early: "80", ready: "81" },
+  ];
+  for (const { image = {}, fields = {}, old, early, ready } of cases) {
+    const cluster = new ImageCluster(image);
+    cluster.deploy({});
+    const [first] = cluster.liveTasks();
+    cluster.listen(first, old);
+    cluster.deploy({ ...fields, env: { A: "1" } }, { isAdmin: true });
+    const [, second] = cluster.liveTasks();
+    cluster.listen(second, early);
+    cluster.takeOver();
+    cluster.run(30_000);
+    t.is(first.killedAt, undefined);
+    t.truthy(cluster.notice("not_listening"));
+    cluster.listen(second, ready);
+    cluster.run(5_000);
+    t.not(first.killedAt, undefined);
+  }
+});
+
+test("the update of a worker waits for no port, although its image exposes one", (t) => {
+  const cluster = new ImageCluster({ ports: [8_000] });
+  cluster.deploy({});
+  cluster.deploy({ env: { A: "1" } });
+  t.like(cluster.liveTasks(), [{ env: { A: "1" } }]);
+});
