@@ -42,3 +42,4 @@ test("a maintenance window within the lead time", agree, { windowInMs: 2 * MINUT
 test("a new volume on the root disk", agree, { fields: volume("root") }, true);
 test("a new volume on a disk that the agent lacks", agree, { fields: volume("mount") }, false);
 test("everyHost in a remote region", agree, { attributes: REMOTE, fields: { everyHost: true } }, false);
+test("everyHost during a maintenance window", agree, { windowInMs: 0, fields: { everyHost: true } }, true);

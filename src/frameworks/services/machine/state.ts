@@ -1,11 +1,12 @@
 /** The state of the services machine, and the output that its handlers collect. Each folder defines its own part. */
 import type { HealthState } from "../../../core/model/workload-health.ts";
-import { Deadlines, type PipelineChange, type Placement, TaskTracker } from "../../../sdk/index.ts";
+import { Deadlines, type PipelineChange, TaskTracker } from "../../../sdk/index.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import type { Failure, HistoryEvent, ServicesEvent } from "../views.ts";
 import { Roster } from "./every-host/roster.ts";
 import { Counter, IdTree } from "./indexes.ts";
 import { type Instance, InstanceState } from "./instances/instance-state.ts";
+import type { PlacementTerms } from "./placement/placement.ts";
 import { PlacementState } from "./placement/placement-state.ts";
 import { type GroupRecord, type InstanceRecord, keys, type ServiceRecord, type VersionRecord } from "./records.ts";
 import { RolloutState } from "./rollout/rollout-state.ts";
@@ -23,7 +24,7 @@ export interface Service extends VolumeHolder {
   /** By `backoffKey`. A takeover resets them. */
   readonly backoffs: Map<string, Backoff>;
   /** By run version. The tracker compares an offer once with all tasks that share a placement function. */
-  readonly placements: Map<string, Placement>;
+  readonly placements: Map<string, PlacementTerms>;
   /** By run version and field: how many instances each value has. Entries are dropped when they are out of date. */
   readonly spreads: Map<string, Map<string, Counter<string>>>;
   /** By index: when its instance was stopped for failing checks, as long as no replacement has been ready. */

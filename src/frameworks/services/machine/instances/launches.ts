@@ -1,6 +1,5 @@
 /** Describes a new instance to the task tracker, and builds its task when an offer fits. */
 import {
-  type TaskClaim,
   forOwner,
   type LaunchContext,
   type LaunchPlan,
@@ -14,7 +13,7 @@ import { scalarsOf } from "../../../common/task-parts.ts";
 import { type App, isStateful, persistentVolumes, roleOf } from "../../definitions/app.ts";
 import { assignHostPorts, wantedHostPorts } from "../../launch/launch.ts";
 import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
-import { claimOf, countLocation, locationOf, pinnedPlacementOf, placementOf } from "../placement/placement.ts";
+import { countLocation, locationOf, placementOf, sharedPlacementOf } from "../placement/placement.ts";
 import { volumeRules } from "../placement/rules.ts";
 import { spreadOf } from "../placement/spread.ts";
 import type { VolumeRecord } from "../records.ts";
@@ -58,17 +57,15 @@ export function requestOffer(state: State, instance: Instance, reservesOnly: boo
     : volume
       ? onVolume(state, instance, volume)
       : withNewVolume(state, instance, reservesOnly);
-  // An instance on a volume has its resources reserved.
-  const claim = volume && isStateful(app) ? undefined : (): TaskClaim | undefined => claimOf(state, service, app, record.runVersion);
-  requestTask(state, service, record.taskId, app, { claim, ...requirements });
+  requestTask(state, service, record.taskId, app, requirements);
 }
 
 function stateless(state: State, instance: Instance): Requirements {
   const { app, service, record } = instance;
   return {
     ...(instance.pinnedTo === undefined
-      ? { placement: placementOf(state, service, record.runVersion), spread: spreadOf(instance) }
-      : { placement: pinnedPlacementOf(state, service, app), agentId: instance.pinnedTo, claim: () => claimOf(state, service, app) }),
+      ? { ...sharedPlacementOf(state, service, record.runVersion), spread: spreadOf(instance) }
+      : { ...placementOf(state, service, { app, isPinned: true }), agentId: instance.pinnedTo }),
     build: (context) => {
       const task = place(state, instance, context);
       countLocation(service, record.runVersion, instance.record.launch!);
@@ -109,7 +106,7 @@ function withNewVolume(state: State, instance: Instance, reservesOnly: boolean):
     return { operations: createOperations(volume, app), task: { ...task, resources } };
   };
   const resources = [...scalars, ...onRootDisk].map((resource) => ({ ...resource, role: "*" }));
-  return { resources, placement: placementOf(state, service, record.runVersion), spread: spreadOf(instance), build };
+  return { resources, ...sharedPlacementOf(state, service, record.runVersion), spread: spreadOf(instance), build };
 }
 
 function portsByKey(app: App, taken: readonly number[]): Record<string, number> {

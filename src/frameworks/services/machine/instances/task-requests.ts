@@ -13,7 +13,7 @@ import { type App, roleOf } from "../../definitions/app.ts";
 import { assignHostPorts, type Launch, wantedHostPorts } from "../../launch/launch.ts";
 import { searchDomainOf } from "../../launch/tenant.ts";
 import { readSecret } from "../changes/secrets.ts";
-import { claimOf, locationOf, stepPlacementOf } from "../placement/placement.ts";
+import { locationOf, placementOf } from "../placement/placement.ts";
 import { needRole } from "../placement/roles.ts";
 import type { Location } from "../records.ts";
 import type { Service, State } from "../state.ts";
@@ -53,8 +53,7 @@ export function requestTask(state: State, service: Service, taskId: string, app:
 
 export function requestSingleTask(state: State, service: Service, { taskId, app, version, build }: SingleTask): void {
   requestTask(state, service, taskId, app, {
-    placement: stepPlacementOf(state, service, app),
-    claim: () => claimOf(state, service, app),
+    ...placementOf(state, service, { app }),
     build: (context) => {
       const location = locationOf(app, context.offer);
       const launch: Launch = {

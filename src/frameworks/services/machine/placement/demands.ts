@@ -115,7 +115,7 @@ function demandOf(state: State, subject: Subject, volume?: VolumeRecord): Demand
   const chosen = new Set<string | undefined>();
   return {
     ...needsOf(app, undefined),
-    ...forTrial(rulesOf(state, { app, principal, siblings })),
+    ...forTrial(rulesOf(state, { app, principal, siblings, isPinned: app.everyHost === true })),
     onlyFrom: onlyRoleOf(app),
     onPlaced: (offer) => {
       chosen.add(offer.agentId?.value);

@@ -1,38 +1,29 @@
 /** Gives the placement rules to the task tracker, and counts where the instances of a service are. */
-import { type Offer, type Placement, type TaskClaim, zoneOf } from "../../../../sdk/index.ts";
+import { type DesiredTask, type Offer, zoneOf } from "../../../../sdk/index.ts";
 import { fieldOf, isHostField } from "../../../common/constraints.ts";
-import { forClaim, forOffers, type PlacementRule } from "../../../common/placement/rule.ts";
+import type { Siblings } from "../../../common/placement/constraint-rule.ts";
+import { forClaim, forOffers } from "../../../common/placement/rule.ts";
 import { type App, isStateful } from "../../definitions/app.ts";
 import { Counter } from "../indexes.ts";
 import type { Location } from "../records.ts";
 import type { Service, State } from "../state.ts";
-import { rulesOf } from "./rules.ts";
+import { rulesOf, type Task } from "./rules.ts";
 
-/** The tracker plans all tasks together that share the function, so each run version has only one. */
-export function placementOf(state: State, service: Service, runVersion: string): Placement {
-  const placement = service.placements.get(runVersion) ?? forOffers(rulesFor(state, service, service.versions.get(runVersion)!.app, runVersion));
-  service.placements.set(runVersion, placement);
-  return placement;
+export type PlacementTerms = Pick<DesiredTask, "placement" | "claim">;
+
+export function placementOf(state: State, service: Service, task: Omit<Task, "principal">): PlacementTerms {
+  const { principal } = service.record.owner;
+  const rules = rulesOf(state, { ...task, principal });
+  return { placement: forOffers(rules), claim: () => forClaim(rules, principal) };
 }
 
-export function stepPlacementOf(state: State, service: Service, app: App): Placement {
-  return forOffers(rulesFor(state, service, app));
-}
-
-/** The constraints are checked again, because the agent may have been selected for another version. */
-export function pinnedPlacementOf(state: State, service: Service, app: App): Placement {
-  return forOffers(rulesOf(state, { app, principal: service.record.owner.principal, isPinned: true }));
-}
-
-export function claimOf(state: State, service: Service, app: App, runVersion?: string): TaskClaim | undefined {
-  return forClaim(rulesFor(state, service, app, runVersion), service.record.owner.principal);
-}
-
-/** A release step has no `runVersion`, and no siblings. */
-function rulesFor(state: State, service: Service, app: App, runVersion?: string): PlacementRule[] {
-  const siblings =
-    runVersion === undefined ? undefined : { spreads: () => spreadsOf(service, runVersion, app), wanted: () => service.record.indexes.length };
-  return rulesOf(state, { app, principal: service.record.owner.principal, siblings });
+/** For the instances that could run on any agent. The tracker plans all tasks together that share these terms. */
+export function sharedPlacementOf(state: State, service: Service, runVersion: string): PlacementTerms {
+  const { app } = service.versions.get(runVersion)!;
+  const siblings: Siblings = { spreads: () => spreadsOf(service, runVersion, app), wanted: () => service.record.indexes.length };
+  const terms = service.placements.get(runVersion) ?? placementOf(state, service, { app, siblings });
+  service.placements.set(runVersion, terms);
+  return terms;
 }
 
 export function millisecondsOf(time: { readonly nanoseconds?: bigint | undefined } | undefined): number | undefined {

@@ -8,7 +8,7 @@ import type { Service, State } from "../state.ts";
 import { chooseDisks } from "../volumes/disks.ts";
 import { isNeededOn } from "./drain-capacity.ts";
 
-interface Task {
+export interface Task {
   readonly app: App;
   readonly principal: string;
   /** Without them, the task meets the constraints as if the service had no instances. */
