@@ -43,3 +43,10 @@ test("a new volume on the root disk", agree, { fields: volume("root") }, true);
 test("a new volume on a disk that the agent lacks", agree, { fields: volume("mount") }, false);
 test("everyHost in a remote region", agree, { attributes: REMOTE, fields: { everyHost: true } }, false);
 test("everyHost during a maintenance window", agree, { windowInMs: 0, fields: { everyHost: true } }, true);
+
+test("after scaling, the explanation divides the new number of instances among the groups", async (t) => {
+  const { cluster, deploy, view } = start([{ ...SMALL, attributes: { rack: "a" } }]);
+  for (const instances of [2, 6]) deploy({ mem: 400, instances, constraints: [["rack", "GROUP_BY", "2"]] }, { force: true });
+  t.is(cluster.liveTasks().length, 2);
+  t.like((await view()).waiting, [{ causes: [{ code: "in_use" }] }]);
+});

@@ -31,6 +31,8 @@ interface Subject {
   readonly service: Service | undefined;
   /** Undefined for a version that does not exist yet. */
   readonly runVersion: string | undefined;
+  /** How many instances the service should have. Default: as many as `app` names. */
+  readonly wanted?: number;
 }
 
 /** Tries to place the waiting instances with these indexes. Returns undefined if they no longer wait. */
@@ -44,7 +46,7 @@ export function* tryWaiting(state: State, trial: Trial, id: string, indexes: rea
   // The reason of a pinned instance already names its host.
   if (pinnedTo !== undefined) return { outcome: "unknown", overlaps: false };
   const volume = service.volumes.get(record.index);
-  const demand = demandOf(state, { app, principal: service.record.owner.principal, service, runVersion: record.runVersion }, volume);
+  const demand = demandOf(state, subjectOf(service, app, record.runVersion), volume);
   const overlaps = instances.some((each) => each.isReady && each.record.runVersion !== record.runVersion);
   return { outcome: yield* trial.place(demand, waiting.length), volumeHost: volume?.host, overlaps };
 }
@@ -80,6 +82,10 @@ export function* tryChange(state: State, trial: Trial, change: ServiceChange, ca
   return typeof overlap === "string" ? undefined : { outcome: overlap, overlaps: true };
 }
 
+function subjectOf(service: Service, app: App, runVersion: string): Subject {
+  return { app, principal: service.record.owner.principal, service, runVersion, wanted: service.record.indexes.length };
+}
+
 /** Whether the rollout may stop no old instance before a new one is ready. */
 function mustOverlap(app: App, old: readonly Instance[]): boolean {
   const { minReady } = capacityOf(app.instances, app.upgradeStrategy, isStateful(app));
@@ -108,10 +114,10 @@ function needsOf(app: App, volume: VolumeRecord | undefined): Needs {
 }
 
 function demandOf(state: State, subject: Subject, volume?: VolumeRecord): Demand {
-  const { app, principal, service, runVersion } = subject;
+  const { app, principal, service, runVersion, wanted = app.instances } = subject;
   if (volume !== undefined) return { ...needsOf(app, volume), agentId: volume.agentId, ...forTrial(volumeRules(state, service!, volume)) };
   const spreads = countSpreads(service, runVersion, app);
-  const siblings = { spreads: () => spreads, wanted: () => app.instances };
+  const siblings = { spreads: () => spreads, wanted: () => wanted };
   const chosen = new Set<string | undefined>();
   return {
     ...needsOf(app, undefined),
