@@ -35,7 +35,7 @@ test.serial("a drain names the services that have no room elsewhere, and asks on
   const [{ agentId }] = await apply(t, "stateless/movable", {});
   await apply(t, "stateless/everywhere", SPREAD);
   const declined = await drainOnTerminal("\n", agentId);
-  t.regex(declined.err, /everywhere would have 1 of 2 ready, and needs 2[^]*\[y\/N\]/);
+  t.regex(declined.err, /everywhere would have 1 of 2 ready, and needs 2.*hostname:UNIQUE allows no further instance[^]*\[y\/N\]/);
   t.notRegex(declined.err, /movable/);
   t.regex((await drainOnTerminal("n\n", agentId, "--deadline=0s")).err, /movable would have 0 of 1/);
   t.deepEqual([declined.code, (await progress(agentId)).drain], [4, undefined]);

@@ -1,10 +1,8 @@
 /** Finds the services that would fall below their minimum capacity without some agents. */
 import type { DrainImpact, DrainReport } from "../../frameworks/services/drain-views.ts";
-import type { DetailedImpact } from "../../frameworks/services/machine/placement/drain-impact.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Client } from "../client.ts";
 import { frameworkApi } from "../framework-api.ts";
-import { Room } from "./room.ts";
 
 /** A framework that does not respond must not hold up an urgent drain for long. */
 const TIMEOUT_MS = 5_000;
@@ -14,17 +12,15 @@ export interface ServiceImpact extends DrainReport {
   readonly failure?: string;
 }
 
-/** @param hasTime whether services have time to start replacements. Those that have room for them are then left out. */
+/** @param hasTime whether services have time to start replacements. Those that are known to have room for them are then left out. */
 export async function serviceImpact(client: Client, agentIds: readonly string[], hasTime: boolean): Promise<ServiceImpact> {
   try {
     if (agentIds.length === 0 || !(await hasServicesFramework(client))) return { services: [] };
     const api = frameworkApi({ ...client, config: { ...client.config, timeout: Math.min(client.config.timeout, TIMEOUT_MS) } }, "services");
     const query = agentIds.map((id) => `agent=${encodeURIComponent(id)}`).join("&");
     const { body } = await api.call({ path: `/mesarch/v1/drain-impact?${query}` });
-    const { services } = body as DrainReport<DetailedImpact>;
-    if (services.every(({ replacement }) => replacement === undefined) || !hasTime) return { services };
-    const room = new Room((await client.operator.agents()).filter(({ id }) => !agentIds.includes(id)));
-    return { services: services.filter(({ replacement, minimum, remaining }) => !replacement || !room.place(replacement, minimum - remaining)) };
+    const { services } = body as DrainReport;
+    return { services: hasTime ? services.filter(({ hasRoom }) => hasRoom !== true) : services };
   } catch (error) {
     return { services: [], failure: (error as Error).message };
   }

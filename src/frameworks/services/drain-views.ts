@@ -12,10 +12,12 @@ export interface DrainImpact {
   readonly minimum: number;
   /** Its ready instances on other agents that are not being drained. */
   readonly remaining: number;
+  /** With `replacements`: whether other agents can take them. Undefined if that is unknown, and in the responses of 0.3.0. */
+  readonly hasRoom?: boolean;
   /** All of this as a sentence. */
   readonly message: string;
 }
 
-export interface DrainReport<Impact extends DrainImpact = DrainImpact> {
-  readonly services: readonly Impact[];
+export interface DrainReport {
+  readonly services: readonly DrainImpact[];
 }

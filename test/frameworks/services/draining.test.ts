@@ -130,7 +130,7 @@ for (const [what, fields, cause] of [
 
 test("without room for replacements, safe drains stop only the spare instances, at the deadline", (t) => {
   const cluster = running({ ...SPREAD, upgradeStrategy: { minimumHealthCapacity: 0.5 } });
-  t.like(impactOf(cluster, "agent0", "agent1"), { cause: "replacements", replacement: { constraints: [{ spread: [["agent2", 1]] }] } });
+  t.like(impactOf(cluster, "agent0", "agent1"), { cause: "replacements", minimum: 2, remaining: 1 });
   for (const agent of [0, 1]) announce(cluster, agent, "safe");
   t.deepEqual([hostsAfter(cluster, 1).length, hostsAfter(cluster, 5).length], [3, 2]);
 });

@@ -33,6 +33,8 @@ interface Subject {
   readonly runVersion: string | undefined;
   /** How many instances the service should have. Default: as many as `app` names. */
   readonly wanted?: number;
+  /** The instances on these agents do not count for constraints. */
+  readonly drained?: ReadonlySet<string>;
 }
 
 /** Tries to place the waiting instances with these indexes. Returns undefined if they no longer wait. */
@@ -82,6 +84,24 @@ export function* tryChange(state: State, trial: Trial, change: ServiceChange, ca
   return typeof overlap === "string" ? undefined : { outcome: overlap, overlaps: true };
 }
 
+/** Places `needed` replacements for the instances on the drained agents. Those that are already starting have their room. */
+export function* tryReplacements(state: State, trial: Trial, id: string, drained: ReadonlySet<string>, needed: number): Steps<Outcome> {
+  const service = state.services.get(id);
+  if (service === undefined) return "unknown";
+  const live = [...service.instances.values()].filter(({ record }) => record.launch !== undefined && record.stopReason === undefined);
+  const { leaving = [], staying = [] } = Object.groupBy(live, ({ record }) => (drained.has(record.launch!.agentId) ? "leaving" : "staying"));
+  const moving = new Set(leaving.map(({ record }) => record.index));
+  const count = needed - staying.filter(({ record, isReady }) => !isReady && moving.has(record.index)).length;
+  if (count <= 0) return "fits";
+  const { app, runVersion } = currentVersion(service);
+  const demand = demandOf(state, { ...subjectOf(service, app, runVersion), drained });
+  // The first replacement needs quota beside the old instances. The others can use the quota of instances that have moved.
+  const first = yield* trial.place(demand, 1);
+  if (first !== "fits") return first;
+  yield* release(trial, leaving.slice(0, count));
+  return count === 1 ? "fits" : yield* trial.place(demand, count - 1);
+}
+
 function subjectOf(service: Service, app: App, runVersion: string): Subject {
   return { app, principal: service.record.owner.principal, service, runVersion, wanted: service.record.indexes.length };
 }
@@ -116,7 +136,7 @@ function needsOf(app: App, volume: VolumeRecord | undefined): Needs {
 function demandOf(state: State, subject: Subject, volume?: VolumeRecord): Demand {
   const { app, principal, service, runVersion, wanted = app.instances } = subject;
   if (volume !== undefined) return { ...needsOf(app, volume), agentId: volume.agentId, ...forTrial(volumeRules(state, service!, volume)) };
-  const spreads = countSpreads(service, runVersion, app);
+  const spreads = countSpreads(service, runVersion, app, subject.drained);
   const siblings = { spreads: () => spreads, wanted: () => wanted };
   const chosen = new Set<string | undefined>();
   return {

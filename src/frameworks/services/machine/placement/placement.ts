@@ -69,14 +69,19 @@ function spreadsOf(service: Service, runVersion: string, app: App): Map<string, 
 }
 
 /** As in Marathon, other versions do not count: a rolling update could otherwise never place an instance beside the one that it replaces. */
-export function countSpreads(service: Service | undefined, runVersion: string | undefined, app: App): Map<string, Counter<string>> {
+export function countSpreads(
+  service: Service | undefined,
+  runVersion: string | undefined,
+  app: App,
+  drained?: ReadonlySet<string>,
+): Map<string, Counter<string>> {
   const spreads = new Map(app.constraints.map(({ field }) => [field, new Counter<string>()]));
   if (service === undefined || spreads.size === 0) return spreads;
   if (isStateful(app)) for (const volume of service.volumes.values()) addLocation(spreads, volume);
   else {
     for (const { record, isLost } of service.instances.values()) {
-      if (record.launch !== undefined && record.runVersion === runVersion && !isLost && record.isDisplaced !== true)
-        addLocation(spreads, record.launch);
+      if (record.launch === undefined || record.runVersion !== runVersion || isLost || record.isDisplaced === true) continue;
+      if (drained?.has(record.launch.agentId) !== true) addLocation(spreads, record.launch);
     }
   }
   return spreads;

@@ -6,6 +6,7 @@ import type { Steps } from "../../../common/steps.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import type { Outcome, Shortfall, Trial } from "../../../common/waiting/trial.ts";
 import type { App } from "../../definitions/app.ts";
+import type { DrainImpact } from "../../drain-views.ts";
 import { withHealth } from "../../health.ts";
 import type {
   AcmeView,
@@ -26,8 +27,8 @@ import { jobAccess } from "../changes/job-access.ts";
 import { describeHostWait, hostNotices } from "../every-host/notices.ts";
 import { appearsUnreachable, isListed } from "../instances/listing.ts";
 import { unstableIndexes } from "../instances/stability.ts";
-import { type Finding, tryChange, tryStep, tryWaiting } from "../placement/demands.ts";
-import { type DetailedImpact, drainImpact, servicesOn } from "../placement/drain-impact.ts";
+import { type Finding, tryChange, tryReplacements, tryStep, tryWaiting } from "../placement/demands.ts";
+import { drainImpact, servicesOn } from "../placement/drain-impact.ts";
 import { availabilityRule } from "../placement/rules.ts";
 import { keys, type RemovalRecord } from "../records.ts";
 import { blockerOf, dependenciesOf, deploymentView } from "../rollout/deployments.ts";
@@ -185,7 +186,7 @@ export class Queries {
     return servicesOn(this.#state, agentId);
   }
 
-  drainImpact(id: string, agentIds: ReadonlySet<string>): DetailedImpact | undefined {
+  drainImpact(id: string, agentIds: ReadonlySet<string>): DrainImpact | undefined {
     return drainImpact(this.#state, id, agentIds);
   }
 
@@ -203,6 +204,10 @@ export class Queries {
 
   tryWaiting(trial: Trial, id: string, indexes: readonly number[]): Steps<Finding | undefined> {
     return tryWaiting(this.#state, trial, id, indexes);
+  }
+
+  tryReplacements(trial: Trial, id: string, drained: ReadonlySet<string>, count: number): Steps<Outcome> {
+    return tryReplacements(this.#state, trial, id, drained, count);
   }
 
   tryStep(trial: Trial, app: App, principal: string): Steps<Outcome> {
