@@ -52,6 +52,7 @@ class Consumption {
   readonly #role: string;
   readonly #agents = new Map<string, AgentRow>();
   readonly #tasks = new Map<string, TaskRow>();
+  readonly #launches = new Set<string>();
   readonly #operations = new Set<string>();
 
   constructor(role: string) {
@@ -75,7 +76,10 @@ class Consumption {
       } else if (row.table === "task") {
         const { task } = row;
         const isCounted = task !== undefined && !isEnd(task.latest) && this.#covers(task.role ?? "*");
-        if (isCounted && !this.#tasks.has(row.id)) (task.state === "TASK_STAGING" ? byFrameworks : byOthers).push(task.unreserved ?? {});
+        // A row that returns is adopted, not launched.
+        const isLaunch = task?.state === "TASK_STAGING" && !this.#launches.has(row.id);
+        this.#launches.add(row.id);
+        if (isCounted && !this.#tasks.has(row.id)) (isLaunch ? byFrameworks : byOthers).push(task.unreserved ?? {});
         if (isCounted) this.#tasks.set(row.id, task);
         else this.#tasks.delete(row.id);
       } else if (row.table === "operation" && row.operation !== undefined && !this.#operations.has(row.id)) {

@@ -88,6 +88,15 @@ export const agentBugs: readonly PlantedBug[] = [
     plan: "restored-row",
   },
   {
+    name: "an adopted task is named after its launch",
+    file: "src/core/master/agents/settlement/adopt.ts",
+    find: "    info: held.info,\n    agentId: agent.agentId,",
+    replace: "    info: { ...held.info!, taskId: { value: held.launchId } },\n    agentId: agent.agentId,",
+    breaks: ["I66"],
+    seeds: 40,
+    plan: "restored-row",
+  },
+  {
     name: "9.2 the report of an unreachable agent is taken for a repetition of its row",
     file: "src/core/master/agents/registration.ts",
     find: '    row.standing?.$case === "in" &&\n',

@@ -19,7 +19,8 @@ export class DecisionRecorder {
       const { taskId: task, serviceId, stopReason, isReplaced = false } = JSON.parse(utf8.decode(value)) as InstanceRecord;
       if (isReplaced) this.#replaced.add(task);
       if (this.#replaced.has(task)) framework.observe("instanceReplaced", { task, isReplaced });
-      if (stopReason === undefined || this.#stopping.has(task)) continue;
+      // A task that only reserves is never an instance.
+      if (stopReason === undefined || stopReason === "reserving" || this.#stopping.has(task)) continue;
       this.#stopping.add(task);
       const listed = queries.readyInstances(serviceId)?.map(({ taskId }) => taskId) ?? [];
       framework.observe("instanceStopping", { task, term: `${term.generation}-${term.number}`, listed });

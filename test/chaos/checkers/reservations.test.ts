@@ -119,6 +119,14 @@ test("I42: within a batch, a launch must stay within the limit at its own positi
   rejected(t, batch([launch], { isOrderRecorded: false }), "I42", /above its limit of 500/);
 });
 
+test("I42: a staging task that is adopted after a restore is no launch", (t) => {
+  const limited = (): Story => calm().commit({ table: "quota", id: "all", limits: { db: { cpus: 1_000 } } });
+  const stage = (story: Story, task: string): Story => story.row(task, { role: "db", unreserved: SMALL });
+  const restored = (): Story => stage(stage(limited().launch("t1"), "t1").restored(limited().revision).failsOver("m2", "2-5").launch("t2"), "t2");
+  accepted(t, stage(restored(), "t1"), "I42");
+  rejected(t, stage(restored().launch("t3"), "t3"), "I42", /consumes 2000 cpus/);
+});
+
 test("I46: a drain kills at its deadline, and finishes", (t) => {
   const evicted = draining(calm().running("t1")).row("t1", { killed: true, evicted: true }).signal("t1").exits("t1", 143).ended("t1", "TASK_KILLED");
   accepted(t, evicted.commit(agentRow({ drain: "drained", active: false })), "I46");
