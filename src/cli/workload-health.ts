@@ -54,12 +54,22 @@ export async function withOutput({ operator }: Client, workloads: Workloads): Pr
   return { ...workloads, output: new Map(taskIds.map((taskId, index) => [taskId, outputLines(excerpts[index]!)])) };
 }
 
+export const RESTORE_REMEDY = "Apply the definitions again. To give up the rest, run mesarch service accept-restore.";
+
+export function leftByRestore({ services }: Workloads): string | undefined {
+  return services === undefined || "error" in services ? undefined : services.leftByRestore;
+}
+
 export function needsAttention({ services, jobs }: Workloads): boolean {
+  if (leftByRestore({ services }) !== undefined) return true;
   return [services, jobs].some((reading) => reading !== undefined && ("error" in reading || unhealthyCount(reading) > 0));
 }
 
 export function workloadLines({ services, jobs, output }: Workloads, colors: Colors): Line[] {
+  const left = leftByRestore({ services });
+  const restore: Line[] = left === undefined ? [] : [["Restore", colors.yellow(`${printable(left)}. ${RESTORE_REMEDY}`)]];
   return [
+    ...restore,
     ...linesOf("Services", services, colors, "`mesarch service status ID`", output),
     ...linesOf("Jobs", jobs, colors, "`mesarch cron history NAME`", output),
   ];

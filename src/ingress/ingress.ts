@@ -1,6 +1,8 @@
 /** Keeps one HAProxy running with the latest routing table. */
 import { join } from "node:path";
-import type { IngressStatus, RoutingTable } from "../frameworks/routing/table.ts";
+import type { ReceivedTable } from "../frameworks/routing/feed-copy.ts";
+import { type ServedTable, summaryOf, tableToServe } from "../frameworks/routing/kept-routes.ts";
+import type { IngressStatus, KeptSummary, RoutingTable } from "../frameworks/routing/table.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { Semaphore } from "../util/async/semaphore.ts";
 import { memoized } from "../util/base/memoized.ts";
@@ -41,6 +43,7 @@ const UPDATE_CHECK_MS = 10_000;
 
 const routedPorts = (table: RoutingTable): number[] => poolsOf(table).flatMap(({ tcpPorts }) => tcpPorts);
 const withoutInvalid = memoized((table: RoutingTable) => validTable(table, () => {}));
+const keptIn = memoized(({ kept }: ServedTable) => ({ kept: summaryOf(kept) }));
 const serverNames = memoized(({ backends }: Plan) => new Set(backends.values().flatMap(({ servers }) => servers.keys())));
 
 export class Ingress {
@@ -51,7 +54,7 @@ export class Ingress {
   readonly #updates: ProgramUpdates;
   readonly #traffic = new Traffic();
   readonly #mutex = new Semaphore(1);
-  #table: RoutingTable | undefined;
+  #table: ServedTable | undefined;
   #savedTable: RoutingTable | undefined;
   /** Undefined if the worker's state is unknown. The next change then reloads. */
   #worker: Worker | undefined;
@@ -81,6 +84,7 @@ export class Ingress {
     const ingress = new Ingress(options);
     ingress.#table = await loadTable(directory).catch((error: unknown) => void log.warn("the saved routing table is ignored", { error }));
     ingress.#savedTable = ingress.#table;
+    ingress.#logKept(undefined);
     ingress.#isAdopted = (await ingress.#inspect())?.worker !== undefined;
     if (ingress.#isAdopted) {
       ingress.#workerReadiness = await ingress.#haproxy.control.readiness();
@@ -124,14 +128,23 @@ export class Ingress {
   status(): IngressStatus {
     const { advertiseHost: host, httpPort, httpsPort } = this.#options;
     const ifOpen = (port: number): number | undefined => (this.#ports.has(port) ? port : undefined);
-    return { host, httpPort: ifOpen(httpPort), httpsPort: ifOpen(httpsPort), failedPorts: this.#failedPorts, draining: this.#draining };
+    return {
+      host,
+      httpPort: ifOpen(httpPort),
+      httpsPort: ifOpen(httpsPort),
+      failedPorts: this.#failedPorts,
+      draining: this.#draining,
+      ...(this.#table?.kept && keptIn(this.#table)),
+    };
   }
 
-  apply(table: RoutingTable): Promise<void> {
+  apply(table: ReceivedTable): Promise<void> {
     return this.#exclusively(async () => {
       // Readiness is part of the configuration file.
       if (this.#table === undefined) this.#worker = undefined;
-      this.#table = table;
+      const before = this.status().kept;
+      this.#table = tableToServe(this.#table, table);
+      this.#logKept(before);
       await this.#reconcile();
     });
   }
@@ -159,6 +172,18 @@ export class Ingress {
   async traffic(): Promise<Traffic["services"]> {
     await this.#exclusively(() => this.#recordTraffic());
     return this.#traffic.services;
+  }
+
+  #logKept(before: KeptSummary | undefined): void {
+    const { log } = this.#options;
+    const { kept } = this.status();
+    if (kept !== undefined && before === undefined) {
+      log.warn(
+        "the services framework has lost routes or certificates, which stay in effect; apply them again, or run mesarch service accept-restore",
+        { ...kept },
+      );
+    }
+    if (kept === undefined && before !== undefined) log.info("the ingress no longer keeps routes or certificates from before the restore");
   }
 
   async #exclusively(work: () => Promise<void>): Promise<void> {

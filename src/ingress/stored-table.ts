@@ -1,23 +1,29 @@
 /** The last routing table on disk, from which HAProxy starts while the framework is unavailable. Each line is one entry. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { ServedTable } from "../frameworks/routing/kept-routes.ts";
 import type { RoutingTable } from "../frameworks/routing/table.ts";
 import { systemClock } from "../util/async/clock.ts";
 import { inTurns } from "../util/async/in-turns.ts";
 import { replaceFile } from "../util/files/replace-file.ts";
 
 export const TABLE_FILE = "table.jsonl";
-const KINDS = ["services", "certificates"] as const;
 const TURN_MS = 5;
 
 export function emptyTable(): RoutingTable {
   return { services: new Map(), certificates: new Map(), challenges: new Map() };
 }
 
-export async function saveTable(directory: string, table: RoutingTable): Promise<void> {
+/** Releases up to 0.3.0 read only the first two kinds, which include what is kept. */
+function sectionsOf({ services, certificates, lineage, kept }: ServedTable): Record<string, ReadonlyMap<string, unknown> | undefined> {
+  const restore = new Map(Object.entries({ lineage, isTracked: kept?.isTracked }));
+  return { services, certificates, restore, keptServices: kept?.services, keptCertificates: kept?.certificates };
+}
+
+export async function saveTable(directory: string, table: ServedTable): Promise<void> {
   const lines: Buffer[] = [];
-  for (const kind of KINDS) {
-    await inTurns<[string, unknown]>(systemClock, TURN_MS, table[kind], ([key, value]) => {
+  for (const [kind, entries] of Object.entries(sectionsOf(table))) {
+    await inTurns<[string, unknown]>(systemClock, TURN_MS, entries ?? [], ([key, value]) => {
       lines.push(Buffer.from(`${JSON.stringify({ kind, key, value })}\n`));
     });
   }
@@ -25,17 +31,21 @@ export async function saveTable(directory: string, table: RoutingTable): Promise
 }
 
 /** Returns undefined if no table was saved. */
-export async function loadTable(directory: string): Promise<RoutingTable | undefined> {
+export async function loadTable(directory: string): Promise<ServedTable | undefined> {
   const path = join(directory, TABLE_FILE);
   const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => (error.code === "ENOENT" ? undefined : Promise.reject(error)));
   if (text === undefined) return undefined;
-  const table = emptyTable();
+  const sections = new Map<string, Map<string, unknown>>();
   await inTurns(systemClock, TURN_MS, text.split("\n").filter(Boolean), (line) => {
-    const { kind, key, value } = JSON.parse(line) as { kind: (typeof KINDS)[number]; key: string; value: unknown };
-    if (KINDS.includes(kind)) (table[kind] as Map<string, unknown>).set(key, value);
+    const { kind, key, value } = JSON.parse(line) as { kind: string; key: string; value: unknown };
+    sections.set(kind, (sections.get(kind) ?? new Map<string, unknown>()).set(key, value));
   }).catch(() => {
     // The parser's message could quote a private key.
     throw new Error(`${path} is damaged`);
   });
-  return table;
+  const section = <T>(kind: string): Map<string, T> => (sections.get(kind) ?? new Map()) as Map<string, T>;
+  const { lineage, isTracked } = Object.fromEntries(section("restore")) as { lineage?: string; isTracked?: boolean };
+  const kept: ServedTable["kept"] =
+    isTracked === undefined ? undefined : { isTracked, services: section("keptServices"), certificates: section("keptCertificates") };
+  return { services: section("services"), certificates: section("certificates"), challenges: new Map(), lineage, kept };
 }

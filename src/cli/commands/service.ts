@@ -18,6 +18,7 @@ import { frameworkApi } from "../framework-api.ts";
 import { readInput } from "../input-file.ts";
 import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
+import { defineAcceptRestore } from "../services/accept-restore.ts";
 import type { PreparedFiles } from "../services/apply-files.ts";
 import { noteWaits, failureOutput } from "../services/causes.ts";
 import { chooseInstance } from "../services/choose-instance.ts";
@@ -167,6 +168,7 @@ export const define: Define = (command, io) => {
   );
   defineVolumeCommands(command, io);
   defineRouteCommands(command, io);
+  defineAcceptRestore(command, io);
 
   defineSecrets(command.command("secret").description("store values that only your own services and jobs can use"), io);
   defineServe(command.command("serve").description("run an instance of the services framework; further instances wait as standbys"), io);

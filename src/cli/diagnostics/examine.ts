@@ -7,12 +7,13 @@ import { list, type Values } from "../config/declare.ts";
 import type { MasterConfig } from "../config/master-options.ts";
 import { etcdAccess } from "../daemons/etcd-access.ts";
 import { hostPaths } from "../host/layout.ts";
+import { leftByRestore, readWorkloads, RESTORE_REMEDY } from "../workload-health.ts";
 import { examineAccess } from "./access-checks.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import { type ClusterFacts, readClusterFacts } from "./cluster-facts.ts";
 import { readDaemonFlags } from "./daemon-flags.ts";
 import { checkEtcdMembers } from "./etcd-checks.ts";
-import { failure, type Finding, skipped } from "./finding.ts";
+import { failure, type Finding, skipped, warning } from "./finding.ts";
 import { checkConnectionTracking, checkFirewall } from "./firewall-checks.ts";
 import { checkHost } from "./host-checks.ts";
 import { readHostFacts } from "./host-facts.ts";
@@ -52,13 +53,21 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   const isolation = checkTenantIsolation(await readDaemonFlags(client.operator, facts, daemons));
   const network = await examineNetwork(client.operator, facts);
   const access = await examineAccess(client.operator, facts);
+  const left = facts && leftByRestore(await readWorkloads(client));
+  const restore = left === undefined ? [] : [warning("restore", left, RESTORE_REMEDY)];
   const firewall = [...(await checkFirewall(daemons.agent, hostPaths("/"))), ...(await checkConnectionTracking())];
   const now = Date.now();
   return {
     sections: {
       host: [...daemons.findings, ...checkHost(host, now), ...firewall, ...(await checkServiceNames(daemons.agent))],
       etcd,
-      cluster: [...(cluster instanceof Error ? [clusterFailure(cluster)] : checkCluster(cluster, now)), ...network, ...access, ...isolation],
+      cluster: [
+        ...(cluster instanceof Error ? [clusterFailure(cluster)] : checkCluster(cluster, now)),
+        ...network,
+        ...access,
+        ...isolation,
+        ...restore,
+      ],
     },
     daemons,
     cluster: facts,

@@ -20,6 +20,7 @@ export type Check =
   | "etcd-security"
   | "etcd-upgrade"
   | "backups"
+  | "restore"
   | "cluster"
   | "masters"
   | "agents"

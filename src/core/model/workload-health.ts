@@ -24,6 +24,8 @@ export interface HealthReport {
   readonly counts: Readonly<Partial<Record<HealthState, number>>>;
   /** The most urgent unhealthy workloads. With `all=true`, every workload. */
   readonly workloads: readonly WorkloadHealth[];
+  /** Set while routes or instances from before a restore of etcd wait for an admin's decision. */
+  readonly leftByRestore?: string | undefined;
 }
 
 /** A lower rank is more urgent. */

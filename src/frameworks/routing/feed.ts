@@ -11,6 +11,8 @@ export const FEED_PATH = "/mesarch/v1/routing-table";
 export const POLL_MS = 5_000;
 /** For each list of a status, so that a request fits into a URL. A full `draining` list means that any backend may be draining. */
 export const MAX_REPORTED = 200;
+/** The id of a feed begins with the lineage of the framework's store, which changes when the store loses writes. */
+export const LINEAGE_LENGTH = 8;
 
 export interface FeedPosition {
   readonly feed: string;
@@ -31,7 +33,11 @@ export interface FeedRequest extends IngressStatus {
 export type FeedEntry =
   | { readonly kind: "services"; readonly key: string; readonly value?: RoutedService | undefined }
   | { readonly kind: "certificates"; readonly key: string; readonly value?: Certificate | undefined }
-  | { readonly kind: "challenges"; readonly key: string; readonly value?: string | undefined };
+  | { readonly kind: "challenges"; readonly key: string; readonly value?: string | undefined }
+  /** By service id: the backend ids of the instances from before a restore that still serve, whether or not the service has routes. */
+  | { readonly kind: "survivors"; readonly key: string; readonly value?: readonly string[] | undefined }
+  /** An admin has accepted that the store of this lineage lacks earlier routes. */
+  | { readonly kind: "acceptedLineages"; readonly key: string; readonly value?: true | undefined };
 
 export interface FeedPage {
   /** The reader starts again from an empty table. */

@@ -3,8 +3,9 @@ import { randomUUID } from "node:crypto";
 import { type ApiClient, sameContent } from "../../sdk/index.ts";
 import { delay } from "../../util/async/abort.ts";
 import { CLIENT_HEADER } from "../common/service-access.ts";
-import { FEED_PATH, type FeedEntry, type FeedPage, type FeedPosition, type FeedRequest, MAX_REPORTED } from "./feed.ts";
-import type { IngressStatus, RoutingTable } from "./table.ts";
+import { FeedCopy, type ReceivedTable } from "./feed-copy.ts";
+import { FEED_PATH, type FeedPage, type FeedPosition, type FeedRequest, MAX_REPORTED } from "./feed.ts";
+import type { IngressStatus } from "./table.ts";
 
 export interface FollowerOptions {
   /** A client for the framework `services`. Its timeout must exceed `POLL_MS`, as the default does. */
@@ -13,7 +14,7 @@ export interface FollowerOptions {
    * Puts a complete table into effect. Calls never overlap, and are repeated after a rejection. The table is a copy, in which
    * unchanged entries are the same objects as before. When it resolves, `status` must list the backends that it began to drain.
    */
-  readonly apply: (table: RoutingTable) => Promise<void>;
+  readonly apply: (table: ReceivedTable) => Promise<void>;
   /** Called several times a second. A change is reported immediately. */
   readonly status: () => IngressStatus;
   /** Called when a request or `apply` has failed. The follower tries again. */
@@ -22,8 +23,6 @@ export interface FollowerOptions {
   readonly onCurrent?: (() => void) | undefined;
   readonly signal: AbortSignal;
 }
-
-type Entries = Record<FeedEntry["kind"], Map<string, unknown>>;
 
 const RETRY_MS = 500;
 /** Changes within this time are fetched together. */
@@ -34,7 +33,7 @@ const STATUS_CHECK_MS = 250;
 export async function followRoutingTable(options: FollowerOptions): Promise<void> {
   const { signal } = options;
   const id = randomUUID();
-  let entries = copyOf(undefined);
+  const copy = new FeedCopy();
   let received: FeedPosition | undefined;
   let applied: FeedPosition | undefined;
   while (!signal.aborted) {
@@ -42,11 +41,10 @@ export async function followRoutingTable(options: FollowerOptions): Promise<void
     try {
       const page = await poll(options, { id, received, applied });
       if (page === undefined) continue;
-      if (page.startsSnapshot) entries = copyOf(undefined);
-      for (const entry of page.entries) update(entries, entry);
+      copy.add(page);
       received = page.position;
       if (!page.isComplete) continue;
-      if (!sameContent(applied, received)) await options.apply(copyOf(entries) as RoutingTable);
+      if (!sameContent(applied, received)) await options.apply(copy.table());
       applied = received;
       options.onCurrent?.();
     } catch (error) {
@@ -82,15 +80,4 @@ async function poll(options: FollowerOptions, progress: Omit<FeedRequest, keyof 
 
 function bounded(status: IngressStatus): IngressStatus {
   return { ...status, failedPorts: status.failedPorts?.slice(0, MAX_REPORTED), draining: status.draining?.slice(0, MAX_REPORTED) };
-}
-
-function update(entries: Entries, { kind, key, value }: FeedEntry): void {
-  // A newer framework may send other kinds.
-  if (!Object.hasOwn(entries, kind)) return;
-  if (value === undefined) entries[kind].delete(key);
-  else entries[kind].set(key, value);
-}
-
-function copyOf(entries: Entries | undefined): Entries {
-  return { services: new Map(entries?.services), certificates: new Map(entries?.certificates), challenges: new Map(entries?.challenges) };
 }

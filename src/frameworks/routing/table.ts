@@ -14,6 +14,8 @@ export interface RoutingTable {
 }
 
 export interface RoutedService {
+  /** The principal that owns the service. Releases up to 0.3.0 do not send it. */
+  readonly owner?: string | undefined;
   /** One for each port of the service that has routes. */
   readonly pools: readonly Pool[];
 }
@@ -62,4 +64,13 @@ export interface IngressStatus {
   readonly failedPorts?: readonly number[] | undefined;
   /** The ids of backends that have left the table and still have requests or connections. Their kills wait, for a limited time. */
   readonly draining?: readonly string[] | undefined;
+  /** Undefined unless it serves routes or certificates that the framework has lost; see kept-routes.ts. */
+  readonly kept?: KeptSummary | undefined;
+}
+
+export interface KeptSummary {
+  readonly routes: number;
+  readonly certificates: number;
+  /** A few of them, such as `shop.example/api` or `port 5432`. */
+  readonly examples: readonly string[];
 }

@@ -1,7 +1,7 @@
 /** Runs one instance of the services framework: the common host, with the services' API and a DNS server. */
 import { hostPort } from "../../core/model/host-port.ts";
 import { DNS_SERVER_LABEL } from "../../core/model/service-dns.ts";
-import { ApiClient, MesarchError, OperatorClient, systemClock } from "../../sdk/index.ts";
+import { ApiClient, MesarchError, OperatorClient, systemClock, type TaskView } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
 import { startIssuer } from "./acme/issuer.ts";
@@ -74,7 +74,8 @@ function servicesFramework(
       const { signal, session } = term;
       const dnsServer = dnsPort === 0 ? undefined : `${new URL(url).hostname}:${dnsPort}`;
       const dnsDomain = dnsPort === 0 ? undefined : domains[0];
-      const services = await Services.start(term, { log, count, principal, settings: { dnsServer, dnsDomain, volumeRetentionMs } });
+      const findTask = (taskId: string): Promise<TaskView> => operator.task(taskId, { signal });
+      const services = await Services.start(term, { log, count, principal, findTask, settings: { dnsServer, dnsDomain, volumeRetentionMs } });
       const names = new ServiceNames(services);
       if (!signal.aborted) discovery.names = names;
       if (!signal.aborted) current.services = services;

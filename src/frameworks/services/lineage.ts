@@ -1,14 +1,21 @@
 import type { Term } from "../../sdk/index.ts";
-import { LINEAGE_LENGTH } from "./machine/instances/task-ids.ts";
+import { LINEAGE_LENGTH } from "../routing/feed.ts";
+
+interface Lineage {
+  readonly id: string;
+  /** It began in a restored registry. Releases up to 0.3.0 do not store this. */
+  readonly isRestored?: boolean;
+}
 
 const KEY = "lineage";
+const FIRST_GENERATION = 1;
 
-/** Returns an id that stays the same for as long as the store has lost no write. It changes when etcd is restored or lost. */
-export async function lineageOf({ store, generation }: Term, newUuid: () => string): Promise<string> {
+/** The id stays the same for as long as the store has lost no write. It changes when etcd is restored or lost. */
+export async function lineageOf({ store, generation }: Term, newUuid: () => string): Promise<Lineage> {
   const entry = await store.get(KEY);
-  const stored = entry && (JSON.parse(new TextDecoder().decode(entry.value)) as { id: string; generation: number });
-  if (stored?.generation === generation) return stored.id;
-  const id = newUuid().slice(0, LINEAGE_LENGTH);
-  await store.write([{ key: KEY, value: JSON.stringify({ id, generation }) }]);
-  return id;
+  const stored = entry && (JSON.parse(new TextDecoder().decode(entry.value)) as Lineage & { generation: number });
+  if (stored?.generation === generation) return stored;
+  const lineage = { id: newUuid().slice(0, LINEAGE_LENGTH), generation, isRestored: generation > FIRST_GENERATION };
+  await store.write([{ key: KEY, value: JSON.stringify(lineage) }]);
+  return lineage;
 }

@@ -1,10 +1,11 @@
 /** Runs the services machine during one term. It knows no transport and checks no permissions: the APIs on top of it do. */
 import { randomUUID } from "node:crypto";
-import { type Clock, type PipelineChange, type SchedulerEvent, systemClock, type Term } from "../../sdk/index.ts";
+import { type Clock, type PipelineChange, type SchedulerEvent, systemClock, type TaskView, type Term } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
 import { loadStore } from "../common/load-store.ts";
 import { MachineRunner, type Output } from "../common/machine-runner.ts";
 import { withRecordFormat } from "../common/record-format.ts";
+import { LINEAGE_LENGTH } from "../routing/feed.ts";
 import type { Definitions } from "./definitions/read-definitions.ts";
 import { lineageOf } from "./lineage.ts";
 import { apply, type ApplyOptions } from "./machine/changes/apply.ts";
@@ -17,9 +18,10 @@ import { RECORD_FORMAT } from "./machine/records.ts";
 import { putSecret, removeSecret } from "./machine/changes/secrets.ts";
 import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { State } from "./machine/state.ts";
-import { LINEAGE_LENGTH } from "./machine/instances/task-ids.ts";
+import { describeOrphan } from "./machine/instances/orphans.ts";
 import { purge, restore, wipe } from "./machine/volumes/volume-commands.ts";
 import { Routing } from "./routing.ts";
+import { TaskLookups } from "./task-lookups.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, OneOffView, ServicesEvent } from "./views.ts";
 
 export type { ApplyOptions } from "./machine/changes/apply.ts";
@@ -27,6 +29,8 @@ export { DeploymentConflictError } from "./machine/changes/proposal.ts";
 
 export interface ServicesOptions {
   readonly log: { warn(message: string, fields?: Readonly<Record<string, unknown>>): void };
+  /** Asks the masters for a task. After a restore of etcd, discovery lists the instances that the store lacks only with its result. */
+  readonly findTask?: ((taskId: string) => Promise<TaskView>) | undefined;
   /** Counts an event for the metrics. */
   readonly count?: ((event: string) => void) | undefined;
   /** The framework's own principal. Default: that of the term's session. */
@@ -69,6 +73,7 @@ export class Services {
   readonly #now: () => number;
   readonly #machine: ServicesMachine;
   readonly #runner: MachineRunner<ServicesEvent>;
+  readonly #lookups: TaskLookups;
   readonly #listeners = new Set<(event: ServicesEvent) => void>();
   readonly #reconciled = Promise.withResolvers<void>();
 
@@ -77,9 +82,11 @@ export class Services {
     const { clock = systemClock, newUuid = randomUUID } = options;
     const now = steadyWallTime(clock);
     const term = await withRecordFormat(given, "services", RECORD_FORMAT);
+    const lineage = await lineageOf(term, newUuid);
     const settings = {
       ...defaultSettings,
-      idPrefix: `${await lineageOf(term, newUuid)}${newUuid().slice(LINEAGE_LENGTH, 24)}`,
+      idPrefix: `${lineage.id}${newUuid().slice(LINEAGE_LENGTH, 24)}`,
+      isRestored: lineage.isRestored,
       principal: options.principal || term.session.principal,
       term: { generation: term.generation, frameworkId: term.session.frameworkId },
       ...options.settings,
@@ -103,6 +110,16 @@ export class Services {
       clock: this.#clock,
       read: (run) => machine.command(now(), run),
       command: (run, needsSpace) => this.#command(run, needsSpace),
+    });
+    this.#lookups = new TaskLookups({
+      findTask: options.findTask ?? ((): Promise<never> => Promise.reject(new Error("this instance cannot ask the masters"))),
+      frameworkId: term.session.frameworkId,
+      signal: term.signal,
+      onResult: (taskId, task): void => {
+        machine.command(now(), (state) => describeOrphan(state, taskId, task));
+        void this.#runner.flush();
+      },
+      onError: (error): void => options.log.warn("a task from before the restore cannot be looked up; retrying", { error }),
     });
     this.#runner = new MachineRunner(
       term,
@@ -220,11 +237,12 @@ export class Services {
 
   #take(): Output<ServicesEvent> {
     this.#machine.isStoreFull = this.#runner.isStoreFullerThan(FULL_SHARE_OF_STORE);
-    const { writes, calls, events, abandoned, wakeAt } = this.#machine.take(this.#now());
+    const { writes, calls, events, abandoned, lookups, wakeAt } = this.#machine.take(this.#now());
     this.#options.onWrites?.(writes, this.queries);
     if (this.#machine.isReconciled) this.#reconciled.resolve();
     this.routing.notify();
     for (const taskId of abandoned) this.#options.log.warn("a task belongs to no service, and is left running", { taskId });
+    for (const taskId of lookups) void this.#lookups.lookUp(taskId);
     return { writes: [writes], calls, events, wakeAt: wakeAt === undefined ? undefined : this.#clock.now() + Math.ceil(wakeAt - this.#now()) };
   }
 

@@ -2,7 +2,8 @@
 import type { Health, HealthState } from "../../core/model/workload-health.ts";
 import type { Owner, Silence, TaskStateName } from "../../sdk/index.ts";
 import type { Cause } from "../common/waiting/explanation.ts";
-import type { App } from "./definitions/app.ts";
+import type { KeptSummary } from "../routing/table.ts";
+import type { App, Network } from "./definitions/app.ts";
 import type { FieldChange } from "./definitions/difference.ts";
 
 export interface ServiceView {
@@ -112,6 +113,22 @@ export interface RouteProblem {
   readonly message: string;
 }
 
+/** The routes and instances that a restore of etcd has left without definitions. `mesarch service accept-restore` gives them up. */
+export interface RestoreView {
+  /** The ingresses that serve routes or certificates which the store lacks. */
+  readonly ingresses: readonly (KeptSummary & { readonly host: string })[];
+  /** The services that the store lacks, although they have instances. The list is cut off after 100. */
+  readonly services: readonly { readonly id: string; readonly instances: number }[];
+  readonly serviceCount: number;
+}
+
+/** An instance whose record was lost with a restore of etcd. */
+export interface OrphanView extends Pick<InstanceView, "index" | "isReady" | "host" | "addresses"> {
+  readonly owner: string;
+  readonly mode: Network["mode"];
+  readonly ports: readonly Omit<InstancePort, "servicePort">[];
+}
+
 export interface GrantView {
   /** A domain, a port, or a range such as `7000-7099`. */
   readonly target: string;
@@ -144,6 +161,7 @@ export interface Notice {
     | "listed_while_failing"
     | "image_volume"
     | "image_volume_kept"
+    | "orphans"
     | "surplus";
   readonly message: string;
   readonly indexes: readonly number[];

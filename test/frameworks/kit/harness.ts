@@ -104,6 +104,8 @@ export abstract class Harness<Value> implements TaskScript {
       for (const row of rows) this.scenario.tables.apply(row);
       this.store = new Map(store);
       this.#promote({ generation: this.scenario.state.epoch.generation + 1, leaderlessMs: 1 });
+      // An agent repeats the results of checks for a new generation.
+      for (const task of this.live) if (task.status.healthy !== undefined) this.report(task, {});
       this.#startInstance();
     };
   }

@@ -1,14 +1,16 @@
 /** Runs the services machine in the harness. A takeover can interrupt any output. */
 import assert from "node:assert/strict";
+import { taskView } from "../../../src/core/views/records.ts";
 import type { Call, InverseOfferResponse } from "../../../src/frameworks/common/machine-runner.ts";
 import { apply, type ApplyOptions } from "../../../src/frameworks/services/machine/changes/apply.ts";
+import { describeOrphan } from "../../../src/frameworks/services/machine/instances/orphans.ts";
 import { LOAD_ORDER } from "../../../src/frameworks/services/machine/load.ts";
 import { type Output, ServicesMachine } from "../../../src/frameworks/services/machine/machine.ts";
 import { defaultSettings, type Settings } from "../../../src/frameworks/services/machine/settings.ts";
 import type { State } from "../../../src/frameworks/services/machine/state.ts";
 import { parseOneOffTaskId, parseStepTaskId } from "../../../src/frameworks/services/machine/instances/task-ids.ts";
 import type { ChangeResult, InstanceView, ServicesEvent, ServiceView } from "../../../src/frameworks/services/views.ts";
-import { TaskState } from "../../../src/sdk/index.ts";
+import { TaskState, type TaskView } from "../../../src/sdk/index.ts";
 import { TaskStatus_Reason, TaskStatus_Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Harness } from "../kit/harness.ts";
 import { type AgentOptions, type SimulatedTask, START } from "../kit/scripted-agent.ts";
@@ -95,6 +97,13 @@ export class SimulatedCluster extends Harness<Uint8Array> {
     this.report(task, { state: TaskState.TASK_FAILED, message: "Command exited with status 1" });
   }
 
+  /** Returns undefined if the lookup fails. */
+  findTask(taskId: string): TaskView | undefined {
+    const { tables } = this.scenario;
+    const record = tables.taskById("services", taskId);
+    return record && taskView(tables, record, false);
+  }
+
   override onLaunch(task: SimulatedTask): void {
     super.onLaunch(task);
     this.#changing.add(task);
@@ -106,7 +115,8 @@ export class SimulatedCluster extends Harness<Uint8Array> {
 
   protected override startMachine(): void {
     const idPrefix = `lineage${this.scenario.state.epoch.generation}-${++this.#terms}-`;
-    this.machine = new ServicesMachine({ ...defaultSettings, idPrefix, principal: "services", ...this.#settings }, this.now);
+    const isRestored = this.scenario.state.epoch.generation > 1;
+    this.machine = new ServicesMachine({ ...defaultSettings, idPrefix, isRestored, principal: "services", ...this.#settings }, this.now);
     const keys = [...this.store.keys()].sort();
     for (const prefix of LOAD_ORDER) for (const key of keys) if (key.startsWith(prefix)) this.machine.load(key, this.store.get(key)!);
     this.machine.finishLoading();
@@ -123,10 +133,11 @@ export class SimulatedCluster extends Harness<Uint8Array> {
     }
     const output = this.machine.take(this.now);
     this.#carryOut(output);
-    return (output.wakeAt ?? Infinity) <= this.now;
+    return output.lookups.length > 0 || (output.wakeAt ?? Infinity) <= this.now;
   }
 
-  #carryOut({ writes, calls, events }: Output): void {
+  #carryOut({ writes, calls, events, lookups }: Output): void {
+    for (const taskId of lookups) this.machine.command(this.now, (state) => describeOrphan(state, taskId, this.findTask(taskId)));
     for (const { key, value } of writes) {
       if (this.#crashAfter-- <= 0) return this.takeOver();
       if (value === null) this.store.delete(key);

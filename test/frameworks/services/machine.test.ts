@@ -540,7 +540,7 @@ test("after a restore, instances that the backup lacks run until their replaceme
   restore();
   cluster.run(SECOND);
   t.deepEqual(commandsRun(cluster), ["next", "next", "serve", "serve"]);
-  cluster.run(5 * SECOND);
+  cluster.run(20 * SECOND);
   t.deepEqual(commandsRun(cluster), ["serve", "serve"]);
 });
 

@@ -3,9 +3,11 @@ import type { HealthReport } from "../../../core/model/workload-health.ts";
 import type { User } from "../../../sdk/index.ts";
 import { reportedOf, surveyHealth } from "../../common/health-survey.ts";
 import { json, type Routes } from "../../common/routes.ts";
+import { describeLeftovers, restoreView } from "../machine/routing/restores.ts";
 import type { ServiceView } from "../views.ts";
 import { type ApiContext, visibleService, visibleServices } from "./access.ts";
 import { explainServices } from "./explain.ts";
+import { maySeeAll } from "./routing.ts";
 
 export const healthRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/health": async (context, { user, query }) => {
@@ -16,7 +18,9 @@ export const healthRoutes: Routes<ApiContext> = {
       health,
       ...(health.state === "failing" && { failedTaskId: (releaseStep?.state === "failed" ? releaseStep : lastFailure)?.taskId }),
     }));
-    return json({ counts: survey.counts, workloads } satisfies HealthReport);
+    const left = describeLeftovers(context.services.routing.machine.read(restoreView));
+    const leftByRestore = left !== undefined && (await maySeeAll(user)) ? left : undefined;
+    return json({ counts: survey.counts, workloads, leftByRestore } satisfies HealthReport);
   },
   "GET /mesarch/v1/events/*": async (context, { user }, name) => {
     const { id } = await visibleService(context, user, name);

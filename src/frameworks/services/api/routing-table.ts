@@ -7,7 +7,7 @@ import { json } from "../../common/routes.ts";
 import { CLIENT_HEADER } from "../../common/service-access.ts";
 import { inTurns } from "../../common/turns.ts";
 import { type FeedPosition, type FeedRequest, MAX_REPORTED } from "../../routing/feed.ts";
-import { INGRESS_PRINCIPAL } from "../../routing/table.ts";
+import { INGRESS_PRINCIPAL, type KeptSummary } from "../../routing/table.ts";
 import { PORT_RANGE } from "../definitions/read-values.ts";
 import { type ApiContext, isAdmin } from "./access.ts";
 
@@ -40,8 +40,18 @@ function readRequest(fields: Fields): FeedRequest {
     httpsPort: fields.get("httpsPort")?.integer(PORT_RANGE),
     failedPorts: list("failedPorts").map((port) => port.integer(PORT_RANGE)),
     draining: list("draining").map((id) => id.string(64)),
+    kept: fields.get("kept")?.object(readKept),
     received: fields.get("received")?.object(readPosition),
     applied: fields.get("applied")?.object(readPosition),
+  };
+}
+
+function readKept(fields: Fields): KeptSummary {
+  const examples = fields.require("examples").list(MAX_REPORTED);
+  return {
+    routes: fields.require("routes").integer(REVISION),
+    certificates: fields.require("certificates").integer(REVISION),
+    examples: examples.map((each) => each.string(512)),
   };
 }
 

@@ -1,4 +1,4 @@
-/** The endpoints for routes, grants and the ACME settings. */
+/** The endpoints for routes, grants, the ACME settings, and the decision after a restore of etcd. */
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { MesarchError, type User } from "../../../sdk/index.ts";
 import type { Field, Fields } from "../../common/documents/field.ts";
@@ -9,6 +9,7 @@ import { resolveId } from "../definitions/ids.ts";
 import type { AcmeRecord, GrantRecord } from "../machine/records.ts";
 import { disableAcme, enableAcme } from "../machine/routing/acme-orders.ts";
 import { addGrant, dependentRoutes, removeGrant, requireGrant } from "../machine/routing/grants.ts";
+import { acceptRestore, restoreView } from "../machine/routing/restores.ts";
 import { unpublish } from "../machine/routing/unpublish.ts";
 import type { MachineAccess } from "../routing.ts";
 import { type ApiContext, isAdmin, visibleServices } from "./access.ts";
@@ -25,8 +26,8 @@ export const routingRoutes: Routes<ApiContext> = {
     return jsonList(visible.values().flatMap(({ id }) => context.services.queries.routes(id)));
   },
   "GET /mesarch/v1/grants": async ({ services }, { user }) => {
-    const [seesAll] = await user.may("view", [{ owner: { principal: "" } }]);
-    return jsonList(services.queries.grants().filter(({ principal }) => seesAll === true || principal === user.principal));
+    const seesAll = await maySeeAll(user);
+    return jsonList(services.queries.grants().filter(({ principal }) => seesAll || principal === user.principal));
   },
   "PUT /mesarch/v1/grants/:target": async ({ services }, request, target) => {
     await requireAdmin(request.user, "grant domains and ports");
@@ -37,6 +38,15 @@ export const routingRoutes: Routes<ApiContext> = {
   "DELETE /mesarch/v1/grants/:target": async ({ services }, { user, query }, target) => {
     await requireAdmin(user, "remove grants");
     await withdrawGrant(services.routing.machine, target, query.get("routes"));
+    return { status: 204 };
+  },
+  "GET /mesarch/v1/accept-restore": async ({ services }, { user }) => {
+    if (!(await maySeeAll(user))) await requireAdmin(user, "see what a restore has left over");
+    return json(services.routing.machine.read(restoreView));
+  },
+  "POST /mesarch/v1/accept-restore": async ({ services }, { user }) => {
+    await requireAdmin(user, "accept a restore");
+    await services.routing.machine.command(acceptRestore);
     return { status: 204 };
   },
   "GET /mesarch/v1/acme": async ({ services }, { user }) => {
@@ -81,6 +91,11 @@ function* dependentServices({ read }: MachineAccess, grant: GrantRecord): Genera
     yield;
   }
   return ids;
+}
+
+export async function maySeeAll(user: User): Promise<boolean> {
+  const [isAllowed] = await user.may("view", [{ owner: { principal: "" } }]);
+  return isAllowed === true;
 }
 
 async function requireAdmin(user: User, action: string): Promise<void> {

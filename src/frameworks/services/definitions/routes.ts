@@ -1,5 +1,5 @@
 /** The routes of a service, by which the ingress publishes its ports. */
-import type { App } from "./app.ts";
+import type { App, Port } from "./app.ts";
 
 /** Has either `host` or `publicPort`. Without `port` and `portIndex`, it leads to the service's first port. */
 export interface Route {
@@ -36,7 +36,7 @@ export function routeKey(route: Route): string {
 }
 
 /** Returns the index in `ports` of the TCP port to which the route leads, or -1. */
-export function portIndexOf({ ports }: Pick<App, "ports">, { port, portIndex }: Route): number {
+export function portIndexOf({ ports }: { readonly ports: readonly Partial<Port>[] }, { port, portIndex }: Route): number {
   return ports.findIndex(({ name, protocol, containerPort, hostPort, servicePort }, index) => {
     if (protocol === "udp") return false;
     if (port === undefined) return index === (portIndex ?? index);

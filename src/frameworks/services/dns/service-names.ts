@@ -6,11 +6,12 @@ import type { Network } from "../definitions/app.ts";
 import { taskName } from "../launch/task-info.ts";
 import { tenantOf } from "../launch/tenant.ts";
 import type { Services } from "../services.ts";
-import type { InstanceView } from "../views.ts";
+import type { OrphanView } from "../views.ts";
 import { AliasIndex } from "./alias-index.ts";
 import { AnswerLog } from "./answer-log.ts";
 import { type Claim, holderOf, mesosDnsLabel } from "./mesos-dns-names.ts";
 import { NameTree } from "./name-tree.ts";
+import { OrphanNames } from "./orphan-names.ts";
 
 /** A standby gets this from the active instance, as JSON. Release 0.2.0 sends and reads only `instances`. */
 export interface NameEntry {
@@ -41,6 +42,8 @@ export interface DiscoveredPort {
   readonly port: number;
 }
 
+type Located = Omit<OrphanView, "owner" | "mode"> & { readonly hostAddress?: string | undefined };
+
 export class ServiceNames {
   readonly answers: AnswerLog = new AnswerLog();
   readonly #services: Pick<Services, "queries">;
@@ -50,6 +53,7 @@ export class ServiceNames {
   readonly #idsByLabel = new Map<string, Set<string>>();
   readonly #tree = new NameTree();
   readonly #aliases = new AliasIndex();
+  readonly #orphanNames = new OrphanNames();
 
   constructor(services: Pick<Services, "queries" | "subscribe">) {
     this.#services = services;
@@ -76,12 +80,15 @@ export class ServiceNames {
     const id = this.#idOf(name);
     const holder = this.#idsByLabel.has(name) ? this.#holderOf(name) : id;
     const instancesOfHolder = (): DiscoveredInstance[] => (holder === undefined ? [] : this.#instancesOf(holder));
+    this.#orphanNames.update(this.#services.queries.orphanedServices());
+    const lost = id === undefined && holder === undefined ? this.#lostService(name) : undefined;
     const entry = {
       instances: id === undefined ? undefined : this.#instancesOf(id),
       mesosDnsInstances: holder === id ? undefined : instancesOfHolder(),
       tenants: id === undefined ? undefined : this.#tenantsOf(id),
       aliased: this.#aliased(name, id),
-      hasDescendants: this.#tree.hasDescendants(name),
+      hasDescendants: this.#tree.hasDescendants(name) || this.#orphanNames.hasDescendants(name),
+      ...lost,
     };
     this.answers.record(name, entry);
     return entry;
@@ -95,6 +102,17 @@ export class ServiceNames {
         .filter((id) => id !== holder && this.#idsByLabel.get(label)?.has(id) === true)
         .map((id) => `The Mesos-DNS name ${label} does not lead to ${id}, because another service has it too. Choose another id if clients use it.`);
     });
+  }
+
+  /** A service that a restore of etcd has lost keeps its names while its instances run, unless a defined service has them. */
+  #lostService(name: string): NameEntry | undefined {
+    const { queries } = this.#services;
+    const id = this.#orphanNames.idOf(name);
+    const orphans = id === undefined || queries.definition(id) !== undefined ? [] : queries.orphans(id);
+    const owners = new Set(orphans.map(({ owner }) => owner));
+    if (owners.size !== 1) return undefined;
+    const instances = orphans.flatMap((orphan) => discovered(orphan, orphan.mode));
+    return name === taskName(id!) ? { instances, tenants: [...owners].map(tenantLabel) } : { mesosDnsInstances: instances };
   }
 
   #aliased(name: string, namedId: string | undefined): NameEntry["aliased"] {
@@ -144,13 +162,16 @@ export class ServiceNames {
 
   #instancesOf(id: string): DiscoveredInstance[] {
     const { queries } = this.#services;
-    const mode = queries.definition(id)!.app.networks[0]?.mode ?? "host";
+    const { app, owner } = queries.definition(id)!;
+    const mode = app.networks[0]?.mode ?? "host";
+    const orphans = queries.orphans(id).flatMap((orphan) => (orphan.owner === owner.principal ? discovered(orphan, orphan.mode) : []));
     const launched = queries.instances(id).filter(({ phase }) => phase === "staging" || phase === "running");
     // The name of an index also leads to instances that are not ready. It leads to a silent host only if the index has no other.
     const responding = new Set(launched.flatMap(({ index, hostState }) => (hostState === undefined ? [index] : [])));
-    return launched
+    const instances = launched
       .filter(({ index, hostState, isReady }) => isReady || hostState === undefined || !responding.has(index))
       .flatMap((instance) => discovered(instance, mode));
+    return [...orphans, ...instances];
   }
 
   #idOf(name: string): string | undefined {
@@ -159,7 +180,7 @@ export class ServiceNames {
   }
 }
 
-function discovered({ index, isReady, host, hostAddress, addresses: [own], ports }: InstanceView, mode: Network["mode"]): DiscoveredInstance[] {
+function discovered({ index, isReady, host, hostAddress, addresses: [own], ports }: Located, mode: Network["mode"]): DiscoveredInstance[] {
   // An agent may advertise a name instead of an address. A task on the host's network still reports the agent's address as its own.
   const onHost = [hostAddress, host, mode === "host" ? own : undefined].find((each) => each !== undefined && isIP(each) !== 0);
   const address = mode === "container" ? own : onHost;

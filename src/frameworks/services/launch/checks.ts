@@ -21,7 +21,7 @@ export function checksOf(launch: Launch): Pick<TaskInfo, "healthCheck" | "check"
 }
 
 /** Whether the result of a task's `check` is a success. A check that could not connect has an empty result. */
-export function isCheckPassed(app: App, { command, http, tcp }: NonNullable<TaskStatus["checkStatus"]>): boolean {
+export function isCheckPassed(app: Pick<App, "readinessChecks">, { command, http, tcp }: NonNullable<TaskStatus["checkStatus"]>): boolean {
   const code = http?.statusCode ?? 0;
   const [readiness] = app.readinessChecks;
   if (readiness !== undefined) return readiness.httpStatusCodesForReady.includes(code);

@@ -7,6 +7,7 @@ import { rememberSecret } from "./changes/secrets.ts";
 import { readVersion } from "./changes/stored-versions.ts";
 import { rememberSlot } from "./every-host/slots.ts";
 import { addInstance, reviewInstance } from "./instances/instances.ts";
+import { loadOrphan } from "./instances/orphans.ts";
 import { parseTaskId, predatesRestore } from "./instances/task-ids.ts";
 import type {
   AcmeRecord,
@@ -16,7 +17,9 @@ import type {
   HistoryRecord,
   HostRecord,
   InstanceRecord,
+  OrphanRecord,
   RemovalRecord,
+  RestoreRecord,
   ServiceRecord,
   SilenceRecord,
   VersionRecord,
@@ -26,8 +29,9 @@ import { awaitDependencies, joinDeployment } from "./rollout/deployments.ts";
 import { adoptStep } from "./rollout/release-steps.ts";
 import { indexesRunning } from "./rollout/rollout-rules.ts";
 import { rememberCertificate } from "./routing/acme-orders.ts";
-import { indexRoutes } from "./routing/claims.ts";
+import { indexRoutes, noteSurvivor } from "./routing/claims.ts";
 import { beginDrain } from "./routing/ingresses.ts";
+import { loadRestore } from "./routing/restores.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
 import { loadHistory } from "./views/history.ts";
 import { addRemoval, purgeRemoval, transferVolumes } from "./volumes/removals.ts";
@@ -92,6 +96,7 @@ const loaders = {
     if (service?.versions.has(record.runVersion) !== true) return undefined;
     const instance = addInstance(state, service, record);
     state.instances.unconfirmed.add(instance);
+    if (predatesRestore(state, parseTaskId(record.taskId).uuid)) noteSurvivor(state, record.serviceId);
     const { taskId, launch, startedAt, stopReason, isDisplaced } = record;
     state.tracker.adopt(taskId, { taskId, agentId: launch!.agentId, origin: originOf(state, record), hasStarted: startedAt !== undefined });
     if (isDisplaced === true) state.placement.vacatedAgents.add(launch!.agentId);
@@ -100,6 +105,11 @@ const loaders = {
     if (stopReason !== undefined) beginDrain(state, instance);
     return service.record.owner.principal;
   },
+  "orphan/": (state, value): Loaded => {
+    loadOrphan(state, parse<OrphanRecord>(value));
+    return "";
+  },
+  "restore/": (state, value): Loaded => (loadRestore(state, parse<RestoreRecord>(value)) ? "" : undefined),
   "removed/": (state, value): Loaded => addRemoval(state, parse<RemovalRecord>(value)).record.owner.principal,
   "volume/": (state, value): Loaded => {
     const record = parse<VolumeRecord>(value);

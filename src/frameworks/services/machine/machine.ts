@@ -7,7 +7,7 @@ import { fillOfferedHost } from "./every-host/launches.ts";
 import { receiveAgents, selectHosts } from "./every-host/selection.ts";
 import { reviewInstance } from "./instances/instances.ts";
 import { expireOneOff } from "./instances/one-offs.ts";
-import { killOrphans } from "./instances/orphans.ts";
+import { killWhenDrained } from "./instances/orphans.ts";
 import { replaceBatch } from "./instances/replacements.ts";
 import { declineIfSilent, followHosts, reviewHosts } from "./instances/silent-hosts.ts";
 import { applyTaskChange } from "./instances/task-changes.ts";
@@ -23,6 +23,7 @@ import {
 } from "./placement/draining.ts";
 import { converge } from "./rollout/converge.ts";
 import { pruneCertificates } from "./routing/acme-orders.ts";
+import { isSettling, settleRestore } from "./routing/restores.ts";
 import type { Settings } from "./settings.ts";
 import { type DeadlineKey, State } from "./state.ts";
 import { reviewHealth, scheduleReview } from "./views/health-review.ts";
@@ -39,6 +40,8 @@ export interface Output {
   readonly events: readonly ServicesEvent[];
   /** The tasks that were found running without a service. They are left alone. */
   readonly abandoned: readonly string[];
+  /** The tasks to look up at the masters. Pass each result to `describeOrphan`. */
+  readonly lookups: readonly string[];
   /** When to call `take` again if there is no input before. */
   readonly wakeAt: number | undefined;
 }
@@ -51,7 +54,8 @@ const deadlineHandlers: Readonly<Record<DeadlineKey extends `${infer Kind}:${str
   service: (state, id) => void state.dirty.add(state.services.get(id)!),
   vacate: reviewAgent,
   stay: forgetAgent,
-  orphans: killOrphans,
+  orphan: killWhenDrained,
+  orphanLookup: (state, taskId) => void state.orphans.lookups.push(taskId),
   release: endRelease,
   removal: (state, key) => purgeRemoval(state, state.volumes.removals.get(key)!),
   probe: probeWhileWaiting,
@@ -81,9 +85,10 @@ export class ServicesMachine {
     finishLoading(this.#state);
   }
 
-  /** Whether the state of every loaded instance is known. */
+  /** Whether the state of every loaded instance is known, and the agents have had time to report after a restore. */
   get isReconciled(): boolean {
-    return this.#state.instances.unconfirmed.size === 0;
+    const state = this.#state;
+    return state.instances.unconfirmed.size + state.orphans.unconfirmed.size === 0 && !isSettling(state);
   }
 
   set isStoreFull(isFull: boolean) {
@@ -148,15 +153,20 @@ export class ServicesMachine {
     this.#drainTracker();
     reviewHealth(state, this.queries);
     pruneCertificates(state);
-    if (this.isReconciled) state.routing.servingSince ??= now;
+    const settledAt = settleRestore(state);
+    if (this.isReconciled && state.routing.servingSince === undefined) {
+      state.routing.servingSince = now;
+      for (const id of state.orphans.byService.keys()) if (state.services.has(id)) state.dirty.add(state.services.get(id)!);
+    }
     const hasWork = state.dirty.size > 0 || state.instances.changedHosts.size > 0;
-    const dueTimes = [state.deadlines.next(), state.reviews.next(), state.instances.silentHosts.expiresAt, this.#trackerWakeAt];
+    const dueTimes = [state.deadlines.next(), state.reviews.next(), state.instances.silentHosts.expiresAt, this.#trackerWakeAt, settledAt];
     const wakeAt = hasWork ? now : Math.min(...dueTimes.filter((time) => time !== undefined));
     const output = {
       writes: state.writes,
       calls: state.calls,
       events: state.events,
       abandoned: state.abandoned,
+      lookups: state.orphans.lookups.splice(0),
       wakeAt: wakeAt === Infinity ? undefined : wakeAt,
     };
     [state.writes, state.calls, state.events, state.abandoned] = [[], [], [], []];

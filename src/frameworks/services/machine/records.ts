@@ -9,6 +9,8 @@
  *     removed/<id>@<version>     RemovalRecord, encrypted; written before its volumes name it, and deleted when none does
  *     volume/<token>             VolumeRecord, written before the resources are reserved
  *     instance/<task id>         InstanceRecord, written before the task is launched
+ *     orphan/<task id>           OrphanRecord; releases up to 0.3.0 ignore this key and the next
+ *     restore/state              RestoreRecord, once the agents have had time to report after a restore of etcd
  *     host/<id>@<agent id>       HostRecord, for a service with `everyHost`; release 0.2.0 ignores it
  *     silent/<agent id>          SilenceRecord, while a host with instances is silent; release 0.2.0 ignores it
  *     failure/<id>               Failure, encrypted because its message can quote the definition
@@ -21,9 +23,9 @@
 import type { HealthState } from "../../../core/model/workload-health.ts";
 import type { LaunchOrigin, Owner, Silence } from "../../../sdk/index.ts";
 import type { Certificate } from "../../routing/table.ts";
-import type { App, Group } from "../definitions/app.ts";
+import type { App, Group, Network } from "../definitions/app.ts";
 import type { InstanceImage } from "../launch/image.ts";
-import type { Action, GrantView, HistoryEvent, RolloutFailure, StepView, StopReason } from "../views.ts";
+import type { Action, GrantView, HistoryEvent, InstancePort, RolloutFailure, StepView, StopReason } from "../views.ts";
 
 export const RECORD_FORMAT = 1;
 
@@ -161,6 +163,34 @@ export interface InstanceRecord {
   readonly openPorts?: readonly number[] | undefined;
 }
 
+/** An instance whose record was lost with a restore of etcd; see orphans.ts. */
+export interface OrphanRecord {
+  readonly taskId: string;
+  /** Undefined until its task has been looked up. */
+  readonly launch?: OrphanLaunch | undefined;
+  readonly isStopping?: true | undefined;
+}
+
+export interface OrphanLaunch {
+  readonly owner: string;
+  readonly index: number;
+  readonly agentId: string;
+  /** The address or name that its agent advertises. */
+  readonly host: string;
+  readonly mode: Network["mode"];
+  readonly ports: readonly OrphanPort[];
+  readonly hasHealthCheck: boolean;
+  readonly hasCheck: boolean;
+}
+
+export type OrphanPort = Omit<InstancePort, "servicePort">;
+
+export interface RestoreRecord {
+  readonly lineage: string;
+  /** An admin has given up the routes and services that the store lacks. */
+  readonly isAccepted: boolean;
+}
+
 export interface HistoryRecord extends Pick<ServiceRecord, "createdAt"> {
   readonly owner: string;
   /** Oldest first. */
@@ -250,6 +280,8 @@ export const keys = {
   removal: (id: string, version: string): string => `removed${id}@${version}`,
   volume: (token: string): string => `volume/${token}`,
   instance: (taskId: string): string => `instance/${taskId}`,
+  orphan: (taskId: string): string => `orphan/${taskId}`,
+  restore: "restore/state",
   host: (id: string, agentId: string): string => `host${id}@${agentId}`,
   silence: (agentId: string): string => `silent/${agentId}`,
   failure: (id: string): string => `failure${id}`,

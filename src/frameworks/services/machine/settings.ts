@@ -1,6 +1,8 @@
 export interface Settings {
   /** Begins every id that this term creates: 24 characters in the form of a UUID. The first 8 are the store's lineage, the others random. */
   readonly idPrefix: string;
+  /** The store's lineage began with a restore of etcd. */
+  readonly isRestored?: boolean | undefined;
   /** Needed only to ask about the launches that release 0.2.0 stored. */
   readonly term?: { readonly generation: number; readonly frameworkId: string } | undefined;
   /** The framework's own principal, which its reservations must name. Undefined on a cluster without authentication. */

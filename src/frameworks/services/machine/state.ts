@@ -6,6 +6,7 @@ import type { Failure, HistoryEvent, ServicesEvent } from "../views.ts";
 import { Roster } from "./every-host/roster.ts";
 import { Counter, IdTree } from "./indexes.ts";
 import { type Instance, InstanceState } from "./instances/instance-state.ts";
+import { OrphanState } from "./instances/orphan-state.ts";
 import type { PlacementTerms } from "./placement/placement.ts";
 import { PlacementState } from "./placement/placement-state.ts";
 import { type GroupRecord, type InstanceRecord, keys, type ServiceRecord, type VersionRecord } from "./records.ts";
@@ -69,7 +70,7 @@ export interface Backoff {
 }
 
 export type DeadlineKey =
-  `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphans" | "replacements" | "selection" | "oneOff"}:${string}`;
+  `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphan" | "orphanLookup" | "replacements" | "selection" | "oneOff"}:${string}`;
 
 const utf8 = new TextEncoder();
 
@@ -95,6 +96,7 @@ export class State {
   readonly servicePorts = new Counter<number>();
 
   readonly instances: InstanceState = new InstanceState();
+  readonly orphans: OrphanState = new OrphanState();
   readonly rollouts: RolloutState = new RolloutState();
   readonly volumes: VolumeState = new VolumeState();
   readonly placement: PlacementState = new PlacementState();

@@ -47,6 +47,8 @@ export class Catalog {
       definition: (id) => this.#services.get(id),
       groupOwner: (id) => this.groups.get(id),
       createdAt: (id) => this.#services.get(id).createdAt,
+      orphans: () => [],
+      orphanedServices: () => ({ revision: 0, ids: [] }),
       instances: (id) => [this.#services.get(id).instance],
     };
     return new ServiceNames({ queries, subscribe: (listener) => (this.#listener = listener) });

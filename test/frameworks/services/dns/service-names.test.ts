@@ -5,6 +5,8 @@ import { ServiceNames } from "../../../../src/frameworks/services/dns/service-na
 function addressesOf(mode: string, hostAddress: string): string[] {
   const instance = { index: 0, phase: "running", isReady: true, host: "h1", hostAddress, addresses: ["10.0.0.7"], ports: [] };
   const queries = {
+    orphans: () => [],
+    orphanedServices: () => ({ revision: 0, ids: [] }),
     serviceIds: () => ["/web"],
     definition: () => ({ owner: { principal: "" }, app: { networks: [{ mode }] } }),
     createdAt: () => "",

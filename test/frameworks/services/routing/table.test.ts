@@ -212,7 +212,7 @@ test("a route that an interrupted command left in two services stays with the ol
   cluster.crashAfter(2);
   cluster.apply(move);
   cluster.run(0);
-  t.deepEqual(reader.read().services["/next"], { pools: [] });
+  t.deepEqual(reader.read().services["/next"], { owner: "", pools: [] });
   t.is(cluster.service("/next").routes[0].problem.code, "conflict");
   cluster.apply(move);
   t.is(reader.read().services["/next"].pools.length, 1);

@@ -5,6 +5,7 @@ import type { Diagnosis } from "../../launch/diagnosis.ts";
 import type { InstanceView, OneOffView } from "../../views.ts";
 import { MultiMap } from "../indexes.ts";
 import type { InstanceRecord } from "../records.ts";
+import type { Drain } from "../routing/ingresses.ts";
 import type { Service } from "../state.ts";
 import type { VolumeWait } from "../volumes/volume-state.ts";
 import { ReplacementQueue } from "./replacement-queue.ts";
@@ -51,8 +52,7 @@ export interface Instance {
   isLost: boolean;
   /** When it is killed, if it is being stopped and has not been killed yet. */
   killAt: number | undefined;
-  /** The revision of the routing table that no longer lists it, and until when its kill waits for the ingresses. */
-  drain?: { readonly revision: number; readonly until: number };
+  drain?: Drain;
   volumeWait?: VolumeWait;
   /** With `everyHost`: the agent for which this term created it. */
   pinnedTo?: string | undefined;
@@ -71,8 +71,7 @@ export class InstanceState {
   readonly byAgent = new MultiMap<string, Instance>();
   /** The loaded instances whose tasks have not been reconciled yet. */
   readonly unconfirmed = new Set<Instance>();
-  /** Task ids by service id; see orphans.ts. */
-  readonly orphans = new MultiMap<string, string>();
+  /** Task ids by service id. */
   readonly orphanSteps = new MultiMap<string, string>();
   /** By task id. */
   readonly oneOffs = new Map<string, OneOff>();

@@ -8,7 +8,7 @@ import { uncountLocations } from "../placement/placement.ts";
 import { type InstanceRecord, keys } from "../records.ts";
 import { availableAt } from "../rollout/rollout-rules.ts";
 import { backendsChanged } from "../routing/claims.ts";
-import { beginDrain, isDraining } from "../routing/ingresses.ts";
+import { beginDrain, DRAIN_CHECK_MS, isDraining } from "../routing/ingresses.ts";
 import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
 import { recordInstanceEvent } from "../views/history.ts";
 import { healthOf, instanceView } from "../views/instance-view.ts";
@@ -17,7 +17,6 @@ import { confirmVolume, retireVolume } from "../volumes/volumes.ts";
 import type { Instance } from "./instance-state.ts";
 import { appearsUnreachable, hasRetriesLeft, isListed } from "./listing.ts";
 
-const DRAIN_CHECK_MS = 250;
 /** With `everyHost`, an instance continues if its unreachable host returns within this time. */
 const HOST_RETURN_MS = 86_400_000;
 

@@ -1,42 +1,181 @@
 /**
  * Handles live tasks that have no record. One that this store launched was given up deliberately, and is killed. Any other lost its
- * record when etcd was restored or lost. It may be serving users, so it runs until its service exists and has replaced it.
+ * record when etcd was restored or lost. Such an orphan keeps its traffic until its service has replaced it, or an admin stops it.
  */
+import { TaskState, type TaskStatus, type TaskView } from "../../../../sdk/index.ts";
 import { isStateful } from "../../definitions/app.ts";
-import { currentVersion, runsOnEveryHost, type Service, type State } from "../state.ts";
+import { isCheckPassed } from "../../launch/checks.ts";
+import { keys, type OrphanRecord } from "../records.ts";
+import { backendsChangedFor, noteSurvivor } from "../routing/claims.ts";
+import { DRAIN_CHECK_MS, isAwaitingIngresses, newDrain } from "../routing/ingresses.ts";
+import { currentVersion, isRemoving, runsOnEveryHost, type Service, type State } from "../state.ts";
+import { orphanLaunchOf } from "./orphan-launches.ts";
+import type { DescribedOrphan, Orphan, OrphanGroup } from "./orphan-state.ts";
 import { parseTaskId, predatesRestore } from "./task-ids.ts";
 
-/** The replacements may need the orphans' ports or resources, so the wait for them is limited. */
+/** The replacements may need the orphans' ports or resources. After this time, the orphans make room for them. */
 const REPLACEMENT_MS = 60_000;
+const LOOKUP_RETRY_MS = 5_000;
 
-export function addOrphan(state: State, taskId: string): void {
+export function addOrphan(state: State, status: TaskStatus): void {
+  const taskId = status.taskId?.value ?? "";
   if (state.tracker.get(taskId) !== undefined) return;
   state.tracker.adopt(taskId, { taskId });
-  const { serviceId, uuid } = parseTaskId(taskId);
-  if (!predatesRestore(state, uuid)) return state.tracker.remove(taskId);
-  state.instances.orphans.add(serviceId, taskId);
-  const service = state.services.get(serviceId);
-  if (service === undefined) state.abandoned.push(taskId);
-  else state.dirty.add(service);
+  if (!predatesRestore(state, parseTaskId(taskId).uuid)) return state.tracker.remove(taskId);
+  const orphan = register(state, { taskId });
+  if (!state.services.has(orphan.serviceId)) state.abandoned.push(taskId);
+  updateOrphan(state, taskId, status);
+}
+
+export function loadOrphan(state: State, record: OrphanRecord): void {
+  const orphan = register(state, record);
+  state.orphans.unconfirmed.add(orphan);
+  state.tracker.adopt(record.taskId, { taskId: record.taskId, agentId: record.launch?.agentId ?? "", hasStarted: true });
+  if (record.isStopping === true) scheduleKill(state, orphan);
+}
+
+function register(state: State, record: OrphanRecord): Orphan {
+  const { orphans } = state;
+  const { serviceId } = parseTaskId(record.taskId);
+  const orphan = { record, serviceId, status: {}, addresses: [] };
+  orphans.byTaskId.set(record.taskId, orphan);
+  if (!orphans.byService.has(serviceId)) {
+    orphans.byService.set(serviceId, { members: new Set() });
+    orphans.revision += 1;
+  }
+  orphans.byService.get(serviceId)!.members.add(orphan);
+  noteSurvivor(state, serviceId);
+  if (record.launch === undefined) {
+    orphans.undescribed.add(orphan);
+    orphans.lookups.push(record.taskId);
+  }
+  return orphan;
+}
+
+/** Takes the result of a lookup, which is undefined if that failed. */
+export function describeOrphan(state: State, taskId: string, task: Pick<TaskView, "record" | "agentAddress"> | undefined): void {
+  const orphan = state.orphans.byTaskId.get(taskId);
+  if (orphan === undefined) return;
+  state.orphans.undescribed.delete(orphan);
+  if (task === undefined) state.deadlines.set(`orphanLookup:${taskId}`, state.now + LOOKUP_RETRY_MS);
+  else save(state, orphan, { launch: orphanLaunchOf(task) });
+  noteChange(state, orphan);
+}
+
+export function updateOrphan(state: State, taskId: string, status: TaskStatus): void {
+  const orphan = state.orphans.byTaskId.get(taskId);
+  if (orphan === undefined) return;
+  state.orphans.unconfirmed.delete(orphan);
+  const { healthy = orphan.status.healthy, checkStatus = orphan.status.checkStatus } = status;
+  orphan.status = { state: status.state, healthy, checkStatus };
+  const addresses = status.containerStatus?.networkInfos.flatMap(({ ipAddresses }) => ipAddresses.flatMap(({ ipAddress }) => ipAddress ?? [])) ?? [];
+  if (addresses.length > 0) orphan.addresses = addresses;
+  noteChange(state, orphan);
 }
 
 export function forgetOrphan(state: State, taskId: string): void {
-  state.instances.orphans.delete(parseTaskId(taskId).serviceId, taskId);
+  const { orphans, deadlines } = state;
+  const orphan = orphans.byTaskId.get(taskId);
+  if (orphan === undefined) return;
+  orphans.byTaskId.delete(taskId);
+  orphans.unconfirmed.delete(orphan);
+  orphans.undescribed.delete(orphan);
+  const { members } = orphans.byService.get(orphan.serviceId)!;
+  members.delete(orphan);
+  if (members.size === 0) orphans.byService.delete(orphan.serviceId);
+  deadlines.clear(`orphanLookup:${taskId}`);
+  deadlines.clear(`orphan:${taskId}`);
+  state.delete(keys.orphan(taskId));
+  noteChange(state, orphan);
 }
 
-/** Kills the service's orphans when each of its indexes is ready. Those that hold its volumes or its place on a host go first. */
+/** It runs, and no check is known to fail. That is enough to keep traffic that it has already. */
+export function mayServe({ record, status: { state, healthy, checkStatus } }: Orphan): boolean {
+  if (record.isStopping === true || state !== TaskState.TASK_RUNNING || healthy === false) return false;
+  return checkStatus === undefined || isCheckPassed({ readinessChecks: [] }, checkStatus);
+}
+
+/** All of its checks are known to pass. */
+export function isServing(orphan: Orphan): boolean {
+  const { launch } = orphan.record;
+  const { healthy, checkStatus } = orphan.status;
+  if (launch === undefined || !mayServe(orphan)) return false;
+  return (!launch.hasHealthCheck || healthy !== undefined) && (!launch.hasCheck || checkStatus !== undefined);
+}
+
+export function orphansOf(state: State, serviceId: string): Orphan[] {
+  return [...(state.orphans.byService.get(serviceId)?.members ?? [])];
+}
+
+/** An id may have passed to another owner, so only the orphans that are known to be this owner's get its traffic. */
+export function ownedOrphans(state: State, serviceId: string, principal: string): DescribedOrphan[] {
+  return orphansOf(state, serviceId).filter((orphan): orphan is DescribedOrphan => orphan.record.launch?.owner === principal);
+}
+
+/** Whether no service has both its id and its owner. Such an orphan is never replaced. */
+export function isAbandoned(state: State, { serviceId, record: { launch } }: Orphan): boolean {
+  const owner = state.services.get(serviceId)?.record.owner;
+  return owner === undefined || (launch !== undefined && launch.owner !== owner.principal);
+}
+
+/** Stops the service's orphans when each of its indexes is ready, and earlier only as far as the replacements need their place. */
 export function replaceOrphans(state: State, service: Service): void {
   const { id, indexes } = service.record;
-  if (state.instances.orphans.get(id).size === 0) return;
+  const group = state.orphans.byService.get(id);
+  // Until then, instances of the backup that have ended can appear to be ready.
+  if (group === undefined || state.routing.servingSince === undefined) return;
+  const isReplaceable = (orphan: Orphan): boolean => orphan.record.isStopping !== true && !state.orphans.undescribed.has(orphan);
+  const orphans = [...group.members].filter((orphan) => isReplaceable(orphan) && !isAbandoned(state, orphan));
+  if (orphans.length === 0) return;
   const ready = new Set(service.instances.values().flatMap(({ isReady, record }) => (isReady ? [record.index] : [])));
-  if (isStateful(currentVersion(service).app) || runsOnEveryHost(service) || indexes.every((index) => ready.has(index))) killOrphans(state, id);
-  else state.deadlines.setEarlier(`orphans:${id}`, state.now + REPLACEMENT_MS);
+  const isReplaced = isRemoving(service) || (indexes.every((index) => ready.has(index)) && (ready.size > 0 || !runsOnEveryHost(service)));
+  for (const orphan of isReplaced ? orphans : orphansInTheWay(state, service, group, orphans)) stopOrphan(state, orphan);
 }
 
-export function killOrphans(state: State, serviceId: string): void {
-  state.deadlines.clear(`orphans:${serviceId}`);
-  for (const taskId of state.instances.orphans.get(serviceId)) {
-    state.instances.orphans.delete(serviceId, taskId);
-    state.tracker.remove(taskId);
-  }
+/** Serving orphans stop one at a time, and the next one only when another instance is ready. */
+function orphansInTheWay(state: State, service: Service, group: OrphanGroup, orphans: readonly Orphan[]): readonly Orphan[] {
+  const dueAt = (group.replacingSince ??= state.now) + REPLACEMENT_MS;
+  const isOverdue = state.now >= dueAt;
+  if (!isOverdue) state.deadlines.setEarlier(`service:${service.record.id}`, dueAt);
+  const hasVolumes = isStateful(currentVersion(service).app);
+  if (!isOverdue && !hasVolumes && !runsOnEveryHost(service)) return [];
+  // The members of a quorum may become ready only together.
+  if (isOverdue && hasVolumes) return orphans;
+  const instances = [...service.instances.values()];
+  const launched = new Set(instances.flatMap(({ record }) => (record.launch === undefined ? [] : [record.index])));
+  const needless = orphans.filter((orphan) => !mayServe(orphan) || (hasVolumes && launched.has(orphan.record.launch?.index ?? -1)));
+  const waiting = new Set(instances.flatMap(({ phase, record }) => (phase === "waiting" ? [record.index] : [])));
+  if (needless.length > 0 || waiting.size === 0 || service.readyCount <= (group.readyAtLastStop ?? -1)) return needless;
+  group.readyAtLastStop = service.readyCount;
+  return [orphans.find(({ record }) => waiting.has(record.launch?.index ?? -1)) ?? orphans[0]!];
+}
+
+/** Takes the orphan out of discovery, and kills it when clients have had time to notice. */
+export function stopOrphan(state: State, orphan: Orphan): void {
+  save(state, orphan, { isStopping: true });
+  noteChange(state, orphan);
+  scheduleKill(state, orphan);
+}
+
+function scheduleKill(state: State, orphan: Orphan): void {
+  orphan.drain = newDrain(state);
+  state.deadlines.set(`orphan:${orphan.record.taskId}`, state.now + state.settings.deregistrationMs);
+}
+
+export function killWhenDrained(state: State, taskId: string): void {
+  const { drain } = state.orphans.byTaskId.get(taskId)!;
+  if (isAwaitingIngresses(state, taskId, drain!)) state.deadlines.set(`orphan:${taskId}`, state.now + DRAIN_CHECK_MS);
+  else state.tracker.kill(taskId);
+}
+
+/** The record lets the next term wait for the orphan's status. Without it, that term finds the orphan again a moment later. */
+function save(state: State, orphan: Orphan, changes: Partial<OrphanRecord>): void {
+  orphan.record = { ...orphan.record, ...changes };
+  if (!state.isStoreFull) state.put("", keys.orphan(orphan.record.taskId), orphan.record);
+}
+
+function noteChange(state: State, { serviceId }: Orphan): void {
+  backendsChangedFor(state, serviceId);
+  const service = state.services.get(serviceId);
+  if (service !== undefined) state.dirty.add(service);
 }

@@ -22,7 +22,7 @@ import { addImageVolumes, recordImage } from "./images.ts";
 import type { Instance } from "./instance-state.ts";
 import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
 import { applyOneOffChange } from "./one-offs.ts";
-import { addOrphan, forgetOrphan } from "./orphans.ts";
+import { addOrphan, forgetOrphan, updateOrphan } from "./orphans.ts";
 import { countFailure } from "./stability.ts";
 
 const MAX_MESSAGE_LENGTH = 1_000;
@@ -47,10 +47,11 @@ const EVICTIONS: ReadonlySet<TaskStatus_Reason | undefined> = new Set([
 
 export function applyTaskChange(state: State, change: TaskChange): void {
   if (applyOneOffChange(state, change) || applyStepChange(state, change)) return;
-  if (change.type === "orphan") return addOrphan(state, change.status.taskId?.value ?? "");
+  if (change.type === "orphan") return addOrphan(state, change.status);
   if (change.type !== "updated" && change.type !== "ended") return;
   const instance = state.instances.byTaskId.get(change.task.key);
-  if (instance === undefined) return change.type === "ended" ? forgetOrphan(state, change.task.key) : undefined;
+  if (instance === undefined)
+    return change.type === "ended" ? forgetOrphan(state, change.task.key) : updateOrphan(state, change.task.key, change.status);
   const hasLaunched = !MAY_NOT_HAVE_LAUNCHED.has(change.status?.state) && !wasNeverSent(state, instance, change.status);
   if (change.task.hasStarted || hasLaunched) confirmVolume(state, instance);
   if (change.type === "updated") update(state, instance, change.status);

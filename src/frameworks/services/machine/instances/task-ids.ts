@@ -1,8 +1,7 @@
 /** Task ids have Marathon's form: `shop_web.<uuid>` belongs to `/shop/web`. The UUID begins with the lineage of the store. */
+import { LINEAGE_LENGTH } from "../../../routing/feed.ts";
 import { segmentsOf } from "../../definitions/ids.ts";
 import type { State } from "../state.ts";
-
-export const LINEAGE_LENGTH = 8;
 
 export function newTaskId(state: State, serviceId: string): string {
   return `${segmentsOf(serviceId).join("_")}.${state.newId()}`;

@@ -34,8 +34,20 @@ export function isInEffect(state: State, claim: Claim): boolean {
 }
 
 /** Call it when the service's listed instances or their addresses have changed. */
-export function backendsChanged({ routing }: State, { record }: Service): void {
-  if (routing.claimsByService.has(record.id)) routing.log.record("services", record.id);
+export function backendsChanged(state: State, { record }: Service): void {
+  backendsChangedFor(state, record.id);
+}
+
+/** The service need not exist. */
+export function backendsChangedFor({ routing }: State, serviceId: string): void {
+  if (routing.claimsByService.has(serviceId)) routing.log.record("services", serviceId);
+  if (routing.survivingServices.has(serviceId)) routing.log.record("survivors", serviceId);
+}
+
+/** Call it for each instance that was launched before a restore. An ingress may have kept a route to it. */
+export function noteSurvivor({ routing }: State, serviceId: string): void {
+  if (!routing.survivingServices.has(serviceId)) routing.log.record("survivors", serviceId);
+  routing.survivingServices.add(serviceId);
 }
 
 function setClaims(state: State, name: string, claims: readonly Claim[]): void {

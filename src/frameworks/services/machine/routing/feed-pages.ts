@@ -3,7 +3,7 @@ import type { FeedEntry, FeedPage, FeedPosition } from "../../../routing/feed.ts
 import type { Certificate } from "../../../routing/table.ts";
 import type { State } from "../state.ts";
 import type { Change } from "./change-log.ts";
-import { routedService } from "./pools.ts";
+import { routedService, survivorsOf } from "./pools.ts";
 import { secretCertificate } from "./secret-certificates.ts";
 
 /** A page ends with the entry that reaches this cost, which takes a few milliseconds. A backend costs 1. */
@@ -33,11 +33,14 @@ export function feedPage(state: State, received: FeedPosition | undefined): Feed
 function entryOf(state: State, { kind, key }: Change): FeedEntry {
   if (kind === "services") return { kind, key, value: routedService(state, key) };
   if (kind === "certificates") return { kind, key, value: certificateOf(state, key) };
+  if (kind === "survivors") return { kind, key, value: survivorsOf(state, key) };
+  if (kind === "acceptedLineages") return { kind, key, value: true };
   return { kind, key, value: state.routing.challenges.get(key) };
 }
 
 function costOf({ kind, value }: FeedEntry): number {
   if (kind === "certificates") return CERTIFICATE_COST;
+  if (kind === "survivors") return ENTRY_COST + (value?.length ?? 0);
   const pools = kind === "services" ? (value?.pools ?? []) : [];
   return pools.reduce((sum, { backends, httpRoutes }) => sum + backends.length + httpRoutes.length, ENTRY_COST);
 }

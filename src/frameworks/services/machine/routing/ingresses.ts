@@ -5,6 +5,13 @@ import { parseTaskId } from "../instances/task-ids.ts";
 import type { State } from "../state.ts";
 import type { Ingress } from "./routing-state.ts";
 
+/** The revision of the routing table that no longer lists a task, and until when its kill waits for the ingresses. */
+export interface Drain {
+  readonly revision: number;
+  readonly until: number;
+}
+
+export const DRAIN_CHECK_MS = 250;
 /** An ingress that has not polled for this long is no longer waited for. */
 const EXPIRY_MS = 3 * POLL_MS;
 /** The time that ingresses get to find a new term. */
@@ -31,23 +38,31 @@ export function isAppliedEverywhere(state: State, revision: number): boolean {
   return areIngressesKnown(state) && liveIngresses(state).every(({ appliedRevision }) => appliedRevision >= revision);
 }
 
-export function backendId({ record }: Instance): string {
-  return parseTaskId(record.taskId).uuid.replaceAll("-", "");
+export function backendId(taskId: string): string {
+  return parseTaskId(taskId).uuid.replaceAll("-", "");
+}
+
+export function newDrain({ routing, now, settings }: State): Drain {
+  return { revision: routing.log.revision, until: now + settings.drainMs };
 }
 
 /** Call it when a stopping instance has left the routing table. */
 export function beginDrain(state: State, instance: Instance): void {
-  if (instance.service.wasRouted === true) instance.drain = { revision: state.routing.log.revision, until: state.now + state.settings.drainMs };
+  const { service, record } = instance;
+  if (service.wasRouted === true || state.routing.survivingServices.has(record.serviceId)) instance.drain = newDrain(state);
 }
 
-/** Whether an ingress may still send requests to the instance, or waits for its responses. */
-export function isDraining(state: State, instance: Instance): boolean {
-  const { drain, service } = instance;
-  if (drain === undefined || state.now >= drain.until) return false;
-  if (!areIngressesKnown(state)) return true;
+export function isDraining(state: State, { drain, service, record }: Instance): boolean {
+  if (drain === undefined) return false;
   // The service is down, and the replacement may need this instance's volume or port. Waiting would prolong the outage.
-  if (service.readyCount === 0 && service.record.indexes.length > 0) return false;
-  const id = backendId(instance);
+  if (areIngressesKnown(state) && service.readyCount === 0 && service.record.indexes.length > 0) return false;
+  return isAwaitingIngresses(state, record.taskId, drain);
+}
+
+/** Whether an ingress may still send requests to the task, or waits for its responses. */
+export function isAwaitingIngresses(state: State, taskId: string, drain: Drain): boolean {
+  if (state.now >= drain.until) return false;
+  const id = backendId(taskId);
   const isBusy = ({ draining = [] }: Ingress): boolean => draining.length >= MAX_REPORTED || draining.includes(id);
   return !isAppliedEverywhere(state, drain.revision) || liveIngresses(state).some(isBusy);
 }

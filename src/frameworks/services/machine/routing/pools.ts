@@ -1,11 +1,14 @@
 /** Computes a service's entry in the routing table. */
 import { isIp } from "../../../../core/model/host-port.ts";
 import type { Backend, Pool, RoutedService } from "../../../routing/table.ts";
-import { usesHostNetwork } from "../../definitions/app.ts";
+import { type App, usesHostNetwork } from "../../definitions/app.ts";
 import { hasOwnAddress, portIndexOf, type Route, routeKey, routesOf } from "../../definitions/routes.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { isListed } from "../instances/listing.ts";
-import type { Service, State } from "../state.ts";
+import type { DescribedOrphan } from "../instances/orphan-state.ts";
+import { isServing, mayServe, orphansOf, ownedOrphans } from "../instances/orphans.ts";
+import { parseTaskId, predatesRestore } from "../instances/task-ids.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
 import { isInEffect } from "./claims.ts";
 import { backendId } from "./ingresses.ts";
 
@@ -13,13 +16,23 @@ export function routedService(state: State, id: string): RoutedService | undefin
   const { claimsByService, names } = state.routing;
   const inEffect = claimsByService.get(id)?.flatMap((claim) => (isInEffect(state, claim) ? [claim.route] : []));
   if (inEffect === undefined) return undefined;
+  const service = state.services.get(id)!;
+  const owner = service.record.owner.principal;
+  const orphans = ownedOrphans(state, id, owner).filter(isServing);
   const poolOf = ([name, routes]: [string, Route[]]): Pool => ({
     name,
     httpRoutes: routes.flatMap(({ host, path = "/" }) => (host === undefined ? [] : [{ host, path, tls: names.get(host)!.tls !== undefined }])),
     tcpPorts: routes.flatMap(({ publicPort }) => publicPort ?? []),
-    backends: backendsOf(state.services.get(id)!, routes),
+    backends: [...backendsOf(service, routes), ...orphans.flatMap((orphan) => orphanBackend(orphan, currentVersion(service).app, routes[0]!) ?? [])],
   });
-  return { pools: Array.from(Map.groupBy(inEffect, poolName), poolOf) };
+  return { owner, pools: Array.from(Map.groupBy(inEffect, poolName), poolOf) };
+}
+
+/** Returns the backend ids of the instances with this service id that serve, and were launched before a restore. */
+export function survivorsOf(state: State, id: string): string[] {
+  const listed = [...(state.services.get(id)?.instances.values() ?? [])].filter(isListed);
+  const taskIds = [...listed, ...orphansOf(state, id).filter(mayServe)].map(({ record }) => record.taskId);
+  return taskIds.filter((taskId) => predatesRestore(state, parseTaskId(taskId).uuid)).map(backendId);
 }
 
 function poolName({ port, portIndex }: Route): string {
@@ -37,14 +50,25 @@ function backendsOf({ versions, instances }: Service, routes: readonly Route[]):
 function backendOf(instance: Instance, route: Route): Backend | undefined {
   const { app, addresses, record } = instance;
   const { host, hostAddress, hostPorts } = record.launch!;
-  const at = (candidates: readonly (string | undefined)[], port: number): Backend | undefined => {
-    const address = candidates.find((each) => each !== undefined && isIp(each));
-    return address === undefined ? undefined : { id: backendId(instance), address, port };
-  };
   const index = portIndexOf(app, route);
   const hostPort = hostPorts[index];
   // An agent may advertise a name. A task on the host's network still reports the agent's address as its own.
-  if (typeof hostPort === "number") return at([hostAddress, host, usesHostNetwork(app) ? addresses[0] : undefined], hostPort);
+  if (typeof hostPort === "number") return backendAt(record.taskId, [hostAddress, host, usesHostNetwork(app) ? addresses[0] : undefined], hostPort);
   const port = app.ports[index]?.containerPort ?? route.port;
-  return hasOwnAddress(app) && typeof port === "number" ? at(addresses, port) : undefined;
+  return hasOwnAddress(app) && typeof port === "number" ? backendAt(record.taskId, addresses, port) : undefined;
+}
+
+/** The orphan's version may have moved the program to another port. The port with the same position and name then counts. */
+function orphanBackend({ record: { taskId, launch }, addresses }: DescribedOrphan, current: App, route: Route): Backend | undefined {
+  const { host, mode, ports } = launch;
+  const position = portIndexOf(current, route);
+  const successor = ports[position]?.name === current.ports[position]?.name ? ports[position] : undefined;
+  const { hostPort, containerPort = route.port } = ports[portIndexOf({ ports }, route)] ?? successor ?? {};
+  if (hostPort !== undefined) return backendAt(taskId, [host, mode === "host" ? addresses[0] : undefined], hostPort);
+  return mode === "container" && typeof containerPort === "number" ? backendAt(taskId, addresses, containerPort) : undefined;
+}
+
+function backendAt(taskId: string, candidates: readonly (string | undefined)[], port: number): Backend | undefined {
+  const address = candidates.find((each) => each !== undefined && isIp(each));
+  return address === undefined ? undefined : { id: backendId(taskId), address, port };
 }

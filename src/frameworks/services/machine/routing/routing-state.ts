@@ -2,7 +2,7 @@
 import type { IngressStatus } from "../../../routing/table.ts";
 import type { Route } from "../../definitions/routes.ts";
 import { Counter, MultiMap } from "../indexes.ts";
-import type { AcmeRecord, CertificateRecord, GrantRecord } from "../records.ts";
+import type { AcmeRecord, CertificateRecord, GrantRecord, RestoreRecord } from "../records.ts";
 import { ChangeLog } from "./change-log.ts";
 
 export interface Claim {
@@ -51,5 +51,8 @@ export class RoutingState {
   readonly ingresses = new Map<string, Ingress>();
   /** Since when ingresses have been able to reach this term. */
   servingSince: number | undefined;
+  /** The ids of the services of which this term has seen an instance from before a restore. */
+  readonly survivingServices = new Set<string>();
+  restore: RestoreRecord | undefined;
   acme: AcmeRecord | undefined;
 }

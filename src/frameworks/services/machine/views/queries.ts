@@ -16,6 +16,7 @@ import type {
   HistoryEvent,
   InstanceCounts,
   InstanceView,
+  OrphanView,
   RemovalView,
   RouteView,
   ServiceChange,
@@ -41,6 +42,7 @@ import { volumesOf } from "../volumes/storage-changes.ts";
 import { volumeProblem } from "../volumes/volume-waits.ts";
 import { healthOf, instanceView } from "./instance-view.ts";
 import { noticesOf } from "./notices.ts";
+import { orphanNotices, orphanViews } from "./orphan-views.ts";
 import { silenceNotices } from "./silence-notices.ts";
 
 /** Bounds the search for unhealthy dependencies. */
@@ -81,7 +83,12 @@ export class Queries {
       counts,
       waiting,
       lastFailure,
-      notices: [...hostNotices(this.#state, service), ...silenceNotices(this.#state, service), ...noticesOf(service)],
+      notices: [
+        ...hostNotices(this.#state, service),
+        ...silenceNotices(this.#state, service),
+        ...orphanNotices(this.#state, id),
+        ...noticesOf(service),
+      ],
       routes: routeViews(this.#state, id),
       rollout: rolloutView(service),
       releaseStep: stepView(this.#state, service),
@@ -128,6 +135,17 @@ export class Queries {
   readyInstances(id: string): InstanceView[] | undefined {
     const service = this.#state.services.get(id);
     return service && [...service.instances.values()].filter(isListed).map(instanceView);
+  }
+
+  /** The running instances with this service id that a restore of etcd has left without records. They may have different owners. */
+  orphans(id: string): OrphanView[] {
+    return orphanViews(this.#state, id);
+  }
+
+  /** `revision` changes whenever an id is added. */
+  orphanedServices(): { readonly revision: number; readonly ids: Iterable<string> } {
+    const { revision, byService } = this.#state.orphans;
+    return { revision, ids: byService.keys() };
   }
 
   /** The root `/` always exists. */

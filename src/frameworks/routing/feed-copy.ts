@@ -1,0 +1,43 @@
+/** Assembles the pages of a feed into tables. */
+import { type FeedEntry, type FeedPage, LINEAGE_LENGTH } from "./feed.ts";
+import type { RoutingTable } from "./table.ts";
+
+/** The table with the facts by which an ingress handles a restore of etcd; see `FeedEntry`. */
+export interface ReceivedTable extends RoutingTable {
+  readonly lineage: string;
+  readonly survivors: ReadonlyMap<string, readonly string[]>;
+  readonly acceptedLineages: ReadonlyMap<string, true>;
+}
+
+type Entries = Record<FeedEntry["kind"], Map<string, unknown>>;
+
+export class FeedCopy {
+  #entries: Entries = copyOf(undefined);
+  #lineage: string = "";
+
+  add({ startsSnapshot, entries, position }: FeedPage): void {
+    if (startsSnapshot) this.#entries = copyOf(undefined);
+    this.#lineage = position.feed.slice(0, LINEAGE_LENGTH);
+    for (const { kind, key, value } of entries) {
+      // A newer framework may send other kinds.
+      if (!Object.hasOwn(this.#entries, kind)) continue;
+      if (value === undefined) this.#entries[kind].delete(key);
+      else this.#entries[kind].set(key, value);
+    }
+  }
+
+  /** Call it after a complete page. Later pages do not change the result. */
+  table(): ReceivedTable {
+    return { ...copyOf(this.#entries), lineage: this.#lineage } as ReceivedTable;
+  }
+}
+
+function copyOf(entries: Entries | undefined): Entries {
+  return {
+    services: new Map(entries?.services),
+    certificates: new Map(entries?.certificates),
+    challenges: new Map(entries?.challenges),
+    survivors: new Map(entries?.survivors),
+    acceptedLineages: new Map(entries?.acceptedLineages),
+  };
+}

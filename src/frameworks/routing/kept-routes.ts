@@ -1,0 +1,165 @@
+/**
+ * Decides which table an ingress serves after the framework's store has lost writes, as in a restore of etcd.
+ *
+ * The ingress then keeps the routes and certificates that the new table lacks. It gives one up when the table has it again, when
+ * another owner has its name, or when an admin accepts the restore. A kept route leads only to instances of its own owner.
+ */
+import type { ReceivedTable } from "./feed-copy.ts";
+import type { Backend, Certificate, HttpRoute, KeptSummary, Pool, RoutedService, RoutingTable } from "./table.ts";
+
+export interface ServedTable extends RoutingTable {
+  /** Undefined if an earlier release saved the table. */
+  readonly lineage?: string | undefined;
+  readonly kept?: Kept | undefined;
+}
+
+/** Parts of the table that was in effect before the lineage changed. */
+export interface Kept {
+  readonly services: ReadonlyMap<string, RoutedService>;
+  readonly certificates: ReadonlyMap<string, OwnedCertificate>;
+  /** The framework has reported survivors, so it sees the earlier instances. Any that it does not list has stopped serving. */
+  readonly isTracked: boolean;
+}
+
+interface OwnedCertificate extends Certificate {
+  readonly owner?: string | undefined;
+}
+
+const MAX_EXAMPLES = 5;
+
+export function tableToServe(previous: ServedTable | undefined, received: ReceivedTable): ServedTable {
+  const { lineage, services, certificates, challenges } = received;
+  const table = { lineage, services, certificates, challenges };
+  const before = previous?.lineage === undefined || previous.lineage === lineage ? previous?.kept : keepAll(previous);
+  if (before === undefined || received.acceptedLineages.has(lineage)) return table;
+  const names = new Names(received);
+  const isTracked = before.isTracked || received.survivors.size > 0;
+  const survivors = new Set(received.survivors.values().flatMap((ids) => ids));
+  const isServing = (backend: Backend): boolean => (isTracked ? survivors.has(backend.id) : !names.isAddressReused(backend));
+  const kept = {
+    isTracked,
+    services: missingServices(before, received, names, isServing),
+    certificates: missingCertificates(before, received, names),
+  };
+  if (kept.services.size + kept.certificates.size === 0) return table;
+  const merged = mergeServices(kept, services, isServing);
+  // All routes of a host need the same value, and clients that have used HTTPS may require it (HSTS).
+  const usesTls = ({ host, tls }: HttpRoute): boolean => kept.certificates.has(host) || (names.tlsOf(host) ?? tls);
+  for (const [id, service] of merged) merged.set(id, withTls(service, usesTls));
+  return { ...table, kept, services: merged, certificates: new Map([...kept.certificates, ...certificates]) };
+}
+
+/** Returns undefined if the framework's table has all routes and certificates that are served. */
+export function summaryOf(kept: Kept | undefined): KeptSummary | undefined {
+  const pools = [...(kept?.services.values() ?? [])].flatMap((service) => service.pools);
+  const routes = pools.flatMap(({ httpRoutes, tcpPorts }) => [...httpRoutes.map(httpKey), ...tcpPorts.map(tcpKey)]);
+  const hosts = [...(kept?.certificates.keys() ?? [])];
+  if (routes.length + hosts.length === 0) return undefined;
+  return { routes: routes.length, certificates: hosts.length, examples: [...new Set([...routes, ...hosts])].slice(0, MAX_EXAMPLES) };
+}
+
+function keepAll(table: RoutingTable): Kept {
+  const names = new Names(table);
+  const certificates = new Map(table.certificates.entries().map(([host, { chain, key }]) => [host, { chain, key, owner: names.ownerOf(host) }]));
+  return { services: table.services, certificates, isTracked: false };
+}
+
+/** A pool without routes stays while the new table's pool of the same name has no backends, and it has some. */
+function missingServices(before: Kept, table: RoutingTable, names: Names, isServing: (backend: Backend) => boolean): Map<string, RoutedService> {
+  const services = new Map<string, RoutedService>();
+  for (const [id, service] of before.services) {
+    const { owner } = service;
+    const pools = service.pools.flatMap((pool) => {
+      const httpRoutes = pool.httpRoutes.filter((route) => !names.hasRoute(httpKey(route)) && names.isFreeFor(owner, route.host));
+      const tcpPorts = pool.tcpPorts.filter((port) => !names.hasRoute(tcpKey(port)));
+      const successor = ownService(table.services, id, owner)?.pools.find(({ name }) => name === pool.name);
+      const isNeeded = httpRoutes.length + tcpPorts.length > 0 || (successor?.backends.length === 0 && pool.backends.some(isServing));
+      return isNeeded ? [{ ...pool, httpRoutes, tcpPorts }] : [];
+    });
+    if (pools.length > 0) services.set(id, { owner, pools });
+  }
+  return services;
+}
+
+function missingCertificates(before: Kept, table: RoutingTable, names: Names): Map<string, OwnedCertificate> {
+  return new Map(before.certificates.entries().filter(([host, { owner }]) => !table.certificates.has(host) && names.isFreeFor(owner, host)));
+}
+
+/** A kept route follows the new table's pool of the same service, owner and name, as soon as that has backends. */
+function mergeServices(kept: Kept, current: RoutingTable["services"], isServing: (backend: Backend) => boolean): Map<string, RoutedService> {
+  const merged = new Map(current);
+  for (const [id, { owner, pools: keptPools }] of kept.services) {
+    const own = ownService(current, id, owner);
+    const pools = new Map(own?.pools.map((pool) => [pool.name, pool]));
+    for (const { name, ...pool } of keptPools) {
+      const { httpRoutes = [], tcpPorts = [], backends = [] }: Partial<Pool> = pools.get(name) ?? {};
+      pools.set(name, {
+        name,
+        httpRoutes: [...httpRoutes, ...pool.httpRoutes],
+        tcpPorts: [...tcpPorts, ...pool.tcpPorts],
+        backends: backends.length > 0 ? backends : pool.backends.filter(isServing),
+      });
+    }
+    let key = id;
+    while (own === undefined && merged.has(key)) key += " (kept)";
+    merged.set(key, { owner, pools: [...pools.values()] });
+  }
+  return merged;
+}
+
+/** A framework of an earlier release sends no owners, so none of its services is known to be the same. */
+function ownService(services: RoutingTable["services"], id: string, owner: string | undefined): RoutedService | undefined {
+  return owner !== undefined && services.get(id)?.owner === owner ? services.get(id) : undefined;
+}
+
+function withTls(service: RoutedService, usesTls: (route: HttpRoute) => boolean): RoutedService {
+  if (service.pools.every(({ httpRoutes }) => httpRoutes.every((route) => route.tls === usesTls(route)))) return service;
+  const pools = service.pools.map((pool) => ({ ...pool, httpRoutes: pool.httpRoutes.map((route) => ({ ...route, tls: usesTls(route) })) }));
+  return { ...service, pools };
+}
+
+function httpKey({ host, path }: HttpRoute): string {
+  return path === "/" ? host : host + path;
+}
+
+function tcpKey(port: number): string {
+  return `port ${port}`;
+}
+
+/** The routes, host names and backend addresses that a table uses. */
+class Names {
+  readonly #routes = new Set<string>();
+  readonly #hosts = new Map<string, { readonly owner: string | undefined; readonly tls: boolean }>();
+  /** The ids of backends, by address and port. */
+  readonly #backends = new Map<string, string>();
+
+  constructor({ services }: RoutingTable) {
+    for (const { owner, pools } of services.values()) {
+      for (const { httpRoutes, tcpPorts, backends } of pools) {
+        for (const key of [...httpRoutes.map(httpKey), ...tcpPorts.map(tcpKey)]) this.#routes.add(key);
+        for (const { host, tls } of httpRoutes) this.#hosts.set(host, { owner, tls });
+        for (const { id, address, port } of backends) this.#backends.set(`${address} ${port}`, id);
+      }
+    }
+  }
+
+  hasRoute(key: string): boolean {
+    return this.#routes.has(key);
+  }
+
+  ownerOf(host: string): string | undefined {
+    return this.#hosts.get(host)?.owner;
+  }
+
+  tlsOf(host: string): boolean | undefined {
+    return this.#hosts.get(host)?.tls;
+  }
+
+  isFreeFor(owner: string | undefined, host: string): boolean {
+    return !this.#hosts.has(host) || (owner !== undefined && this.ownerOf(host) === owner);
+  }
+
+  isAddressReused({ id, address, port }: Backend): boolean {
+    return (this.#backends.get(`${address} ${port}`) ?? id) !== id;
+  }
+}

@@ -1,0 +1,37 @@
+/** The part of the machine's state that concerns orphans: instances whose records were lost with a restore of etcd. */
+import type { OrphanLaunch, OrphanRecord } from "../records.ts";
+import type { Drain } from "../routing/ingresses.ts";
+import type { TaskStatus } from "../../../../sdk/index.ts";
+
+export interface Orphan {
+  record: OrphanRecord;
+  readonly serviceId: string;
+  /** The latest known results. A status may lack any of them. */
+  status: Pick<TaskStatus, "state" | "healthy" | "checkStatus">;
+  addresses: readonly string[];
+  drain?: Drain;
+}
+
+export type DescribedOrphan = Orphan & { readonly record: { readonly launch: OrphanLaunch } };
+
+/** The orphans that have the same service id. */
+export interface OrphanGroup {
+  readonly members: Set<Orphan>;
+  /** When this term began to replace them. */
+  replacingSince?: number;
+  /** The service's `readyCount` when the last one was stopped to make room. */
+  readyAtLastStop?: number;
+}
+
+export class OrphanState {
+  readonly byTaskId = new Map<string, Orphan>();
+  readonly byService = new Map<string, OrphanGroup>();
+  /** Changes whenever `byService` gets another key. */
+  revision: number = 0;
+  /** The stored orphans whose tasks have not been reconciled yet. */
+  readonly unconfirmed = new Set<Orphan>();
+  /** The orphans whose first lookup has not finished. */
+  readonly undescribed = new Set<Orphan>();
+  /** Output: the task ids to look up. */
+  readonly lookups: string[] = [];
+}

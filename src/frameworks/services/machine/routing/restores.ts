@@ -1,0 +1,76 @@
+/** The steps after a restore of etcd: the wait for the agents, the report of what is left over, and the admin's decision. */
+import type { RestoreView } from "../../views.ts";
+import { isAbandoned, stopOrphan } from "../instances/orphans.ts";
+import type { Orphan } from "../instances/orphan-state.ts";
+import { LINEAGE_LENGTH } from "../../../routing/feed.ts";
+import { keys, type RestoreRecord } from "../records.ts";
+import type { State } from "../state.ts";
+import { liveIngresses } from "./ingresses.ts";
+
+/** Agents try to connect at least every 3 s. Until they have, the masters report the backup's tasks, and lack the newer ones. */
+const SETTLE_MS = 10_000;
+/** Lookups that hang must not keep the framework from serving. */
+const MAX_SETTLE_MS = 60_000;
+const MAX_SHOWN_SERVICES = 100;
+
+/** Returns false if the record is of an earlier lineage. */
+export function loadRestore(state: State, record: RestoreRecord): boolean {
+  if (record.lineage !== state.settings.idPrefix.slice(0, LINEAGE_LENGTH)) return false;
+  remember(state, record);
+  return true;
+}
+
+/** While this holds, the term serves nothing, so ingresses and DNS servers keep their last answers. */
+export function isSettling({ settings, routing }: State): boolean {
+  return settings.isRestored === true && routing.restore === undefined;
+}
+
+/** Returns when to call it again. */
+export function settleRestore(state: State): number | undefined {
+  if (!isSettling(state) || state.subscribedAt === undefined) return undefined;
+  const settledAt = state.subscribedAt + (state.orphans.undescribed.size === 0 ? SETTLE_MS : MAX_SETTLE_MS);
+  if (state.now < settledAt) return settledAt;
+  save(state, false);
+  return undefined;
+}
+
+export function restoreView(state: State): RestoreView {
+  const counts = new Map<string, number>();
+  for (const { serviceId } of abandonedOrphans(state)) counts.set(serviceId, (counts.get(serviceId) ?? 0) + 1);
+  return {
+    ingresses: liveIngresses(state).flatMap(({ host, kept }) => (kept === undefined ? [] : [{ host, ...kept }])),
+    serviceCount: counts.size,
+    services: Array.from(counts.entries().take(MAX_SHOWN_SERVICES), ([id, instances]) => ({ id, instances })),
+  };
+}
+
+/** Returns undefined if nothing waits for a decision. */
+export function describeLeftovers({ ingresses, services, serviceCount }: RestoreView): string | undefined {
+  const parts: string[] = [];
+  const [ingress] = ingresses;
+  if (ingress !== undefined) parts.push(`routes or certificates that the ingress on ${ingress.host} still serves, such as ${ingress.examples[0]}`);
+  if (services[0] !== undefined)
+    parts.push(`${serviceCount === 1 ? "a service" : `${serviceCount} services`} with running instances, such as ${services[0].id}`);
+  return parts.length === 0 ? undefined : `etcd has lost ${parts.join(", and ")}`;
+}
+
+/** The ingresses drop what they have kept, and the instances without a service are stopped. */
+export function acceptRestore(state: State): void {
+  save(state, true);
+  for (const orphan of abandonedOrphans(state)) stopOrphan(state, orphan);
+}
+
+function abandonedOrphans(state: State): Orphan[] {
+  return [...state.orphans.byTaskId.values()].filter((orphan) => orphan.record.isStopping !== true && isAbandoned(state, orphan));
+}
+
+function save(state: State, isAccepted: boolean): void {
+  const record = { lineage: state.settings.idPrefix.slice(0, LINEAGE_LENGTH), isAccepted };
+  remember(state, record);
+  state.put("", keys.restore, record);
+}
+
+function remember({ routing }: State, record: RestoreRecord): void {
+  routing.restore = record;
+  if (record.isAccepted) routing.log.record("acceptedLineages", record.lineage);
+}

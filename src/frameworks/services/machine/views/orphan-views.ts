@@ -1,0 +1,21 @@
+/** Shows the instances that a restore of etcd has left without records. */
+import { TaskState } from "../../../../sdk/index.ts";
+import type { Notice, OrphanView } from "../../views.ts";
+import { isAbandoned, isServing, orphansOf } from "../instances/orphans.ts";
+import type { State } from "../state.ts";
+
+export function orphanViews(state: State, serviceId: string): OrphanView[] {
+  return orphansOf(state, serviceId).flatMap((orphan) => {
+    const { record, status, addresses } = orphan;
+    if (record.launch === undefined || status.state !== TaskState.TASK_RUNNING) return [];
+    const { owner, index, host, mode, ports } = record.launch;
+    return [{ owner, index, host, mode, ports, addresses, isReady: isServing(orphan) }];
+  });
+}
+
+export function orphanNotices(state: State, serviceId: string): Notice[] {
+  const serving = orphansOf(state, serviceId).filter((orphan) => isServing(orphan) && !isAbandoned(state, orphan));
+  if (serving.length === 0) return [];
+  const message = "instances that the restored backup lacks still serve, possibly with a newer version. They stop when their replacements are ready";
+  return [{ code: "orphans", message, indexes: [...new Set(serving.flatMap(({ record }) => record.launch?.index ?? []))].sort((a, b) => a - b) }];
+}

@@ -1,0 +1,79 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "ava";
+import { summaryOf, tableToServe } from "../../../src/frameworks/routing/kept-routes.ts";
+import { loadTable, saveTable } from "../../../src/ingress/stored-table.ts";
+
+const backend = (id: string, port: number = 31_000) => ({ id, address: "10.0.0.1", port });
+const CERTIFICATE = { chain: "chain", key: "key" };
+
+function service(owner: string | undefined, path: string, backends: object[], tls: boolean = false) {
+  return { owner, pools: [{ name: "default", httpRoutes: [{ host: "shop.example", path, tls }], tcpPorts: [], backends }] };
+}
+
+function received(lineage: string, parts: object = {}) {
+  const kinds = ["services", "certificates", "challenges", "survivors", "acceptedLineages"];
+  return { lineage, ...Object.fromEntries(kinds.map((kind) => [kind, new Map(Object.entries(parts[kind] ?? {}))])) };
+}
+
+const serve = (...tables) => tables.reduce(tableToServe, undefined);
+const backendIds = (table) => table.services.get("/web").pools[0].backends.map(({ id }) => id);
+const before = (owner: string | undefined) =>
+  received("first", { services: { "/web": service(owner, "/", [backend("a")], true) }, certificates: { "shop.example": CERTIFICATE } });
+
+test("an empty table replaces the last one only within the same lineage", (t) => {
+  t.is(serve(before("alice"), received("first")).services.size, 0);
+  const table = serve(before("alice"), received("second"), received("third"), received("third"));
+  t.deepEqual(table.services, before("alice").services);
+  t.like(table.certificates.get("shop.example"), CERTIFICATE);
+  t.deepEqual(summaryOf(table.kept), { routes: 1, certificates: 1, examples: ["shop.example"] });
+});
+
+test("the acceptance of an earlier restore does not apply to the next one", (t) => {
+  t.is(serve(before("alice"), received("second", { acceptedLineages: { first: true } })).services.size, 1);
+  const accepted = serve(before("alice"), received("second"), received("second", { acceptedLineages: { second: true } }));
+  t.deepEqual([accepted.services.size, accepted.certificates.size], [0, 0]);
+});
+
+test("a host that another owner claims loses its kept routes and its certificate for good", (t) => {
+  const claimed = received("second", { services: { "/api": service("bob", "/api", []) } });
+  t.deepEqual(serve(before("alice"), claimed).services, claimed.services);
+  const table = serve(before("alice"), claimed, received("second"));
+  t.deepEqual([table.services.size, table.certificates.size], [0, 0]);
+});
+
+test("a host keeps HTTPS on all of its routes until the framework has a certificate for it", (t) => {
+  const services = { "/api": service("alice", "/api", []) };
+  const table = serve(before("alice"), received("second", { services }));
+  t.deepEqual(
+    [...table.services.values()].map(({ pools }) => pools[0].httpRoutes[0].tls),
+    [true, true],
+  );
+  const certificates = { "shop.example": { chain: "new", key: "new" } };
+  t.is(tableToServe(table, received("second", { services, certificates })).certificates.get("shop.example").chain, "new");
+});
+
+test("a backend that has ended does not return when the next term knows no survivors", (t) => {
+  t.deepEqual(backendIds(serve(before("alice"), received("second", { survivors: { "/web": ["a"] } }))), ["a"]);
+  t.deepEqual(backendIds(serve(before("alice"), received("second", { survivors: { "/web": [] } }), received("second"))), []);
+});
+
+test("with a framework of release 0.3.0, kept backends stay until their address is reused, and join no other route", (t) => {
+  t.deepEqual(backendIds(serve(before(undefined), received("second"))), ["a"]);
+  const other = { pools: [{ name: "default", httpRoutes: [], tcpPorts: [5432], backends: [backend("b")] }] };
+  t.deepEqual(backendIds(serve(before(undefined), received("second", { services: { "/db": other } }))), []);
+  t.deepEqual(backendIds(serve(before(undefined), received("second", { services: { "/web": service(undefined, "/", []) } }))), []);
+});
+
+test("an ingress that restarts before or after the restore decides in the same way", async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), "mesarch-kept-"));
+  t.teardown(() => rm(directory, { recursive: true }));
+  const tables = [before("alice"), received("second", { survivors: { "/web": [] } }), received("second")];
+  let table;
+  for (const each of tables) {
+    await saveTable(directory, tableToServe(table, each));
+    table = await loadTable(directory);
+  }
+  t.deepEqual(table, serve(...tables));
+});

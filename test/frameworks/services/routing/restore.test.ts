@@ -1,0 +1,218 @@
+/** Routes and names through a restore of etcd, from the machine to the table that an ingress serves. */
+import test from "ava";
+import { FeedCopy } from "../../../../src/frameworks/routing/feed-copy.ts";
+import { summaryOf, tableToServe } from "../../../../src/frameworks/routing/kept-routes.ts";
+import { ServiceNames } from "../../../../src/frameworks/services/dns/service-names.ts";
+import { remove } from "../../../../src/frameworks/services/machine/commands.ts";
+import { feedPage } from "../../../../src/frameworks/services/machine/routing/feed-pages.ts";
+import { backendId, reportIngress } from "../../../../src/frameworks/services/machine/routing/ingresses.ts";
+import { acceptRestore, restoreView } from "../../../../src/frameworks/services/machine/routing/restores.ts";
+import { SimulatedCluster } from "../driver.ts";
+
+const SECOND = 1_000;
+const SHOP = { instances: 3, healthChecks: [{ protocol: "TCP" }], routes: [{ host: "shop.example" }] };
+const as = (principal: string) => ({ owner: { principal }, isAdmin: true });
+
+/** A cluster with an ingress that follows every step. */
+class RoutedCluster extends SimulatedCluster {
+  table;
+  draining: string[] = [];
+  /** The fewest running backends that shop.example has had since this was reset. */
+  fewest = Infinity;
+  readonly #copy = new FeedCopy();
+  #position;
+
+  onStep = () => {
+    if (this.machine.isReconciled) this.machine.command(this.now, (state) => this.#follow(state));
+    this.fewest = Math.min(this.fewest, this.served().length);
+  };
+
+  #follow(state): void {
+    const page = feedPage(state, this.#position);
+    this.#copy.add(page);
+    this.#position = page.position;
+    this.table = tableToServe(this.table, this.#copy.table());
+    reportIngress(state, { id: "a", host: "a", httpPort: 80, applied: page.position, draining: this.draining, kept: summaryOf(this.table.kept) });
+  }
+
+  backends(host: string = "shop.example") {
+    const pools = [...(this.table?.services.values() ?? [])].flatMap((service) => service.pools);
+    return pools.find(({ httpRoutes }) => httpRoutes.some((route) => route.host === host))?.backends;
+  }
+
+  /** The commands of the route's backends whose tasks are running and not killed. */
+  served(host?: string): string[] {
+    const ids = this.backends(host)?.map(({ id }) => id) ?? [];
+    return this.commands(({ id, killedAt }) => ids.includes(backendId(id)) && killedAt === undefined);
+  }
+
+  commands(filter = (_task) => true): string[] {
+    return this.liveTasks()
+      .filter(filter)
+      .map(({ info }) => info.command.value)
+      .sort();
+  }
+
+  lookUp(name: string) {
+    return new ServiceNames({ queries: this.machine.queries, subscribe: () => {} }).lookUp(name);
+  }
+
+  deploy(fields: object, options: object = {}): void {
+    this.apply({ ...SHOP, ...fields }, { force: true, ...options });
+    this.run(45 * SECOND);
+    this.fewest = Infinity;
+  }
+}
+
+/** Restores a backup of the first definition, after the second one was rolled out. */
+function restored(first: object | undefined, second: object, agents: number = 3): RoutedCluster {
+  const cluster = new RoutedCluster(agents);
+  if (first !== undefined) cluster.deploy(first);
+  const restore = cluster.backUp();
+  cluster.deploy(second);
+  restore();
+  return cluster;
+}
+
+test("I63: instances of a newer version keep their traffic until the backup's version is ready", (t) => {
+  const cluster = restored({ cmd: "v1" }, { cmd: "v2" });
+  cluster.run(30 * SECOND);
+  t.deepEqual([cluster.fewest, cluster.served(), cluster.commands()], [3, ["v1", "v1", "v1"], ["v1", "v1", "v1"]]);
+  t.is(cluster.table.kept, undefined);
+  t.false([...cluster.store.keys()].some((key) => key.startsWith("orphan/")));
+});
+
+test("if the backup's version never becomes ready, the newer one stays in the table and in DNS, also after a takeover", (t) => {
+  const cluster = restored({ cmd: "sick" }, { cmd: "v2" });
+  const before = cluster.backends();
+  cluster.run(70 * SECOND);
+  cluster.takeOver();
+  t.false(cluster.machine.isReconciled);
+  cluster.run(70 * SECOND);
+  t.is(cluster.fewest, 3);
+  const { entries } = cluster.machine.command(cluster.now, (state) => feedPage(state, undefined));
+  t.deepEqual(new Set(entries.find(({ kind }) => kind === "services").value.pools[0].backends), new Set(before));
+  const ready = cluster.lookUp("web").instances.filter(({ isReady }) => isReady);
+  t.deepEqual(new Set(ready.map(({ ports }) => ports[0].port + ports[0].address)), new Set(before.map(({ port, address }) => port + address)));
+  t.deepEqual(cluster.service().notices.find(({ code }) => code === "orphans").indexes, [0, 1, 2]);
+});
+
+test("nothing is served until the agents have had time to report", (t) => {
+  const cluster = restored({ cmd: "v1" }, { cmd: "v2" });
+  cluster.run(9 * SECOND);
+  t.false(cluster.machine.isReconciled);
+  cluster.takeOver();
+  cluster.run(9 * SECOND);
+  t.false(cluster.machine.isReconciled);
+  cluster.run(2 * SECOND);
+  cluster.takeOver();
+  cluster.run(0);
+  t.true(cluster.machine.isReconciled);
+});
+
+test("orphans that hold the ports of their replacements stop one at a time", (t) => {
+  const fixedPort = { ports: [31_000], requirePorts: true, upgradeStrategy: { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 } };
+  const cluster = restored({ cmd: "v1", ...fixedPort }, { cmd: "v2", ...fixedPort });
+  cluster.run(120 * SECOND);
+  t.deepEqual([cluster.fewest, cluster.served()], [2, ["v1", "v1", "v1"]]);
+});
+
+test("orphans on volumes stop one at a time", (t) => {
+  const volume = { container: { volumes: [{ containerPath: "data", persistent: { size: 16 } }] } };
+  const cluster = restored({ cmd: "v1", ...volume }, { cmd: "v2", ...volume });
+  cluster.run(60 * SECOND);
+  t.deepEqual([cluster.fewest, cluster.served()], [2, ["v1", "v1", "v1"]]);
+});
+
+test("I64: an orphan is killed only after the ingress has drained it", (t) => {
+  const cluster = restored({ cmd: "v1" }, { cmd: "v2" });
+  cluster.draining = [cluster.backends()[0].id];
+  cluster.run(30 * SECOND);
+  t.deepEqual(cluster.commands(), ["v1", "v1", "v1", "v2"]);
+  cluster.draining = [];
+  cluster.run(2 * SECOND);
+  t.deepEqual(cluster.commands(), ["v1", "v1", "v1"]);
+});
+
+test("a service that the backup lacks keeps its route and its names, and an instance that ends leaves them", (t) => {
+  const cluster = restored(undefined, { id: "shop/web", cmd: "v2" });
+  cluster.run(100 * SECOND);
+  cluster.takeOver();
+  cluster.run(100 * SECOND);
+  t.is(cluster.fewest, 3);
+  cluster.crash(cluster.liveTasks()[0]);
+  cluster.run(0);
+  t.deepEqual(
+    [cluster.backends().length, cluster.lookUp("web.shop").instances.length, cluster.lookUp("web-shop").mesosDnsInstances.length],
+    [2, 2, 2],
+  );
+  t.true(cluster.lookUp("shop").hasDescendants);
+
+  cluster.apply({ ...SHOP, id: "shop/web", cmd: "v3" });
+  cluster.run(30 * SECOND);
+  t.deepEqual([cluster.fewest, cluster.served(), cluster.commands().length, cluster.table.kept], [2, ["v3", "v3", "v3"], 3, undefined]);
+});
+
+test("a route that was added after the backup stays, and follows its service", (t) => {
+  const cluster = restored({ cmd: "v1", routes: [{ host: "old.example" }] }, { cmd: "v2" });
+  cluster.run(30 * SECOND);
+  t.deepEqual([cluster.fewest, cluster.served()], [3, ["v1", "v1", "v1"]]);
+});
+
+test("a route stays if its service has no route in the backup", (t) => {
+  const cluster = restored({ cmd: "v1", routes: [] }, { cmd: "v1" });
+  cluster.run(100 * SECOND);
+  t.is(cluster.fewest, 3);
+});
+
+test("accepting the restore drops the kept routes and stops the instances without a service, also through a takeover", (t) => {
+  const cluster = restored(undefined, { cmd: "v2" });
+  cluster.run(20 * SECOND);
+  t.deepEqual(cluster.command(restoreView), {
+    ingresses: [{ host: "a", routes: 1, certificates: 0, examples: ["shop.example"] }],
+    services: [{ id: "/web", instances: 3 }],
+    serviceCount: 1,
+  });
+  const offline = cluster.table;
+  cluster.command(acceptRestore);
+  cluster.table = offline;
+  cluster.takeOver();
+  cluster.run(10 * SECOND);
+  t.deepEqual([cluster.backends(), cluster.commands(), cluster.lookUp("web").instances], [undefined, [], undefined]);
+  t.deepEqual(cluster.command(restoreView), { ingresses: [], services: [], serviceCount: 0 });
+});
+
+test("an orphan gets no traffic of the next owner of its id, and that owner neither stops it nor gets its traffic", (t) => {
+  const cluster = new RoutedCluster();
+  const restore = cluster.backUp();
+  cluster.deploy({ cmd: "alice" }, as("alice"));
+  restore();
+  cluster.run(20 * SECOND);
+  cluster.apply({ ...SHOP, instances: 1, cmd: "sick", routes: [{ host: "bob.example" }] }, as("bob"));
+  cluster.run(100 * SECOND);
+  t.deepEqual([cluster.backends("bob.example"), cluster.lookUp("web").instances.filter(({ isReady }) => isReady)], [[], []]);
+  cluster.deploy({ instances: 1, cmd: "bob", routes: [{ host: "bob.example" }] }, as("bob"));
+  t.deepEqual([cluster.served("bob.example"), cluster.served()], [["bob"], ["alice", "alice", "alice"]]);
+  cluster.deploy({ instances: 1, cmd: "bob" }, as("bob"));
+  t.deepEqual(cluster.served(), ["bob"]);
+});
+
+test("an orphan whose task cannot be looked up keeps only the traffic that the ingress had for it", (t) => {
+  const cluster = restored({ cmd: "sick" }, { cmd: "v2" });
+  const { findTask } = cluster;
+  cluster.findTask = () => undefined;
+  const listed = () => cluster.lookUp("web").instances.filter(({ isReady }) => isReady).length;
+  cluster.run(30 * SECOND);
+  t.deepEqual([cluster.fewest, listed()], [3, 0]);
+  cluster.findTask = findTask;
+  cluster.run(10 * SECOND);
+  t.is(listed(), 3);
+});
+
+test("removing a service stops its orphans", (t) => {
+  const cluster = restored({ cmd: "sick" }, { cmd: "v2" });
+  cluster.run(20 * SECOND);
+  cluster.command((state) => remove(state, "/web", { force: true }));
+  cluster.run(10 * SECOND);
+  t.deepEqual([cluster.commands(), cluster.backends()], [[], undefined]);
+});
