@@ -34,6 +34,7 @@ import { reads } from "./reads.ts";
 import { registry } from "./registry.ts";
 import { resources } from "./resources.ts";
 import { restores } from "./restores.ts";
+import { routes } from "./routes.ts";
 import { releaseSteps } from "./release-steps.ts";
 import { serviceChanges } from "./service-changes.ts";
 import { services } from "./services.ts";
@@ -80,6 +81,7 @@ const CHECKERS: readonly Checker[] = [
   serviceChanges,
   releaseSteps,
   everyHost,
+  routes,
   cron,
   hostDetection,
   discovery,
@@ -124,6 +126,8 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I48",
   "I58",
   "I62",
+  "I63",
+  "I64",
   "I49",
   "I50",
   "I51",

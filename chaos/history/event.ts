@@ -11,6 +11,7 @@ import type { TaskStateName } from "../../src/sdk/index.ts";
 import type { OperationState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import type { FrameworkObservations } from "./framework-events.ts";
 import type { HostObservations } from "./host-events.ts";
+import type { RouteObservations } from "./route-events.ts";
 
 /** Quantities by resource name in thousandths; ports and other sets stand as `name:item` with 1000 each. */
 export type Amounts = Readonly<Record<string, number>>;
@@ -58,7 +59,7 @@ interface Calls {
 export type CallName = keyof Calls;
 export type CallValue<K extends CallName> = Calls[K];
 
-interface Observations extends FrameworkObservations, HostObservations {
+interface Observations extends FrameworkObservations, HostObservations, RouteObservations {
   /** A framework's stream: what it was told. */
   readonly subscribed: { readonly framework: string };
   readonly disconnected: { readonly framework: string };

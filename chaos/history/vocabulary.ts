@@ -103,6 +103,9 @@ const observations: Readonly<Record<ObservationName, true>> = {
   serviceSteady: true,
   serviceDiscovery: true,
   servicePlacement: true,
+  ingressTable: true,
+  ingressDrained: true,
+  serviceKill: true,
 };
 
 const outcomes: Readonly<Record<Outcome, true>> = { invoke: true, ok: true, fail: true, unknown: true };

@@ -13,6 +13,7 @@ import { releaseBugs } from "./bugs/releases.ts";
 import { leadershipBugs } from "./bugs/leadership.ts";
 import type { PlantedBug } from "./bugs/planted-bug.ts";
 import { registryBugs } from "./bugs/registry.ts";
+import { routeBugs } from "./bugs/routes.ts";
 import { taskBugs } from "./bugs/tasks.ts";
 import { claimBugs } from "./bugs/claims.ts";
 
@@ -28,6 +29,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...claimBugs,
   ...releaseBugs,
   ...everyHostBugs,
+  ...routeBugs,
   { ...resourceBugs.reservationLost, plan: "volumes", seeds: 5 },
   { ...resourceBugs.operationAppliedTwice, plan: "volumes", seeds: 5, inRotation: true },
   { ...resourceBugs.volumeDestroyedInUse, plan: "volumes", seeds: 5 },

@@ -55,6 +55,7 @@ export class BuiltInFrameworks {
     for (const command of this.#plan.commands) time.after(command.at, () => this.#give(command));
     for (const command of this.#plan.releases ?? []) time.after(command.at, () => this.#releases!.give(command));
     time.after(BEGIN_MS + POLL_MS, () => this.#poll());
+    this.#services.ingress.start();
     this.#hostServices?.start();
   }
 
@@ -74,6 +75,7 @@ export class BuiltInFrameworks {
   }
 
   teardown(): void {
+    this.#services.ingress.stop();
     for (const instance of this.instances) instance.kill();
     for (const framework of this.frameworks) {
       framework.observe("disconnected", { framework: framework.name });

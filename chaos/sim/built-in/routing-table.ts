@@ -15,7 +15,8 @@ export class RoutingTableCopy {
     const { queries } = services;
     const view = queries.service(id);
     const isRouted = view?.app.routes !== undefined && view.status !== "removing";
-    const expected = isRouted ? queries.readyInstances(id)!.map(({ ports }) => ports[0]?.hostPort) : undefined;
+    const orphans = queries.orphans(id).filter(({ isReady }) => isReady);
+    const expected = isRouted ? [...queries.readyInstances(id)!, ...orphans].map(({ ports }) => ports[0]?.hostPort) : undefined;
     const actual = this.#services.get(id)?.pools[0]?.backends.map(({ port }) => port);
     if (actual?.join() !== expected?.join()) this.errors.add(`${id} was routed to the ports ${actual?.join()} instead of ${expected?.join()}`);
   }

@@ -23,7 +23,13 @@ export const SERVICES: readonly SimService[] = [
   {
     id: "/web",
     instances: 2,
-    fields: { dependencies: ["/in-place"], constraints: [["hostname", "UNIQUE"]], upgradeStrategy: { minimumHealthCapacity: 0.5 } },
+    fields: {
+      dependencies: ["/in-place"],
+      constraints: [["hostname", "UNIQUE"]],
+      upgradeStrategy: { minimumHealthCapacity: 0.5 },
+      portDefinitions: [{ port: 0 }],
+      routes: [{ host: "web.example" }],
+    },
   },
 ];
 

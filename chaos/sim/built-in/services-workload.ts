@@ -1,10 +1,12 @@
 /** Runs the services framework, and compares it with the hosts once the cluster is healed. */
 import { Services, servicesInfo } from "../../../src/frameworks/services/services.ts";
+import { TaskView } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { AgentRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { parseEpoch } from "../../checkers/epochs.ts";
 import type { SimCluster } from "../cluster.ts";
 import type { OperatorsWorld } from "../watchers.ts";
 import { DecisionRecorder } from "./decisions.ts";
+import { SimIngress } from "./ingress.ts";
 import { Instances } from "./instances.ts";
 import type { TaskProcess } from "./processes.ts";
 import { RoutingTableCopy } from "./routing-table.ts";
@@ -14,10 +16,12 @@ import { type BuiltInWorkload, writeKeys } from "./workload.ts";
 
 /** Scaled down, so that a small cluster reaches the limit. */
 const REPLACEMENTS_PER_SECOND = 2;
+const LOOKUP_MS = 5;
 
 export class ServicesWorkload implements BuiltInWorkload {
   readonly framework: Instances<Services>;
   readonly commands: ServiceCommands;
+  readonly ingress: SimIngress;
   readonly #cluster: SimCluster;
   readonly #services: readonly SimService[];
   /** The times at which each service was seen fully deployed. */
@@ -38,11 +42,14 @@ export class ServicesWorkload implements BuiltInWorkload {
         clock,
         newUuid,
         onWrites: (writes, queries) => decisions.record(this.framework, term, writes, queries),
-        settings: { volumeRetentionMs, replacementsPerSecond: REPLACEMENTS_PER_SECOND, drainMs: 0 },
+        settings: { volumeRetentionMs, replacementsPerSecond: REPLACEMENTS_PER_SECOND },
+        findTask: (taskId) => new Promise<void>((resolve) => clock.after(LOOKUP_MS, resolve)).then(() => this.#findTask(taskId)),
       });
+      this.ingress.watchKills(services);
       services.subscribe((event) => this.commands.receive(event));
       return services;
     });
+    this.ingress = new SimIngress(this.framework);
     this.commands = new ServiceCommands(this.framework, definitions);
   }
 
@@ -88,6 +95,14 @@ export class ServicesWorkload implements BuiltInWorkload {
       const tasks = queries.instances(service.id).map(({ taskId }) => taskId);
       framework.observe("serviceListed", { service: service.id, release: app.env["RELEASE"] as string, instances: app.instances, tasks });
     }
+  }
+
+  /** Stands for the masters' response. */
+  #findTask(taskId: string): TaskView {
+    const { agents, server } = this.#cluster;
+    const record = server.mirror.tasks.find(({ info }) => info?.taskId?.value === taskId);
+    if (record === undefined) throw new Error(`there is no task ${taskId}`);
+    return TaskView.fromPartial({ record, agentAddress: `${agents.find(({ id }) => id === record.agentId)?.name}:6051` });
   }
 
   /** The bounds hold from each time of rest until the service next loses an instance to a fault or an operator. */

@@ -12,7 +12,7 @@ for (const seed of SEEDS) {
     const { flaws, tested, digest } = await judge(planOfSeed(seed, "builtIn"));
     digests.set(seed, digest);
     t.deepEqual(flaws, []);
-    for (const invariant of ["I37", "I38", "I43", "I45", "I47", "I48"]) t.true(tested[invariant] > 0, invariant);
+    for (const invariant of ["I37", "I38", "I43", "I45", "I47", "I48", "I63"]) t.true(tested[invariant] > 0, invariant);
     t.is(tested["I62"] > 0, seed % 3 === 2, "every third seed has a service on every host");
   });
 }
