@@ -51,6 +51,8 @@ apps:
     mem: 512
     constraints: [[hostname, UNIQUE]]
     role: "@ROLE@"
+    # The name node copies the blocks of a lost data node from their other replicas.
+    refillsVolumes: true
     container:
       volumes:
         - { containerPath: data, persistent: { size: 2048 } }

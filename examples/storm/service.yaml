@@ -10,6 +10,8 @@ apps:
     mem: 384
     constraints: [[hostname, UNIQUE]]
     role: "@ROLE@"
+    # A server with an empty volume gets a snapshot from the leader.
+    refillsVolumes: true
     container:
       volumes:
         - { containerPath: data, persistent: { size: 512 } }

@@ -82,10 +82,54 @@ test.serial("the status names the command that replaces a destroyed volume", asy
   await rowsAre("b");
 });
 
-test.serial("an instance whose agent was marked gone while it was suspended starts empty elsewhere", async (t) => {
-  const [{ agentId }] = (await read("services/shop/db")).instances;
+test.serial("wipe --keep starts empty, and switch-back returns to the old volume and keeps the new one", async (t) => {
+  t.like(await service("apply", database("e", 32)), { code: 0 });
+  await rowsAre("be");
+  t.regex((await service("wipe", "shop/db", "0", "--keep", "--yes")).err, /are kept .*mesarch service switch-back \/shop\/db/);
+  await rowsAre("e");
+  await eventually("the old volume is available", async () => (await read("removed"))[0].keptUntil !== undefined);
+  t.regex((await service("switch-back", "shop/db")).err, /are kept until purged/);
+  await rowsAre("bee");
+  t.like(await service("purge", "shop/db", "--yes"), { code: 0 });
+});
+
+test.serial("apply fails for a new constraint that the volume cannot meet, and restarts nothing", async (t) => {
+  const path = database("e", 32);
+  const constrained = JSON.parse(readFileSync(path, "utf8"));
+  constrained.apps[0].constraints = [["hostname", "IS", "elsewhere"]];
+  await eventually("the instance is ready", async () => (await read("services/shop/db")).counts.ready === 1);
+  const [{ taskId }] = (await read("services/shop/db")).instances;
+  const { code, err } = await service("apply", file(...constrained.apps));
+  t.regex(err, /is updated, but the constraint hostname:IS:elsewhere is not met/);
+  t.not(code, 0);
+  t.like((await read("services/shop/db")).instances, [{ taskId, isReady: true }]);
+  t.like(await service("apply", database("e", 32)), { code: 0 });
+  await rowsAre("beee");
+});
+
+test.serial("I65: after agent gone, the instance starts empty without traffic, until the old disk is imported", async (t) => {
+  const [{ agentId, host, volumes }] = (await read("services/shop/db")).instances;
+  t.regex((await cluster.command("volume", "list")).out, new RegExp(`${volumes[0].persistenceId} .* /shop/db`));
   await service("scale", "shop/db", "0");
+  for (const args of [["gone"], ["drain", "--mark-gone"]]) {
+    t.regex((await cluster.command("agent", ...args, agentId)).err, /service \/shop\/db: volume [^]*not confirmed/);
+  }
   t.like(await cluster.command("agent", "gone", agentId, "--yes"), { code: 0 });
-  t.like(await service("apply", database("d", 32)), { code: 0 });
+  t.regex((await service("apply", database("d", 32))).err, /waits for you: the data of instance 0 was lost/);
   await rowsAre("d");
+  await eventually("its checks pass", async () => (await read("services/shop/db")).instances[0].hold === "ready");
+  t.regex((await service("status", "shop/db")).out, /held without traffic/);
+  t.regex((await cluster.command("status", "--workloads")).out, /shop\/db/);
+
+  const [gone, other] = cluster.agents.toSorted((a, b) => Number(b.name === host) - Number(a.name === host));
+  const [{ role }] = await read("volumes/shop/db");
+  const disk = join(gone.workDirectory, "volumes/roles", role, volumes[0].persistenceId);
+  const importOn = ({ workDirectory }) => service("import", "shop/db", "0", disk, `--work-dir=${workDirectory}`);
+  t.regex((await importOn(gone)).err, new RegExp(`Run this command as root on ${other.name}`));
+  const { code, err } = await importOn(other);
+  t.is(code, 0, err);
+  await rowsAre("beeed");
+  await eventually("it is healthy", async () => (await read("services/shop/db")).health.state === "healthy");
+  t.is(readFileSync(join(/are kept in (.*)/.exec(err)[1], "rows"), "utf8"), "d");
+  t.is(readFileSync(join(disk, "rows"), "utf8"), "beee");
 });

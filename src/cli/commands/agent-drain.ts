@@ -13,6 +13,7 @@ import { resolveAgent } from "../find.ts";
 import { type Io, stopSignal } from "../io.ts";
 import { isImmovable, reportImpact, serviceImpact } from "../maintenance/service-impact.ts";
 import { drainProgress, isoTime } from "../output/maintenance.ts";
+import { noteDataLoss } from "../resources/data-loss.ts";
 
 const POLL_MS = 250;
 /** During a safe drain, the services that it waits for are looked up once in this many polls. */
@@ -64,6 +65,7 @@ export function defineDrain(parent: Command, io: Io): void {
           if (stopImmovable && !safe) throw new UsageError("--stop-immovable needs --safe");
           const { id: agentId } = await resolveAgent(client.operator, id);
           if (cancel) return client.done("cancel drain", agentId, await client.operator.cancelDrain(agentId));
+          if (markGone) await noteDataLoss(client, agentId);
           if (markGone && !yes) {
             throw new MesarchError("invalid", `not confirmed: agent ${agentId} would be removed permanently, with its reservations and volumes`, {
               remedy: "Use --mark-gone only for hosts that will never come back. To confirm, add --yes.",

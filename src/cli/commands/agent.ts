@@ -16,6 +16,7 @@ import { defineDrain } from "./agent-drain.ts";
 import { agentRow, agents } from "../output/views.ts";
 import { agentText, describeAgent } from "../output/agent-details.ts";
 import { taskRow } from "../output/tasks.ts";
+import { noteDataLoss } from "../resources/data-loss.ts";
 import { agentsMatching } from "../search.ts";
 
 /** Loaded only to run one: the client commands start without it. */
@@ -76,6 +77,7 @@ export const define: Define = (command, io) => {
     .action((id: string, options: { yes?: boolean }) =>
       withClient(gone, io, async (client) => {
         const { id: agentId } = await resolveAgent(client.operator, id);
+        await noteDataLoss(client, agentId);
         if (options.yes !== true) {
           throw new MesarchError("invalid", `not confirmed: agent ${agentId} would be removed permanently, with its reservations and volumes, and its tasks reported as ended`, {
             remedy: "Use this only for hosts that will never come back. To confirm, add --yes.",

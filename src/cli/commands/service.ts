@@ -30,6 +30,7 @@ import { followRollout } from "../services/rollout.ts";
 import { defineRouteCommands, noteRoutes } from "../services/routes.ts";
 import { defineRun } from "../services/run.ts";
 import { changesText, services, statusText } from "../services/views.ts";
+import { defineRecoveryCommands } from "../services/volume-recovery.ts";
 import { confirmRemoval, defineVolumeCommands, removalNotes } from "../services/volumes.ts";
 import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../task/exec-command.ts";
 import { parseTail, tailOption } from "../task/tail.ts";
@@ -167,6 +168,7 @@ export const define: Define = (command, io) => {
     }),
   );
   defineVolumeCommands(command, io);
+  defineRecoveryCommands(command, io);
   defineRouteCommands(command, io);
   defineAcceptRestore(command, io);
 

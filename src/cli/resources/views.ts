@@ -1,4 +1,5 @@
 /** The tables of reservations, volumes and offer operations. */
+import { SERVICE_ID_LABEL } from "../../core/model/labels.ts";
 import { conversionOf } from "../../core/model/resources/conversions.ts";
 import { type ResourceEntry, valueText, withoutVolume } from "../../core/model/resources/resource-entries.ts";
 import { isShared, reservationsOf, UNRESERVED } from "../../core/model/resources/resource-traits.ts";
@@ -70,6 +71,8 @@ export const reservations: Kind<ReservationRow> = {
 
 export interface VolumeRow {
   readonly id: string;
+  /** Empty unless the services framework made it. */
+  readonly service: string;
   readonly role: string;
   readonly agentId: string;
   readonly hostname: string;
@@ -88,6 +91,10 @@ export function volumeRows({ id, hostname, total, used }: AgentResources): Volum
     const { volume, source } = entry.traits;
     return {
       id: volume.id,
+      service:
+        reservationsOf(entry)
+          .at(-1)
+          ?.labels.find(({ key }) => key === SERVICE_ID_LABEL)?.value ?? "",
       role: entry.role,
       agentId: id,
       hostname,
@@ -111,6 +118,7 @@ export const volumes: Kind<VolumeRow> = {
     { header: "SIZE", value: (row) => sizeText(row.mebibytes), align: "right" },
     { header: "DISK", value: (row) => `${row.disk} ${row.root}`.trimEnd() },
     { header: "STATE", value: (row) => `${row.inUse ? "in use" : "idle"}${row.shared ? ", shared" : ""}` },
+    { header: "SERVICE", value: (row) => row.service },
     { header: "PATH", value: (row) => row.containerPath, wide: true },
     { header: "PRINCIPAL", value: (row) => row.principal, wide: true },
     { header: "AGENT", value: (row) => row.agentId, wide: true },

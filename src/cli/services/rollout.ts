@@ -35,6 +35,7 @@ export async function followRollout(api: ApiClient, { changes, steps = [] }: Cha
   const { waitMs, signal, note } = options;
   const watches = new Map(changes.map(({ id, action }) => [id, new Watch(id, action, steps.includes(id), options)]));
   const deadline = performance.now() + waitMs;
+  let unmet: MesarchError | undefined;
   while (watches.size > 0) {
     const query = watches.size > MAX_NAMED ? "" : `?${new URLSearchParams([...watches.keys()].map((id): [string, string] => ["id", id]))}`;
     // An outage of the framework or of the masters does not end the wait.
@@ -47,7 +48,9 @@ export async function followRollout(api: ApiClient, { changes, steps = [] }: Cha
       for (const [id, watch] of watches) {
         await watch.showStep(views.get(id));
         await watch.showProgress(views.get(id));
-        if (watch.isDone(views.get(id))) watches.delete(id);
+        if (!watch.isDone(views.get(id))) continue;
+        watches.delete(id);
+        unmet ??= unmetConstraint(changes, views.get(id));
       }
       throwIfFailed(
         [...watches.keys()].flatMap((id) => views.get(id) ?? []),
@@ -55,6 +58,7 @@ export async function followRollout(api: ApiClient, { changes, steps = [] }: Cha
       );
     }
     const [late] = watches.keys();
+    if (late === undefined && unmet !== undefined) throw unmet;
     if (late === undefined) return;
     if (performance.now() > deadline) {
       const { reason } = watches.get(late)!;
@@ -63,6 +67,16 @@ export async function followRollout(api: ApiClient, { changes, steps = [] }: Cha
     }
     await delay(POLL_MS * Math.ceil(watches.size / 100), signal);
   }
+}
+
+/** Only the change of the constraints fails. Later changes of the service succeed with a warning. */
+function unmetConstraint(changes: ChangeReport["changes"], view: ServiceView | undefined): MesarchError | undefined {
+  const notice = view?.notices?.find(({ code }) => code === "constraint_unmet");
+  if (view === undefined || notice === undefined) return undefined;
+  if (!changes.some(({ id, differences }) => id === view.id && differences.some(({ field }) => field.startsWith("constraints")))) return undefined;
+  return new MesarchError("conflict", `${view.id} is updated, but ${printable(notice.message)}`, {
+    remedy: `Change the constraint back, or start empty on a matching host with mesarch service wipe ${view.id} ${notice.indexes[0]} --keep.`,
+  });
 }
 
 /** Waits for automatic rollbacks to end. Dependencies come first in `views`, so the first failure is the cause of the others. */
@@ -182,6 +196,8 @@ class Watch {
   #checkNotices({ id, notices = [] }: ServiceView): void {
     const has = (code: Notice["code"]): boolean => notices.some((notice) => notice.code === code);
     if (has("cancelled") && this.#action === "restart") throw new MesarchError("conflict", `the rollout of ${id} was cancelled`);
+    const held = notices.find(({ code }) => code === "volume_lost" || code === "volume_importing");
+    if (held !== undefined) throw new MesarchError("conflict", `the change of ${id} is stored, but waits for you: ${printable(held.message)}`);
     this.#heldSince = has("loopback_holds_rollout") ? (this.#heldSince ?? performance.now()) : undefined;
     if (performance.now() - (this.#heldSince ?? Infinity) < LOOPBACK_WAIT_MS) return;
     throw new MesarchError("conflict", `the new version of ${id} answers only on loopback, so its rollout has paused`, {

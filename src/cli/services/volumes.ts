@@ -4,7 +4,7 @@ import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import type { RemovalView, VolumeView } from "../../frameworks/services/views.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
-import { clientCommand, withClient } from "../client.ts";
+import { type Client, clientCommand, withClient } from "../client.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { confirm, isInteractive } from "../confirm.ts";
 import type { Io } from "../io.ts";
@@ -19,16 +19,17 @@ const removals: Kind<RemovalView> = {
   columns: [
     { header: "ID", value: ({ id }) => id },
     { header: "REMOVED", value: ({ version }) => version },
-    { header: "KEPT", value: ({ keptUntil }) => (keptUntil === undefined ? "until purged" : `for ${age(Math.max(0, keptUntil - Date.now()))}`) },
+    { header: "KEPT", value: keptText },
     { header: "VOLUMES", value: ({ volumes }) => volumes.length, align: "right" },
     { header: "SIZE", value: ({ volumes }) => sizeText(volumes.reduce((sum, { size }) => sum + size, 0)), align: "right" },
     { header: "OWNER", value: ({ owner }) => owner.principal, wide: true },
     { header: "HOSTS", value: ({ volumes }) => [...new Set(volumes.map(({ host }) => host))].join(",") },
+    { header: "INSTANCE", value: ({ index }) => index ?? "all" },
   ],
 };
 
 export function defineVolumeCommands(command: Command, io: Io): void {
-  const removed = command.command("removed").description("list the removed services whose volumes are kept");
+  const removed = command.command("removed").description("list the kept volumes of removed services and wiped instances");
   clientCommand(removed).action(() =>
     withClient(removed, io, async (client) => client.list(removals, (await call(client, { path: `${API}/removed` })) as RemovalView[])),
   );
@@ -47,22 +48,47 @@ export function defineVolumeCommands(command: Command, io: Io): void {
       }),
     );
 
-  const wipe = command.command("wipe <id> <index>").description("destroy the volumes of one instance, and start it with empty ones");
+  const wipe = command
+    .command("wipe <id> <index>")
+    .description("start one instance with empty volumes, and destroy its old ones if their host is up");
   clientCommand(wipe)
+    .option("--keep", "keep the old volumes in any case, for mesarch service switch-back")
     .option("-y, --yes", YES_HELP)
-    .action((id: string, index: string, { yes }: { yes?: boolean }) =>
+    .action((id: string, index: string, { keep, yes }: { keep?: boolean; yes?: boolean }) =>
       withClient(wipe, io, async (client) => {
-        if (!/^\d+$/.test(index)) throw new UsageError(`"${index}" must be the index of an instance, such as 0`);
-        const all = (await call(client, { path: pathOf("volumes", id) })) as VolumeView[];
-        const volumes = all.filter((each) => each.index === Number(index));
-        if (volumes.length === 0) {
-          throw new MesarchError("not_found", `instance ${index} of ${id} has no volumes`, { remedy: `See mesarch service status ${id}.` });
-        }
-        if (yes !== true) await confirmDestruction(io, id, volumes);
-        await call(client, { method: "POST", path: `${pathOf("wipe", id)}?${new URLSearchParams({ volume: volumes[0]!.persistenceId })}` });
+        const volumes = await volumesOfIndex(client, id, parseIndex(index));
+        const volume = volumes[0]!.persistenceId;
+        if (yes !== true) await (keep === true ? confirmEmptyStart : confirmDestruction)(io, id, volumes);
+        await call(client, { method: "POST", path: `${pathOf(keep === true ? "set-aside" : "wipe", id)}?${new URLSearchParams({ volume })}` });
+        // Release 0.2.0 has no such list, and the wipe has succeeded in any case.
+        const all = (await call(client, { path: `${API}/removed` }).catch(() => [])) as RemovalView[];
+        const kept = all.find((removal) => removal.volumes.some(({ persistenceId }) => persistenceId === volume));
+        if (kept !== undefined) client.note(keptNote(kept));
         await client.done("wipe", id, `instance ${index} of ${id} gets empty volumes`);
       }),
     );
+}
+
+export function parseIndex(index: string): number {
+  if (!/^\d+$/.test(index)) throw new UsageError(`"${index}" must be the index of an instance, such as 0`);
+  return Number(index);
+}
+
+export async function volumesOfIndex(client: Client, id: string, index: number): Promise<VolumeView[]> {
+  const all = (await call(client, { path: pathOf("volumes", id) })) as VolumeView[];
+  const volumes = all.filter((each) => each.index === index);
+  if (volumes.length > 0) return volumes;
+  throw new MesarchError("not_found", `instance ${index} of ${id} has no volumes`, { remedy: `See mesarch service status ${id}.` });
+}
+
+export function keptNote(removal: RemovalView): string {
+  const { id, version, volumes } = removal;
+  return printable(`the volumes on ${volumes[0]?.host} are kept ${keptText(removal)}; mesarch service switch-back ${id} ${version} returns to them`);
+}
+
+function keptText({ keptUntil, awaitsHost }: RemovalView): string {
+  if (awaitsHost === true) return "for their host's return";
+  return keptUntil === undefined ? "until purged" : `for ${age(Math.max(0, keptUntil - Date.now()))}`;
 }
 
 /** Asks if the change of this dry run removes a service that has volumes. */
@@ -85,6 +111,12 @@ async function confirmDestruction(io: Io, id: string, volumes: readonly VolumeVi
   printVolumes(io, id, volumes);
   if (isInteractive(io)) return confirm(io, "Destroy these volumes with all their data?");
   throw new MesarchError("invalid", "not confirmed: these volumes would be destroyed with all their data", { remedy: "To confirm, add --yes." });
+}
+
+async function confirmEmptyStart(io: Io, id: string, volumes: readonly VolumeView[]): Promise<void> {
+  printVolumes(io, id, volumes);
+  if (isInteractive(io)) return confirm(io, "Keep these volumes, and serve clients from empty ones?");
+  throw new MesarchError("invalid", "not confirmed: the instance would serve clients from empty volumes", { remedy: "To confirm, add --yes." });
 }
 
 function printVolumes({ stderr }: Io, id: string, volumes: readonly VolumeView[]): void {

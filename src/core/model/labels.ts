@@ -77,3 +77,6 @@ export function labelOf(message: Labelled | undefined, key: string): string | un
 
 /** A task label with the name of a service's instance, such as `/shop/web #0`. The task's own name has Marathon's form, for Mesos-DNS. */
 export const INSTANCE_LABEL = "mesarch.instance";
+
+/** On a reservation: the id of the service whose volumes it holds. */
+export const SERVICE_ID_LABEL = "mesarch.services.id";

@@ -12,6 +12,7 @@ export function withHealth<View extends Facts>(view: View): View & { readonly he
     failedStepLaunch(view) ??
     duringStep(view) ??
     withoutInstances(view) ??
+    awaitingOwner(view) ??
     crashLoop(view) ??
     (view.status === "deploying" ? duringRollout(view) : outsideRollout(view));
   return { ...view, health };
@@ -55,6 +56,11 @@ function withoutInstances(view: Facts): Health | undefined {
   return { state: "suspended", reason: "it is scaled to 0 instances" };
 }
 
+function awaitingOwner(view: Facts): Health | undefined {
+  const reason = noticeOf(view, "volume_importing", "volume_lost");
+  return reason === undefined ? undefined : shortage(view, reason);
+}
+
 function crashLoop({ unstable: { crashing }, lastFailure, counts }: Facts): Health | undefined {
   if (crashing.length === 0 || lastFailure === undefined) return undefined;
   const subject = crashing.length === 1 ? `instance #${crashing[0]} keeps` : `${crashing.length} instances keep`;
@@ -82,7 +88,7 @@ function outsideRollout(view: Facts): Health {
   if (broken !== undefined) return { state: "degraded", reason: `${broken.url}: ${broken.problem!.message}` };
   // Without routes, a local proxy may serve a program that listens on loopback.
   const unreachable = routes.length > 0 ? noticeOf(view, "wrong_port", "loopback") : undefined;
-  const warning = unreachable ?? noticeOf(view, "cancelled", "volume_too_small");
+  const warning = unreachable ?? noticeOf(view, "cancelled", "volume_too_small", "constraint_unmet");
   if (warning !== undefined) return { state: "degraded", reason: warning };
   if (waiting[0] !== undefined) return { state: "waiting", reason: `an instance cannot be moved: ${waiting[0].message}` };
   return { state: "healthy", reason: "all instances are ready" };

@@ -19,10 +19,10 @@ import { putSecret, removeSecret } from "./machine/changes/secrets.ts";
 import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { State } from "./machine/state.ts";
 import { describeOrphan } from "./machine/instances/orphans.ts";
-import { purge, restore, wipe } from "./machine/volumes/volume-commands.ts";
+import { accept, beginImport, purge, restore, switchVolumes, wipe } from "./machine/volumes/volume-commands.ts";
 import { Routing } from "./routing.ts";
 import { TaskLookups } from "./task-lookups.ts";
-import type { ChangeOptions, ChangeResult, InstanceView, OneOffView, ServicesEvent } from "./views.ts";
+import type { ChangeOptions, ChangeResult, InstanceView, OneOffView, RemovalView, ServicesEvent } from "./views.ts";
 
 export type { ApplyOptions } from "./machine/changes/apply.ts";
 export { DeploymentConflictError } from "./machine/changes/proposal.ts";
@@ -169,9 +169,24 @@ export class Services {
     return this.#command((state) => purge(state, id, version));
   }
 
-  /** Destroys the volumes of the index that has this one. Its instance starts again with empty ones. */
-  wipe(id: string, volumeId: string): Promise<void> {
-    return this.#command((state) => wipe(state, id, volumeId));
+  /** Gives empty volumes to the index that has this one. Returns the removal that keeps its old ones, unless they are destroyed. */
+  wipe(id: string, volumeId: string, options: { readonly keeps?: boolean } = {}): Promise<RemovalView | undefined> {
+    return this.#command((state) => wipe(state, id, volumeId, options));
+  }
+
+  /** Returns an index to the volumes of this removal. The result is the removal that keeps the volumes it leaves. */
+  switchVolumes(id: string, version: string, options: ChangeOptions = {}): Promise<RemovalView | undefined> {
+    return this.#command((state) => switchVolumes(state, id, version, options));
+  }
+
+  /** Stops the instance of the index that has this volume, until `accept`. */
+  beginImport(id: string, volumeId: string): Promise<void> {
+    return this.#command((state) => beginImport(state, id, volumeId));
+  }
+
+  /** Lets an index, or all, serve clients after a loss or an import. Returns the indexes that were waiting for this. */
+  accept(id: string, index?: number, options: ChangeOptions = {}): Promise<number[]> {
+    return this.#command((state) => accept(state, id, index, options));
   }
 
   /** Returns the deployment's services to their definitions before it, and removes those that it created. */
@@ -184,7 +199,7 @@ export class Services {
     return this.#command((state) => commands.endDeployment(state, deploymentId, options));
   }
 
-  /** Stops instances, which are then replaced. With `wipe`, their volumes are destroyed, and the replacements get new ones. */
+  /** Stops instances, which are then replaced. With `wipe`, the replacements get new volumes. */
   kill(taskIds: readonly string[], options: { readonly wipe?: boolean | undefined } = {}): Promise<InstanceView[]> {
     return this.#command((state) => commands.kill(state, taskIds, options.wipe === true));
   }

@@ -155,6 +155,10 @@ export interface Notice {
     | "restart_delayed"
     | "cancelled"
     | "volume_too_small"
+    | "volume_lost"
+    | "volume_importing"
+    | "volume_kept"
+    | "constraint_unmet"
     | "every_host"
     | "host_silent"
     | "listed_while_silent"
@@ -240,6 +244,8 @@ export interface InstanceView {
   readonly checks?: readonly CheckResult[] | undefined;
   /** Whether clients should be sent to it. This turns false shortly before the instance is killed. */
   readonly isReady: boolean;
+  /** Set while it gets no traffic, because its volume replaces a lost one and its owner has not accepted that. `ready`: it passes its checks. */
+  readonly hold?: "starting" | "ready" | undefined;
   /** Why it is being stopped, if it is. */
   readonly stopReason: StopReason | undefined;
   readonly volumes: readonly { readonly containerPath: string; readonly persistenceId: string }[];
@@ -264,16 +270,23 @@ export interface VolumeView {
   /** In MiB. */
   readonly size: number;
   readonly persistenceId: string;
+  /** These two are absent in the responses of releases up to 0.3.0. `source` is also absent for the agent's root disk. */
+  readonly role?: string;
+  readonly source?: { readonly type: "path" | "mount"; readonly root: string | undefined } | undefined;
 }
 
-/** A removed service whose volumes are kept. */
+/** A removed service whose volumes are kept, or the volumes that one index has left behind. */
 export interface RemovalView {
   readonly id: string;
   readonly owner: Owner;
   /** The time of the removal. It distinguishes removals of the same id. */
   readonly version: string;
-  /** Undefined after etcd was restored: the volumes are then kept until they are purged. */
+  /** Undefined if the volumes are kept until they are purged, or until their host returns. */
   readonly keptUntil: number | undefined;
+  /** Set if the service continued, and only this index left its volumes. */
+  readonly index?: number | undefined;
+  /** The retention begins when the host returns. */
+  readonly awaitsHost?: true | undefined;
   readonly volumes: readonly VolumeView[];
 }
 

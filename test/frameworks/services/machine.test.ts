@@ -457,7 +457,7 @@ test("a stateful instance waits for its agent until it is wiped or the agent is 
     if (giveUp === "wipe") cluster.command((state) => commands.kill(state, taskIds(cluster), true));
     else cluster.markGone(cluster.agents[0]!);
     cluster.run(10 * SECOND);
-    t.like(cluster.instances(), [{ host: "agent1", isReady: true }], giveUp);
+    t.like(cluster.instances(), [{ host: "agent1", phase: "running", isReady: giveUp === "wipe" }], giveUp);
   }
 });
 

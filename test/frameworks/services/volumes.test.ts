@@ -184,7 +184,7 @@ test("an instance that was not running starts elsewhere when its agent is gone, 
     cluster.markGone(cluster.agents[0]!);
     if (isMissed) cluster.takeOver();
     cluster.run(MINUTE);
-    t.like(cluster.instances(), [{ host: "agent1", isReady: true }]);
+    t.like(cluster.instances(), [{ host: "agent1", hold: "ready" }]);
   }
 });
 

@@ -7,14 +7,16 @@ import { inTurns } from "../../common/turns.ts";
 import { resolveId } from "../definitions/ids.ts";
 import type { Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, RouteView, ServiceChange, ServiceView } from "../views.ts";
-import { type ApiContext, applyAs, changeAs, notFound, requireOnServices, type Visible, visibleService, visibleServices } from "./access.ts";
+import { type ApiContext, applyAs, changeAs, notFound, type Visible, visibleService, visibleServices } from "./access.ts";
 import { drainImpactResponse } from "./drain-impact.ts";
 import { explainServices, forecast, unopenedPortWarnings } from "./explain.ts";
 import { readBody } from "./read-body.ts";
 import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
 import { changeOptions, flag } from "./requests.ts";
+import { volumeRoutes } from "./volumes.ts";
 
 export interface ServiceDetails extends ServiceView {
+  /** An instance gets traffic if it has `isReady` and no `hold`. */
   readonly instances: readonly InstanceView[];
   /** Newest first. */
   readonly versions: readonly string[];
@@ -65,7 +67,7 @@ export const nativeRoutes: Routes<ApiContext> = {
     );
   },
   "POST /mesarch/v1/restore/*": async (context, request, name) => {
-    const removal = await chooseRemoval(context, request.user, name, request.query.get("version"));
+    const removal = await chooseRemoval(context, request.user, name, request.query.get("version"), "service");
     return report(context, request, await restoreAs(context, request.user, removal, changeOptions(request)));
   },
   "DELETE /mesarch/v1/removed/*": async (context, request, name) => {
@@ -74,16 +76,7 @@ export const nativeRoutes: Routes<ApiContext> = {
     if (!flag(request, "dryRun")) await context.services.purge(app.id, version);
     return json(view);
   },
-  "GET /mesarch/v1/volumes/*": async (context, { user }, name) => {
-    const { id } = await visibleService(context, user, name);
-    return jsonList(context.services.queries.volumes(id));
-  },
-  "POST /mesarch/v1/wipe/*": async (context, { user, query }, name) => {
-    const { id } = await visibleService(context, user, name);
-    await requireOnServices(context, user, "change", [id]);
-    await context.services.wipe(id, query.get("volume") ?? "");
-    return { status: 204 };
-  },
+  ...volumeRoutes,
   "GET /mesarch/v1/secrets": ({ services }, { user }) => json(services.queries.secretNames(user.principal)),
   "PUT /mesarch/v1/secrets/*": async ({ services }, { user, body }, name) => {
     await user.require("change", { owner: { principal: user.principal } });
@@ -110,7 +103,9 @@ export async function serviceDetails(context: ApiContext, user: User, name: stri
   const { queries } = context.services;
   const view = viewOf(context.services, visible);
   if (view === undefined) throw notFound(visible.id);
-  const details = { ...view, instances: queries.instances(view.id), versions: queries.versions(view.id) };
+  // An owner waits for the checks of a held instance before restoring a backup into it, so here it is ready when it passes them.
+  const instances = queries.instances(view.id).map((each) => (each.hold === "ready" ? { ...each, isReady: true } : each));
+  const details = { ...view, instances, versions: queries.versions(view.id) };
   return (await explainServices(context, user, [details]))[0]!;
 }
 

@@ -13,10 +13,18 @@ export async function visibleRemovals({ services }: ApiContext, user: User, id?:
   return removals.filter((_, i) => mayView[i]);
 }
 
-/** Returns a removal that the caller may change. The version may be omitted if the caller sees only one. */
-export async function chooseRemoval(context: ApiContext, user: User, name: string, version: string | null): Promise<RemovalRecord> {
+/** Returns a removal that the caller may change. The version may be omitted if the caller sees only one, or only one of the preferred kind. */
+export async function chooseRemoval(
+  context: ApiContext,
+  user: User,
+  name: string,
+  version: string | null,
+  prefers?: "service" | "index",
+): Promise<RemovalRecord> {
   const id = resolveId(name);
-  const found = (await visibleRemovals(context, user, id)).filter((each) => version === null || each.version === version);
+  const all = (await visibleRemovals(context, user, id)).filter((each) => version === null || each.version === version);
+  const preferred = all.filter(({ setAside }) => prefers === (setAside === undefined ? "service" : "index"));
+  const found = preferred.length > 0 ? preferred : all;
   if (found.length === 0) throw nothingKept(id);
   if (found.length > 1) {
     throw new MesarchError("conflict", `volumes are kept from ${found.length} removals of ${id}`, {

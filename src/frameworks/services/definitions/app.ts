@@ -48,9 +48,11 @@ export interface App {
   readonly killSelection: "YOUNGEST_FIRST" | "OLDEST_FIRST";
   readonly unreachableStrategy: "disabled" | { readonly inactiveAfterSeconds: number; readonly expungeAfterSeconds: number };
   readonly taskKillGracePeriodSeconds?: number | undefined;
-  /** Marathon has none of these four. Without `startOrder`, instances start in parallel. */
+  /** Marathon has none of these five. Without `startOrder`, instances start in parallel. */
   readonly templates?: readonly Template[] | undefined;
   readonly startOrder?: "SEQUENTIAL" | undefined;
+  /** An instance copies its data from its peers, so it may serve clients on the replacement of a lost volume. */
+  readonly refillsVolumes?: true | undefined;
   /** How long a new instance must stay ready before it counts in an update. */
   readonly minReadySeconds?: number | undefined;
   /** Instances prefer different zones and hosts unless this is set. The default is not stored, so older definitions stay equal. */

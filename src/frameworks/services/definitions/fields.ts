@@ -43,6 +43,7 @@ const FIELDS: Readonly<Record<keyof App, FieldTraits>> = {
   taskKillGracePeriodSeconds: { restarts: true, inMarathon: true },
   templates: { restarts: true, inMarathon: false },
   startOrder: { restarts: false, inMarathon: false },
+  refillsVolumes: { restarts: false, inMarathon: false },
   minReadySeconds: { restarts: false, inMarathon: false },
   spread: { restarts: false, inMarathon: false },
   priority: { restarts: true, inMarathon: false },

@@ -85,6 +85,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     aliases: readAliases(fields.nonEmpty("aliases")),
     marathonVariables: fields.get("marathonVariables")?.boolean() === false ? false : undefined,
     startOrder: readStartOrder(fields.nonEmpty("startOrder"), hasVolumes),
+    refillsVolumes: readRefillsVolumes(fields.get("refillsVolumes"), hasVolumes),
     minReadySeconds: fields.get("minReadySeconds")?.number(SECONDS),
     priority: readPriority(fields.nonEmpty("priority")),
     spread: fields.get("spread")?.boolean() === false ? false : undefined,
@@ -198,6 +199,11 @@ function readUpgradeStrategy(field: Field | undefined, hasVolumes: boolean): App
 function readStartOrder(field: Field | undefined, hasVolumes: boolean): App["startOrder"] {
   if (field?.oneOf(["PARALLEL", "SEQUENTIAL"]) !== "SEQUENTIAL") return undefined;
   return hasVolumes ? "SEQUENTIAL" : field.refuse("needs persistent volumes", "Remove it, or order separate services with dependencies.");
+}
+
+function readRefillsVolumes(field: Field | undefined, hasVolumes: boolean): App["refillsVolumes"] {
+  if (field?.boolean() !== true) return undefined;
+  return hasVolumes || field.refuse("needs persistent volumes", "Remove it.");
 }
 
 function readUnreachableStrategy(fields: Fields, hasVolumes: boolean): App["unreachableStrategy"] {

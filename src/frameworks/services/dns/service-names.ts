@@ -165,7 +165,8 @@ export class ServiceNames {
     const { app, owner } = queries.definition(id)!;
     const mode = app.networks[0]?.mode ?? "host";
     const orphans = queries.orphans(id).flatMap((orphan) => (orphan.owner === owner.principal ? discovered(orphan, orphan.mode) : []));
-    const launched = queries.instances(id).filter(({ phase }) => phase === "staging" || phase === "running");
+    // Aliases also lead to instances that are not ready, but no name may lead to a held one.
+    const launched = queries.instances(id).filter(({ phase, hold }) => (phase === "staging" || phase === "running") && hold === undefined);
     // The name of an index also leads to instances that are not ready. It leads to a silent host only if the index has no other.
     const responding = new Set(launched.flatMap(({ index, hostState }) => (hostState === undefined ? [index] : [])));
     const instances = launched

@@ -33,7 +33,17 @@ export function secretVariable(name: string, data: Uint8Array): Variable {
   return { name, type: Environment_Variable_Type.SECRET, secret: secretValue(data) };
 }
 
-function taskVariables({ app, taskId, index, version, host, hostAddress = host, dnsServer = "", searchDomain }: Launch): [string, string][] {
+function taskVariables({
+  app,
+  taskId,
+  index,
+  version,
+  host,
+  hostAddress = host,
+  dnsServer = "",
+  searchDomain,
+  volumeState,
+}: Launch): [string, string][] {
   const labels = Object.entries(app.labels)
     .filter(([, value]) => value.length <= MAX_LABEL_LENGTH)
     .map(([key, value]): [string, string] => [variableName(key), value]);
@@ -42,6 +52,7 @@ function taskVariables({ app, taskId, index, version, host, hostAddress = host, 
     ["HOST", host],
     ["MESOS_TASK_ID", taskId],
     ["MESARCH_INSTANCE_INDEX", String(index)],
+    ...(volumeState === undefined ? [] : [["MESARCH_VOLUME_STATE", volumeState] as [string, string]]),
     [HOST_ADDRESS_VARIABLE, hostAddress],
     ["MESARCH_DNS_SERVER", dnsServer],
     ...(searchDomain === undefined ? [] : [[DNS_SEARCH_VARIABLE, searchDomain] as [string, string]]),

@@ -17,6 +17,8 @@ export interface Launch {
   readonly hostPorts: readonly (number | null)[];
   /** The agent does not start the task if its image has a `VOLUME` at which nothing is mounted. */
   readonly requiresVolumes?: boolean | undefined;
+  /** Undefined without persistent volumes. `replaced`: the earlier ones were lost, and these have not been accepted or refilled. */
+  readonly volumeState?: "new" | "kept" | "replaced" | undefined;
   /** Returns the value of a stored secret, or throws. */
   readonly readSecret: (source: string) => Uint8Array;
   /** Returns the value of a template's placeholder, or throws. */

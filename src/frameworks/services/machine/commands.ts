@@ -7,7 +7,7 @@ import type { ChangeOptions, ChangeResult, InstanceView, ServiceChange } from ".
 import { change } from "./changes/commit.ts";
 import type { Edit } from "./changes/proposal.ts";
 import type { Instance } from "./instances/instance-state.ts";
-import { forgetInstance, stopInstance } from "./instances/instances.ts";
+import { stopInstance } from "./instances/instances.ts";
 import type { VersionRecord } from "./records.ts";
 import { dependenciesOf, leaveDeployment } from "./rollout/deployments.ts";
 import { isStopped, needsStep } from "./rollout/rollout-view.ts";
@@ -15,7 +15,7 @@ import { currentVersion, isDeploying, isRemoving, type Service, type State, upda
 import { recordEvent } from "./views/history.ts";
 import { instanceView } from "./views/instance-view.ts";
 import { removalKeyOf } from "./volumes/removals.ts";
-import { retireVolume } from "./volumes/volumes.ts";
+import { giveUpVolume } from "./volumes/set-aside.ts";
 
 export function scale(state: State, id: string, instances: number, options: ChangeOptions): ChangeResult {
   if (!Number.isInteger(instances) || instances < 0 || instances > limits.instances) {
@@ -94,16 +94,14 @@ function isHeldBack(state: State, service: Service): boolean {
   return isStopped(service) || [service, ...dependencies].some(needsStep);
 }
 
-/** Stops instances, which are then replaced. With `wipe`, their volumes are destroyed, and the replacements get new ones. */
+/** Stops instances, which are then replaced. With `wipe`, the replacements get new volumes; see `giveUpVolume`. */
 export function kill(state: State, taskIds: readonly string[], wipe: boolean): InstanceView[] {
   return instancesOf(state, taskIds).map((instance) => {
     const { service, record } = instance;
-    stopInstance(state, instance, "requested");
+    // The wipe of an earlier one may have forgotten it.
+    if (instance.phase !== "ended") stopInstance(state, instance, "requested");
     const view = instanceView(instance);
-    if (wipe && service.volumes.has(record.index)) {
-      retireVolume(state, service, record.index);
-      if (instance.phase === "unreachable") forgetInstance(state, instance);
-    }
+    if (wipe) giveUpVolume(state, service, record.index, false);
     return view;
   });
 }

@@ -34,7 +34,9 @@ import { beginDrain } from "./routing/ingresses.ts";
 import { loadRestore } from "./routing/restores.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
 import { loadHistory } from "./views/history.ts";
+import { loadLoss } from "./volumes/losses.ts";
 import { addRemoval, purgeRemoval, transferVolumes } from "./volumes/removals.ts";
+import { resumeSwitch } from "./volumes/set-aside.ts";
 import { loadVolume } from "./volumes/volumes.ts";
 
 const utf8 = new TextDecoder();
@@ -115,6 +117,10 @@ const loaders = {
     const record = parse<VolumeRecord>(value);
     return loadVolume(state, record) ? record.owner : undefined;
   },
+  "lost/": (state, value): Loaded => {
+    const record = parse<VolumeRecord>(value);
+    return loadLoss(state, record) ? record.owner : undefined;
+  },
   "grant/": (state, value): Loaded => {
     const record = parse<GrantRecord>(value);
     state.routing.grants.set(record.target, record);
@@ -156,7 +162,8 @@ export function finishLoading(state: State): void {
     adoptStep(state, service);
     transferVolumes(state, service);
   }
-  for (const removal of state.volumes.removals.values()) if (removal.volumes.size === 0) purgeRemoval(state, removal);
+  for (const removal of state.volumes.removals.values()) resumeSwitch(state, removal);
+  for (const removal of state.volumes.removals.values()) if (removal.volumes.size + removal.lostVolumes.size === 0) purgeRemoval(state, removal);
 }
 
 /** Release 0.2.0 did not record which instances ran when a rollout began. */

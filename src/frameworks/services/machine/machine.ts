@@ -29,6 +29,7 @@ import { type DeadlineKey, State } from "./state.ts";
 import { reviewHealth, scheduleReview } from "./views/health-review.ts";
 import { Queries } from "./views/queries.ts";
 import { purgeRemoval } from "./volumes/removals.ts";
+import { beginRetentions } from "./volumes/set-aside.ts";
 import { isProbeAnswer, probeAgent, probeWhileWaiting, receiveProbeAnswer } from "./volumes/volume-agents.ts";
 import { prepareVolumes } from "./volumes/volume-waits.ts";
 import { endRelease, releaseOffered } from "./volumes/volumes.ts";
@@ -110,6 +111,7 @@ export class ServicesMachine {
     if (event.type === "disconnected") state.subscribedAt = undefined;
     if (event.type === "subscribed") awaitRenewals(state);
     if (event.type === "offers") for (const offer of event.offers) fillOfferedHost(state, offer);
+    if (event.type === "offers") for (const offer of event.offers) beginRetentions(state, offer);
     if (event.type === "agents") receiveAgents(state, event);
     if (event.type === "inverseOffers") for (const offer of event.offers) receiveInverseOffer(state, offer);
     else if (event.type === "inverseOfferRescinded") rescindInverseOffer(state, event.offerId);

@@ -8,6 +8,7 @@
  *     service/<id>               ServiceRecord, written after the versions that it names; encrypted if it has messages of tasks
  *     removed/<id>@<version>     RemovalRecord, encrypted; written before its volumes name it, and deleted when none does
  *     volume/<token>             VolumeRecord, written before the resources are reserved
+ *     lost/<token>               VolumeRecord, written before that of the volume is deleted; releases up to 0.3.0 ignore it
  *     instance/<task id>         InstanceRecord, written before the task is launched
  *     orphan/<task id>           OrphanRecord; releases up to 0.3.0 ignore this key and the next
  *     restore/state              RestoreRecord, once the agents have had time to report after a restore of etcd
@@ -117,7 +118,7 @@ export interface DeploymentPart extends RolloutRules, RolloutAttempt {
   readonly phase: "blocked" | "rolling" | "done";
 }
 
-/** A removed service whose volumes are kept. */
+/** A removed service whose volumes are kept, or the volumes that one index of a service has left behind. */
 export interface RemovalRecord {
   readonly app: App;
   readonly owner: Owner;
@@ -126,7 +127,18 @@ export interface RemovalRecord {
   readonly version: string;
   /** Undefined if release 0.2.0 began the removal. */
   readonly indexes: readonly number[] | undefined;
-  readonly keptUntil: number;
+  /** Undefined until a purge, or until the host of `setAside` returns. Release 0.3.0 then sets no deadline either. */
+  readonly keptUntil: number | undefined;
+  readonly setAside?: SetAside | undefined;
+}
+
+/** See volumes/set-aside.ts. */
+export interface SetAside {
+  readonly index: number;
+  /** The retention has not begun, because the host has not offered the volumes since. */
+  readonly awaitsHost?: true | undefined;
+  /** The key of the removal whose volumes the index gets instead. */
+  readonly successor?: string | undefined;
 }
 
 /** The agent of an instance or a volume. */
@@ -235,6 +247,9 @@ export interface VolumeRecord extends Location {
   readonly isConfirmed: boolean;
   /** It was created ahead of its first instance, which has not been launched yet. */
   readonly isUnused?: boolean | undefined;
+  /** See volumes/lifecycle.ts for these two. */
+  readonly isImporting?: boolean | undefined;
+  readonly isLost?: boolean | undefined;
   /** It is destroyed when it is next offered. */
   readonly isRetired?: boolean | undefined;
 }
@@ -279,6 +294,7 @@ export const keys = {
   service: (id: string): string => `service${id}`,
   removal: (id: string, version: string): string => `removed${id}@${version}`,
   volume: (token: string): string => `volume/${token}`,
+  lostVolume: (token: string): string => `lost/${token}`,
   instance: (taskId: string): string => `instance/${taskId}`,
   orphan: (taskId: string): string => `orphan/${taskId}`,
   restore: "restore/state",

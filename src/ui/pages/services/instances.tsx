@@ -12,10 +12,17 @@ import { Time } from "../../components/time.tsx";
 import { formatEnum, formatNumber, NONE } from "../../format.ts";
 import { links } from "../../links.ts";
 
-function stateOf({ phase, isReady, stopReason, hostState }: InstanceView): readonly [string, Tone] {
+function stateOf({
+  phase,
+  isReady,
+  stopReason,
+  hostState,
+  hold,
+}: InstanceView): readonly [string, Tone] {
   if (stopReason !== undefined && phase !== "ended") return ["Stopping", "neutral"];
   if (hostState !== undefined)
     return [hostState === "silent" ? "Host silent" : "Agent overdue", "warn"];
+  if (phase === "running" && hold !== undefined) return ["Held: data lost", "bad"];
   if (phase === "running") return isReady ? ["Ready", "good"] : ["Not ready", "info"];
   return [
     formatEnum(phase),

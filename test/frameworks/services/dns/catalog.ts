@@ -12,10 +12,10 @@ export class Catalog {
   names = this.#load();
 
   /** Returns the address of its instance. `isReleased` stands for a service that e87e5cc9 created. */
-  define(id: string, principal = "", { isReleased = false, isReady = true, aliases = [] } = {}): string {
+  define(id: string, principal = "", { isReleased = false, isReady = true, aliases = [], hold = undefined } = {}): string {
     const hostAddress = `10.0.0.${++this.#created}`;
     const ports = [{ name: "http_api", protocol: "tcp", hostPort: 31_000 }];
-    const instance = { index: 0, phase: "running", isReady, hostAddress, addresses: [], ports };
+    const instance = { index: 0, phase: "running", isReady, hold, hostAddress, addresses: [], ports };
     const createdAt = isReleased ? undefined : new Date(this.#created).toISOString();
     this.names.checkFree([id]);
     this.#services.set(id, { owner: { principal }, app: { networks: [], aliases }, instance, createdAt });

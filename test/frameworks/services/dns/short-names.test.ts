@@ -62,3 +62,10 @@ test("an alias leads to instances that are not ready only while it has no ready 
   const ready = catalog.define("/shop/b", "ann", { aliases: ["broker"] });
   t.is(await find("broker"), ready);
 });
+
+test("I65: no name leads to an instance that is held after the loss of its volume", async (t) => {
+  const catalog = new Catalog();
+  const find = clientIn(catalog, "/shop/web", "ann");
+  catalog.define("/shop/db", "ann", { aliases: ["mysql"], isReady: false, hold: "ready" });
+  t.deepEqual([await find("mysql"), await find("db"), await find("0.db")], ["NOERROR", "NOERROR", "NOERROR"]);
+});

@@ -10,6 +10,7 @@ export function addService(state: State, record: ServiceRecord): Service {
     versions: new Map(),
     instances: new Map(),
     volumes: new Map(),
+    lostVolumes: new Map(),
     backoffs: new Map(),
     placements: new Map(),
     spreads: new Map(),

@@ -14,6 +14,7 @@ import { currentVersion, isDeploying, isRemoving, type Service, type State, upda
 import { Usage } from "../usage.ts";
 import { recordEvent } from "../views/history.ts";
 import { transferVolumes } from "../volumes/removals.ts";
+import { skipFutileRestarts } from "../volumes/volume-constraints.ts";
 import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
 import { summarizeChange } from "./change-summary.ts";
 import { renewOwner } from "./owners.ts";
@@ -113,6 +114,7 @@ function commit(
   indexRoutes(state, service);
   joinDeployment(state, service);
   awaitDependencies(state, service);
+  if (action === "restart" && edit.runVersion !== "new") skipFutileRestarts(state, service);
   reviewInstances(state, service);
   transferVolumes(state, service);
   state.dirty.add(service);

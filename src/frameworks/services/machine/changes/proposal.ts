@@ -13,6 +13,7 @@ import { currentVersion, isDeploying, isRemoving, type Service, type State } fro
 import { Usage } from "../usage.ts";
 import { imageVolumeWarnings } from "../views/image-notices.ts";
 import { checkStorageChange, keptVolumeWarnings, volumesOf } from "../volumes/storage-changes.ts";
+import { constraintWarnings } from "../volumes/volume-constraints.ts";
 import { groupBytes, storedBytes } from "./catalog.ts";
 import { dependenciesAfter, dependencyOrder, type Overlay } from "./dependency-order.ts";
 import { withInheritedMounts } from "./image-edits.ts";
@@ -99,6 +100,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
       ...routes.warnings,
       ...missingDependencies(state, overlay),
       ...imageVolumeWarnings(state, changes),
+      ...constraintWarnings(state, changes),
       ...keptVolumeWarnings(
         state,
         changes.filter(({ edit }) => edit.restores === undefined),

@@ -30,6 +30,7 @@ export interface Instance {
   diagnosis?: Diagnosis | undefined;
   /** A health check has reached its limit of failures. */
   needsRestart: boolean;
+  hold?: InstanceView["hold"];
   /** By its last status, it could serve clients. */
   isPassing: boolean;
   /** It has been passing. After a takeover, that is assumed of an unhealthy instance whose version has worked. */

@@ -13,6 +13,7 @@ import { currentVersion, runsOnEveryHost, type Service, type State, updateInstan
 import { recordInstanceEvent } from "../views/history.ts";
 import { healthOf, instanceView } from "../views/instance-view.ts";
 import { isCreated } from "../volumes/lifecycle.ts";
+import { finishRefill, isHeld } from "../volumes/losses.ts";
 import { confirmVolume, retireVolume } from "../volumes/volumes.ts";
 import type { Instance } from "./instance-state.ts";
 import { appearsUnreachable, hasRetriesLeft, isListed } from "./listing.ts";
@@ -33,6 +34,7 @@ export function addInstance(state: State, service: Service, record: InstanceReco
     checkFailingSince: undefined,
     healthFailures: 0,
     needsRestart: false,
+    hold: isHeld(service, record.index) ? "starting" : undefined,
     isPassing: false,
     hasPassed: false,
     isReady: false,
@@ -102,9 +104,12 @@ export function reviewInstance(state: State, instance: Instance): void {
   const isSilent = instance.silence !== undefined;
   instance.needsRestart = stopReason === undefined && !isSilent && (hasFailedPrimaryCheck(instance) || isDue(secondaryCheckDeadline(instance)));
   if (instance.needsRestart) state.dirty.add(instance.service);
-  instance.isPassing = stopReason === undefined && isDue(readyAt(state, instance));
+  const passesChecks = stopReason === undefined && isDue(readyAt(state, instance));
+  setHold(state, instance, isHeld(instance.service, instance.record.index) ? (passesChecks ? "ready" : "starting") : undefined);
+  instance.isPassing = passesChecks && instance.hold === undefined;
   instance.hasPassed ||= instance.isPassing;
   setReady(state, instance, instance.isPassing && !isSilent);
+  finishRefill(state, instance);
   // Whether a silent or failing instance is listed depends on the others, so `converge` publishes that.
   if (isSilent || hasRetriesLeft(instance)) state.dirty.add(instance.service);
   else publishListing(state, instance);
@@ -163,6 +168,12 @@ function updateSilence(state: State, instance: Instance): void {
   state.dirty.add(instance.service);
 }
 
+function setHold(state: State, instance: Instance, hold: Instance["hold"]): void {
+  const isChanged = (instance.hold === undefined) !== (hold === undefined);
+  instance.hold = hold;
+  if (isChanged && instance.phase === "running") emitInstance(state, instance, "status");
+}
+
 function setReady(state: State, instance: Instance, isReady: boolean): void {
   if (instance.isReady === isReady) return;
   const { service, record } = instance;
@@ -210,7 +221,8 @@ function unreachableDeadlines({ app, service, record, unreachableSince }: Instan
     return { lostAt: unreachableSince, expungeAt: unreachableSince + HOST_RETURN_MS };
   }
   // No other instance takes its place, or the user has asked for that.
-  const isUnwanted = record.stopReason === "removed" || (!isStateful(app) && (record.stopReason === "scaled" || record.stopReason === "requested"));
+  const holdsVolume = isStateful(app) && service.volumes.get(record.index)?.agentId === record.launch?.agentId;
+  const isUnwanted = record.stopReason === "removed" || (!holdsVolume && (record.stopReason === "scaled" || record.stopReason === "requested"));
   if (isUnwanted) return { expungeAt: unreachableSince };
   const strategy = isStateful(app) ? "disabled" : currentVersion(service).app.unreachableStrategy;
   if (strategy === "disabled") return {};

@@ -15,6 +15,7 @@ import { resolveSurplus } from "../instances/surplus.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";
 import { recordEvent } from "../views/history.ts";
 import { stageOf } from "../volumes/lifecycle.ts";
+import { indexesAwaitingOwner } from "../volumes/losses.ts";
 import { unplacedPeers } from "../volumes/peers.ts";
 import { transferVolumes } from "../volumes/removals.ts";
 import { awaitDependencies, leaveDeployment, wakeDependentsAfterStart } from "./deployments.ts";
@@ -89,7 +90,9 @@ function advanceRollout(state: State, service: Service): void {
   const part = service.record.deployment!;
   if (needsStep(service)) advanceStep(state, service);
   else if (part.phase === "blocked") updateService(state, service, { deployment: { ...part, phase: "rolling" } });
-  watchProgress(state, service);
+  // Another version cannot help an instance that waits for its owner, so no deadline runs meanwhile.
+  if (!needsStep(service) && indexesAwaitingOwner(service).length > 0) service.progress = undefined;
+  else watchProgress(state, service);
   wakeDependentsAfterStart(state, service);
 }
 
@@ -106,6 +109,7 @@ function withdrawFailedVersion(state: State, service: Service): void {
 /** Instances that name each other in their templates first reserve their volumes and ports, and start when all of them have done so. */
 function nextStep({ volumes }: Service, index: number, unplaced: ReadonlySet<number>, lastNewIndex: number): "wait" | "reserve" | "launch" {
   const volume = volumes.get(index);
+  if (volume !== undefined && stageOf(volume) === "importing") return "wait";
   const isNamed = unplaced.has(index);
   // An index that has run on its volumes never waits for its turn: after an outage, its peers may need it in order to become ready.
   const isDue = index <= lastNewIndex || (volume !== undefined && stageOf(volume) === "active");

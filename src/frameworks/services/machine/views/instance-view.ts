@@ -7,12 +7,14 @@ import { persistenceId } from "../volumes/volume-resources.ts";
 import { checkResultsOf } from "./check-results.ts";
 
 export function instanceView(instance: Instance): InstanceView {
-  const { record, phase, status, addresses, silence } = instance;
+  const { record, phase, status, addresses, silence, hold } = instance;
   const { taskId, serviceId, index, version, runVersion, launch, startedAt, stopReason } = record;
   const volume = instance.service.volumes.get(index);
   const checks = checkResultsOf(instance);
   const location = launch ?? volume;
-  const taskState = status?.state ?? (startedAt === undefined ? TaskState.TASK_STAGING : TaskState.TASK_RUNNING);
+  const reported = status?.state ?? (startedAt === undefined ? TaskState.TASK_STAGING : TaskState.TASK_RUNNING);
+  // Proxies use every running task that has no failing health check.
+  const taskState = hold !== undefined && reported === TaskState.TASK_RUNNING ? TaskState.TASK_STARTING : reported;
   return {
     ...{ taskId, serviceId, index, version, runVersion, phase, addresses, startedAt, isReady: isListed(instance), stopReason },
     state: launch && stateName(appearsUnreachable(instance) ? TaskState.TASK_UNREACHABLE : taskState),
@@ -24,7 +26,8 @@ export function instanceView(instance: Instance): InstanceView {
     ports: portsOf(instance),
     restarts: instance.service.history.restartsByIndex.get(index) ?? 0,
     stagedAt: launch?.stagedAt,
-    healthy: healthOf(instance),
+    ...(hold && { hold }),
+    healthy: shownHealthOf(instance),
     ...(checks.length > 0 && { checks }),
     volumes: volume?.disks.map(({ containerPath }, position) => ({ containerPath, persistenceId: persistenceId(volume, position) })) ?? [],
   };
@@ -32,6 +35,12 @@ export function instanceView(instance: Instance): InstanceView {
 
 export function stateName(state: TaskState): TaskStateName {
   return taskStateName(state) as TaskStateName;
+}
+
+/** A held instance is not healthy, whatever its checks report. */
+export function shownHealthOf(instance: Instance): boolean | undefined {
+  const health = healthOf(instance);
+  return health === true && instance.hold !== undefined ? false : health;
 }
 
 /** Combines the results of the service's health checks. */

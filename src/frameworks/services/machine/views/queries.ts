@@ -39,8 +39,9 @@ import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type
 import { unplacedPeers } from "../volumes/peers.ts";
 import { removalView } from "../volumes/removals.ts";
 import { volumesOf } from "../volumes/storage-changes.ts";
+import { volumeNotices } from "../volumes/volume-notices.ts";
 import { volumeProblem } from "../volumes/volume-waits.ts";
-import { healthOf, instanceView } from "./instance-view.ts";
+import { instanceView, shownHealthOf } from "./instance-view.ts";
 import { noticesOf } from "./notices.ts";
 import { orphanNotices, orphanViews } from "./orphan-views.ts";
 import { silenceNotices } from "./silence-notices.ts";
@@ -88,6 +89,7 @@ export class Queries {
         ...silenceNotices(this.#state, service),
         ...orphanNotices(this.#state, id),
         ...noticesOf(service),
+        ...volumeNotices(this.#state, service),
       ],
       routes: routeViews(this.#state, id),
       rollout: rolloutView(service),
@@ -294,7 +296,7 @@ function countsOf(service: Service): InstanceCounts {
   for (const instance of service.instances.values()) {
     const { isReady, record } = instance;
     const phase = appearsUnreachable(instance) ? "unreachable" : instance.phase;
-    const health = phase === "running" ? healthOf(instance) : undefined;
+    const health = phase === "running" ? shownHealthOf(instance) : undefined;
     if (phase === "staging") counts.staged += 1;
     if (phase === "running" || phase === "unreachable") counts[phase] += 1;
     if (health !== undefined) counts[health ? "healthy" : "unhealthy"] += 1;

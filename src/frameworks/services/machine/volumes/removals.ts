@@ -2,9 +2,10 @@
 import type { RemovalView } from "../../views.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { uncountLocations } from "../placement/placement.ts";
-import { keys, type RemovalRecord } from "../records.ts";
+import { keys, type RemovalRecord, type VolumeRecord } from "../records.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { stageOf } from "./lifecycle.ts";
+import { forgetLoss, moveLosses } from "./losses.ts";
 import { volumesOf } from "./storage-changes.ts";
 import type { Removal } from "./volume-state.ts";
 import { beginRelease, detachVolume, retire, saveVolume } from "./volumes.ts";
@@ -21,21 +22,27 @@ export function transferVolumes(state: State, service: Service): void {
     detachVolume(state, removal, volume.index);
     saveVolume(state, service, { ...volume, serviceId: service.record.id });
   }
+  moveLosses(state, removal, service, service.record.id);
   uncountLocations(state, service);
   purgeRemoval(state, removal);
 }
 
 /** A volume that is not confirmed stays with its instance, whose end shows whether it exists. */
 function keepVolumes(state: State, service: Service): void {
-  for (const volume of service.volumes.values()) {
-    if (stageOf(volume) === "creating") continue;
-    const removal = state.volumes.removals.get(removalKeyOf(service)) ?? storeRemoval(state, service);
-    const kept = { ...volume, serviceId: removal.key };
-    detachVolume(state, service, volume.index);
-    saveVolume(state, removal, kept);
-    beginRelease(state, kept);
-    uncountLocations(state, service);
-  }
+  const created = [...service.volumes.values()].filter((volume) => stageOf(volume) !== "creating");
+  if (created.length + service.lostVolumes.size === 0) return;
+  const removal = state.volumes.removals.get(removalKeyOf(service)) ?? storeRemoval(state, service);
+  moveLosses(state, service, removal, removal.key);
+  for (const volume of created) keepVolume(state, service, removal, volume);
+}
+
+export function keepVolume(state: State, service: Service, removal: Removal, volume: VolumeRecord): void {
+  // A task that has not reported its start may still have written to the volume.
+  const kept = { ...volume, serviceId: removal.key, isConfirmed: true };
+  detachVolume(state, service, volume.index);
+  saveVolume(state, removal, kept);
+  beginRelease(state, kept);
+  uncountLocations(state, service);
 }
 
 /** For a service that is being removed. */
@@ -47,12 +54,19 @@ function storeRemoval(state: State, service: Service): Removal {
   const { owner, deployment } = service.record;
   const { id: deploymentId, version, removedIndexes: indexes } = deployment!;
   const record = { app: currentVersion(service).app, owner, deploymentId, version, indexes, keptUntil: state.now + state.settings.volumeRetentionMs };
-  state.put(owner.principal, removalKeyOf(service), record, { secret: true });
+  return saveRemoval(state, record);
+}
+
+export function saveRemoval(state: State, record: RemovalRecord): Removal {
+  state.put(record.owner.principal, keys.removal(record.app.id, record.version), record, { secret: true });
   return addRemoval(state, record);
 }
 
+/** Replaces the record of a removal that is known already. */
 export function addRemoval(state: State, record: RemovalRecord): Removal {
-  const removal: Removal = { key: keys.removal(record.app.id, record.version), record, volumes: new Map() };
+  const key = keys.removal(record.app.id, record.version);
+  const removal: Removal = state.volumes.removals.get(key) ?? { key, record, volumes: new Map(), lostVolumes: new Map() };
+  removal.record = record;
   state.volumes.removals.set(removal.key, removal);
   state.volumes.removalsById.add(record.app.id, removal);
   state.lastVersionAt = Math.max(state.lastVersionAt, Date.parse(record.version));
@@ -62,7 +76,7 @@ export function addRemoval(state: State, record: RemovalRecord): Removal {
 }
 
 /** A removal in a backup does not expire, because its owner may have restored the service after the backup was made. */
-function expiryOf(state: State, { deploymentId, keptUntil }: RemovalRecord): number | undefined {
+export function expiryOf(state: State, { deploymentId, keptUntil }: RemovalRecord): number | undefined {
   return predatesRestore(state, deploymentId) ? undefined : keptUntil;
 }
 
@@ -70,6 +84,7 @@ function expiryOf(state: State, { deploymentId, keptUntil }: RemovalRecord): num
 export function purgeRemoval(state: State, removal: Removal): void {
   const { id } = removal.record.app;
   for (const volume of removal.volumes.values()) retire(state, removal, { ...volume, serviceId: id });
+  for (const index of removal.lostVolumes.keys()) forgetLoss(state, removal, index);
   state.volumes.removals.delete(removal.key);
   state.volumes.removalsById.delete(id, removal);
   state.deadlines.clear(`removal:${removal.key}`);
@@ -77,6 +92,7 @@ export function purgeRemoval(state: State, removal: Removal): void {
 }
 
 export function removalView(state: State, removal: Removal): RemovalView {
-  const { app, owner, version } = removal.record;
-  return { id: app.id, owner, version, keptUntil: expiryOf(state, removal.record), volumes: volumesOf(removal) };
+  const { app, owner, version, setAside } = removal.record;
+  const view = { id: app.id, owner, version, keptUntil: expiryOf(state, removal.record), volumes: volumesOf(removal) };
+  return setAside === undefined ? view : { ...view, index: setAside.index, awaitsHost: setAside.awaitsHost };
 }

@@ -11,13 +11,13 @@ import type { VolumeHolder } from "./volume-state.ts";
 export function checkStorageChange(service: Service, after: App, isRollback: boolean): void {
   if (service.volumes.size === 0) return;
   const before = currentVersion(service).app;
-  if (addedVolumeOf(before) !== undefined && !sameContent(fixedPartOf(before), fixedPartOf(after))) {
+  if (addedVolumeOf(before) !== undefined && !hasSameStorage(before, after)) {
     const kept = `${after.id} keeps its image's volume ${keptImagePaths(before).join(", ")} in a persistent volume`;
     throw new MesarchError("invalid", `${kept}, so it cannot change its role, get a separate volume, or give this one up`, {
       remedy: `Copy out the data that you need, run mesarch service remove ${after.id}, and apply the change again.`,
     });
   }
-  if (!sameContent(fixedPartOf(before), fixedPartOf(after))) {
+  if (!hasSameStorage(before, after)) {
     throw new MesarchError(
       "invalid",
       `${after.id} has persistent volumes, so its role, the size of a mount disk, and the names and types of these volumes cannot change`,
@@ -34,6 +34,10 @@ export function checkStorageChange(service: Service, after: App, isRollback: boo
   }
 }
 
+export function hasSameStorage(a: App, b: App): boolean {
+  return sameContent(fixedPartOf(a), fixedPartOf(b));
+}
+
 function fixedPartOf(app: App): unknown {
   const volumes = persistentVolumes(app).map(({ containerPath, persistent }) => [
     containerPath,
@@ -46,13 +50,15 @@ function fixedPartOf(app: App): unknown {
 export function volumesOf({ volumes }: VolumeHolder): VolumeView[] {
   const records = [...volumes.values()].sort((a, b) => a.index - b.index);
   return records.flatMap((record) => {
-    const { index, host } = record;
-    return record.disks.map(({ containerPath, size }, position) => ({
+    const { index, host, role } = record;
+    return record.disks.map(({ containerPath, size, source }, position) => ({
       index,
       host,
       containerPath,
       size,
       persistenceId: persistenceId(record, position),
+      role,
+      source,
     }));
   });
 }

@@ -9,7 +9,11 @@ import { forgetInstance } from "../instances/instances.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { keys } from "../records.ts";
 import type { State } from "../state.ts";
+import { recordEvent } from "../views/history.ts";
+import { hasData } from "./lifecycle.ts";
+import { recordLoss } from "./losses.ts";
 import { purgeRemoval } from "./removals.ts";
+import { persistenceId } from "./volume-resources.ts";
 import { detachVolume, endRelease } from "./volumes.ts";
 
 /** No instance has such an id, because the id of a service has no capitals. */
@@ -54,17 +58,21 @@ export function receiveProbeAnswer(state: State, status: TaskStatus): void {
   for (const { volumeWait } of waitingOn(state, agentId)) volumeWait!.agent = agent;
 }
 
-/** An agent that is gone never returns, so there is nothing to destroy. Its indexes get new volumes elsewhere. */
+/** An agent that is gone never returns, so there is nothing to destroy. Its indexes get new volumes elsewhere; see losses.ts. */
 function forgetVolumesOn(state: State, agentId: string): void {
   for (const instance of waitingOn(state, agentId)) forgetInstance(state, instance);
   for (const { record } of state.volumes.releasesByAgent.get(agentId)) endRelease(state, record.token);
-  for (const { serviceId, index, token } of state.volumes.byAgent.get(agentId)) {
+  for (const volume of state.volumes.byAgent.get(agentId)) {
+    const { serviceId, index, token, host } = volume;
     const service = state.services.get(serviceId);
     const removal = state.volumes.removals.get(serviceId);
+    if (hasData(volume)) recordLoss(state, service ?? removal!, volume);
     detachVolume(state, service ?? removal!, index);
     state.delete(keys.volume(token));
     if (removal?.volumes.size === 0) purgeRemoval(state, removal);
     if (service === undefined) continue;
+    const message = `the volume ${persistenceId(volume, 0)} was lost, because ${host} was declared gone`;
+    if (hasData(volume)) recordEvent(state, service, { kind: "move", message, indexes: [index] });
     uncountLocations(state, service);
     state.dirty.add(service);
   }

@@ -1,14 +1,19 @@
 /** The commands that recover or destroy data. Each throws `MesarchError` before it changes anything. The caller checks permissions. */
 import { MesarchError } from "../../../../sdk/index.ts";
-import type { ChangeOptions, ChangeResult } from "../../views.ts";
+import type { ChangeOptions, ChangeResult, RemovalView } from "../../views.ts";
 import { change } from "../changes/commit.ts";
-import { kill, liveService, resetBackoff } from "../commands.ts";
+import { liveService, resetBackoff } from "../commands.ts";
+import { reviewInstance } from "../instances/instances.ts";
 import { keys } from "../records.ts";
-import { isRemoving, type State } from "../state.ts";
-import { purgeRemoval, removalKeyOf } from "./removals.ts";
-import { volumesOf } from "./storage-changes.ts";
+import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
+import { recordEvent } from "../views/history.ts";
+import { isCreated } from "./lifecycle.ts";
+import { forgetLoss, isImporting } from "./losses.ts";
+import { purgeRemoval, removalKeyOf, removalView } from "./removals.ts";
+import { giveUpVolume, stopIndex, switchBack } from "./set-aside.ts";
+import { hasSameStorage, volumesOf } from "./storage-changes.ts";
 import type { Removal } from "./volume-state.ts";
-import { retireVolume } from "./volumes.ts";
+import { saveVolume } from "./volumes.ts";
 
 /** Defines a removed service again, for its earlier owner and with its volumes. */
 export function restore(state: State, id: string, version: string, options: ChangeOptions): ChangeResult {
@@ -16,7 +21,10 @@ export function restore(state: State, id: string, version: string, options: Chan
   const existing = state.services.get(id);
   if (existing !== undefined && !(isRemoving(existing) && removalKeyOf(existing) === key)) {
     throw new MesarchError("conflict", `${id} cannot be restored, because another service has that id now`, {
-      remedy: "Remove that service first, and wait until it is gone. Its volumes are kept too.",
+      remedy:
+        record.setAside === undefined
+          ? "Remove that service first, and wait until it is gone. Its volumes are kept too."
+          : `To return its instance to these volumes, run mesarch service switch-back ${id} ${version}.`,
     });
   }
   // A load balancer must not send it the requests for a service that has taken its service port.
@@ -31,19 +39,69 @@ export function purge(state: State, id: string, version: string): void {
 }
 
 /**
- * Destroys the volumes of one index, whose instance then starts with empty ones.
+ * Gives one index empty volumes. Returns the removal that keeps its old ones, unless they are destroyed; see `giveUpVolume`.
  *
  * @param volumeId the id of one of them, so that a repeated request does not destroy their successors.
  */
-export function wipe(state: State, id: string, volumeId: string): void {
+export function wipe(state: State, id: string, volumeId: string, { keeps = false }: { readonly keeps?: boolean } = {}): RemovalView | undefined {
   const service = liveService(state, id);
-  const index = volumesOf(service).find(({ persistenceId }) => persistenceId === volumeId)?.index;
-  if (index === undefined) throw new MesarchError("not_found", `${id} has no volume ${JSON.stringify(volumeId.slice(0, 100))}`);
-  const taskIds = [...service.instances.values()].flatMap(({ record }) => (record.index === index ? [record.taskId] : []));
-  kill(state, taskIds, true);
-  // The index has no instance if it is scaled down, or waits for its backoff.
-  retireVolume(state, service, index);
+  const removal = giveUpVolume(state, service, indexOfVolume(service, volumeId), keeps);
   resetBackoff(state, id);
+  return removal && removalView(state, removal);
+}
+
+/** Returns an index to volumes that it had before. The result is the removal that keeps the volumes it leaves. */
+export function switchVolumes(state: State, id: string, version: string, { force }: ChangeOptions): RemovalView | undefined {
+  const earlier = findRemoval(state, id, version);
+  const { app, owner, setAside } = earlier.record;
+  const service = liveService(state, id);
+  if (setAside === undefined) throw nothingKept(id);
+  if (owner.principal !== service.record.owner.principal || !hasSameStorage(app, currentVersion(service).app)) {
+    throw new MesarchError("conflict", `the kept volumes do not fit ${id}, which has another owner, role or other volumes now`, {
+      remedy: `Remove that service, and run mesarch service restore ${id} ${version}.`,
+    });
+  }
+  if (setAside.awaitsHost === true && force !== true) {
+    throw new MesarchError("conflict", `${earlier.volumes.get(setAside.index)?.host} has not offered the kept volumes again`, {
+      remedy: "Wait until that host is back and active. To stop the instance now and let it wait for the host, add --force.",
+    });
+  }
+  const newer = switchBack(state, service, earlier);
+  recordEvent(state, service, { kind: "move", message: "switched back to an earlier volume", indexes: [setAside.index] });
+  return newer && removalView(state, newer);
+}
+
+/** Stops the instance of the index that has this volume, until `accept`. */
+export function beginImport(state: State, id: string, volumeId: string): void {
+  const service = liveService(state, id);
+  const volume = service.volumes.get(indexOfVolume(service, volumeId))!;
+  if (!isCreated(volume)) {
+    throw new MesarchError("conflict", `the volume of ${id} is still being created`, { remedy: "Wait until its instance has started." });
+  }
+  // Without this order, a takeover could leave the instance running while the mark says that it is stopped.
+  stopIndex(state, service, volume.index);
+  saveVolume(state, service, { ...volume, isImporting: true, isUnused: undefined });
+}
+
+/** Lets indexes serve clients with the data that they have now. Returns those that were waiting for this. Default: all. */
+export function accept(state: State, id: string, index: number | undefined, { author }: ChangeOptions): number[] {
+  const service = liveService(state, id);
+  const candidates = index === undefined ? new Set([...service.lostVolumes.keys(), ...service.volumes.keys()]) : [index];
+  const accepted = [...candidates].filter((each) => service.lostVolumes.has(each) || isImporting(service, each)).sort((a, b) => a - b);
+  for (const each of accepted) {
+    forgetLoss(state, service, each);
+    if (isImporting(service, each)) saveVolume(state, service, { ...service.volumes.get(each)!, isImporting: undefined });
+    recordEvent(state, service, { kind: "move", message: "the data of its volume was accepted", indexes: [each], author });
+  }
+  for (const instance of service.instances.values()) if (instance.hold !== undefined) reviewInstance(state, instance);
+  state.dirty.add(service);
+  return accepted;
+}
+
+function indexOfVolume(service: Service, volumeId: string): number {
+  const index = volumesOf(service).find(({ persistenceId }) => persistenceId === volumeId)?.index;
+  if (index === undefined) throw new MesarchError("not_found", `${service.record.id} has no volume ${JSON.stringify(volumeId.slice(0, 100))}`);
+  return index;
 }
 
 function findRemoval(state: State, id: string, version: string): Removal {

@@ -1,4 +1,5 @@
 /** The Mesos resources and offer operations of a `VolumeRecord`. */
+import { SERVICE_ID_LABEL } from "../../../../core/model/labels.ts";
 import {
   createVolumeOperation,
   destroyVolumeOperation,
@@ -35,7 +36,7 @@ export function volumeResources(record: VolumeRecord, app: App): Resource[] {
 
 export function reservedScalar(record: VolumeRecord, name: string, amount: number): Resource {
   const { token, role, principal, owner, serviceId } = record;
-  const labels = labelsOf({ [TOKEN_LABEL]: token, "mesarch.services.id": serviceId, ...(owner !== "" && { "mesarch.owner": owner }) });
+  const labels = labelsOf({ [TOKEN_LABEL]: token, [SERVICE_ID_LABEL]: serviceId, ...(owner !== "" && { "mesarch.owner": owner }) });
   return { ...scalarResource(name, amount), allocationInfo: { role }, reservations: [{ type: ReservationType.DYNAMIC, role, principal, labels }] };
 }
 

@@ -6,11 +6,13 @@ import type { RemovalRecord, VolumeRecord } from "../records.ts";
 export interface VolumeHolder {
   /** By index, without the retired ones. */
   readonly volumes: Map<number, VolumeRecord>;
+  /** By index: the volumes that were lost with their agents, until their replacements are accepted. */
+  readonly lostVolumes: Map<number, VolumeRecord>;
 }
 
 export interface Removal extends VolumeHolder {
   readonly key: string;
-  readonly record: RemovalRecord;
+  record: RemovalRecord;
 }
 
 /** The known state of the volumes that a waiting instance needs. */

@@ -43,9 +43,10 @@ export function prepareVolumes(state: State, offer: Offer): boolean {
 export function volumeProblem(state: State, { service, record, phase, volumeWait }: Instance): string | undefined {
   const host = service.volumes.get(record.index)?.host;
   if (host === undefined || (phase !== "waiting" && phase !== "unreachable")) return undefined;
-  const remedy = `To start with empty volumes, run mesarch service wipe ${record.serviceId} ${record.index}`;
+  const wipe = `mesarch service wipe ${record.serviceId} ${record.index}`;
+  const remedy = `It continues with its data when that host returns. To keep that volume, but start empty elsewhere now, run ${wipe} --keep`;
   if (phase === "unreachable" || volumeWait?.agent === "unreachable") return `waiting for its volume on ${host}, which is unreachable. ${remedy}`;
   if (volumeWait?.agent === "unknown") return `its volume is on ${host}, whose agent the masters no longer know. ${remedy}`;
   if (state.now - (volumeWait?.absentSince ?? Infinity) < ABSENCE_MS) return undefined;
-  return `its volume on ${host} was destroyed, or another task is using it; see mesarch volume list. ${remedy}`;
+  return `its volume on ${host} was destroyed, or another task is using it; see mesarch volume list. Wait for that task, or start empty with ${wipe}`;
 }

@@ -50,7 +50,10 @@ export function loadVolume(state: State, stored: VolumeRecord): boolean {
       break;
     case "reserved":
     case "active":
+    case "importing":
       break;
+    case "lost":
+      return false;
   }
   if (holder !== undefined) attachVolume(state, holder, record);
   return true;

@@ -1,0 +1,104 @@
+/** The commands that bring a service back after the loss of a host: accept, switch-back and import. */
+import { join, resolve } from "node:path";
+import type { Command } from "commander";
+import { type ImportPlan, importFiles, planImport } from "../../agent/volumes/import-files.ts";
+import type { VolumeDisk } from "../../core/model/volume-spec.ts";
+import type { RemovalView, VolumeView } from "../../frameworks/services/views.ts";
+import { delay } from "../../util/async/abort.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { makeDirectory } from "../../util/files/make-directory.ts";
+import { type Client, clientCommand, withClient } from "../client.ts";
+import { agentOptions } from "../config/agent-options.ts";
+import { UsageError } from "../config/usage-error.ts";
+import { type Io, stopSignal } from "../io.ts";
+import { call, details, pathOf } from "./requests.ts";
+import { keptNote, parseIndex, volumesOfIndex } from "./volumes.ts";
+
+const POLL_MS = 250;
+/** In addition to the instance's grace period. */
+const STOP_TIMEOUT_MS = 120_000;
+
+export function defineRecoveryCommands(command: Command, io: Io): void {
+  const accept = command
+    .command("accept <id> [index]")
+    .description("let instances whose volumes were lost serve clients with the data they have now");
+  clientCommand(accept).action((id: string, index: string | undefined) =>
+    withClient(accept, io, async (client) => {
+      const accepted = await acceptData(client, id, index === undefined ? undefined : parseIndex(index));
+      const message =
+        accepted.length === 0 ? `no instance of ${id} was waiting for that` : `accepted the data of ${id}, instance ${accepted.join(", ")}`;
+      await client.done("accept", id, message);
+    }),
+  );
+
+  const switchBack = command
+    .command("switch-back <id> [removed]")
+    .description("return an instance to volumes that it had before, and keep its present ones");
+  clientCommand(switchBack)
+    .option("--force", "switch although the host of the earlier volumes has not returned")
+    .action((id: string, version: string | undefined, { force = false }: { force?: boolean }) =>
+      withClient(switchBack, io, async (client) => {
+        const query = new URLSearchParams({ force: String(force), ...(version !== undefined && { version }) });
+        const { kept } = (await call(client, { method: "POST", path: `${pathOf("switch-back", id)}?${query}` })) as { kept?: RemovalView };
+        if (kept !== undefined) client.note(keptNote(kept));
+        await client.done("switch-back", id, `the instance of ${id} restarts on its earlier volumes`);
+      }),
+    );
+
+  const copy = command.command("import <id> <index> <directory...>").description("on the host of an instance: replace the files of its volumes");
+  clientCommand(copy)
+    .option("--work-dir <path>", "the work directory of this host's agent", String(agentOptions.workDir.default))
+    .addHelpText("after", "\nName one directory for each volume, in the order of the definition. The instance is stopped during the copy.")
+    .action((id: string, index: string, directories: string[], { workDir }: { workDir: string }) =>
+      withClient(copy, io, (client) => importVolumes(client, id, parseIndex(index), directories, resolve(workDir))),
+    );
+}
+
+async function importVolumes(client: Client, id: string, index: number, directories: readonly string[], workDir: string): Promise<void> {
+  const volumes = await volumesOfIndex(client, id, index);
+  if (directories.length !== volumes.length) {
+    throw new UsageError(`name one directory for each volume, in this order: ${volumes.map(({ containerPath }) => containerPath).join(", ")}`);
+  }
+  const plans = await Promise.all(volumes.map((volume, position) => planFor(workDir, volume, directories[position]!)));
+  await call(client, { method: "POST", path: `${pathOf("import", id)}?${new URLSearchParams({ volume: volumes[0]!.persistenceId })}` });
+  client.note(`stopping instance ${index} of ${id}`);
+  await awaitStop(client, id, index);
+  const parent = join(workDir, "volumes-before-import");
+  await makeDirectory(parent, 0o700);
+  for (const [position, plan] of plans.entries()) {
+    const saved = join(parent, `${volumes[position]!.persistenceId}-${Date.now()}`);
+    client.note(`copying ${plan.source}; the files that it replaces are kept in ${saved}`);
+    await importFiles(plan, saved);
+  }
+  await acceptData(client, id, index);
+  await client.done("import", id, `instance ${index} of ${id} starts with the imported files`);
+}
+
+async function planFor(workDir: string, { persistenceId: id, role = "", source, host }: VolumeView, directory: string): Promise<ImportPlan> {
+  const disk: VolumeDisk = source === undefined ? { type: "ROOT" } : { type: source.type === "path" ? "PATH" : "MOUNT", root: source.root ?? "" };
+  const plan = await planImport(workDir, { role, id, disk, bytes: 0, isShared: false }, directory);
+  if (plan !== undefined) return plan;
+  throw new MesarchError("not_found", `the volume ${id} is on ${host}, and not in ${workDir}`, {
+    remedy: `Run this command as root on ${host}, with the --work-dir of its agent.`,
+  });
+}
+
+async function awaitStop(client: Client, id: string, index: number): Promise<void> {
+  using stop = stopSignal(client.io);
+  const began = performance.now();
+  for (;;) {
+    const { instances, app } = await details(client, id);
+    if (!instances.some((instance) => instance.index === index)) return;
+    if (performance.now() - began > STOP_TIMEOUT_MS + (app.taskKillGracePeriodSeconds ?? 0) * 1_000) {
+      throw new MesarchError("timed_out", `instance ${index} of ${id} has not stopped, so nothing was copied`, {
+        remedy: `Repeat the command, or let the instance start again with mesarch service accept ${id} ${index}.`,
+      });
+    }
+    await delay(POLL_MS, stop.signal);
+  }
+}
+
+async function acceptData(client: Client, id: string, index: number | undefined): Promise<number[]> {
+  const path = `${pathOf("accept", id)}${index === undefined ? "" : `?index=${index}`}`;
+  return ((await call(client, { method: "POST", path })) as { accepted: number[] }).accepted;
+}

@@ -1,0 +1,44 @@
+/** The endpoints for the volumes of a live service. Those that change something need the right to change the service. */
+import { MesarchError, type User } from "../../../sdk/index.ts";
+import { json, jsonList, type Routes } from "../../common/routes.ts";
+import { type ApiContext, requireOnServices, visibleService } from "./access.ts";
+import { chooseRemoval } from "./removals.ts";
+import { flag } from "./requests.ts";
+
+export const volumeRoutes: Routes<ApiContext> = {
+  "GET /mesarch/v1/volumes/*": async (context, { user }, name) => {
+    const { id } = await visibleService(context, user, name);
+    return jsonList(context.services.queries.volumes(id));
+  },
+  "POST /mesarch/v1/wipe/*": async (context, { user, query }, name) => {
+    await context.services.wipe(await changeable(context, user, name), query.get("volume") ?? "");
+    return { status: 204 };
+  },
+  // This is no option of the wipe, because release 0.3.0 would ignore the option and destroy the volumes.
+  "POST /mesarch/v1/set-aside/*": async (context, { user, query }, name) => {
+    const kept = await context.services.wipe(await changeable(context, user, name), query.get("volume") ?? "", { keeps: true });
+    return json({ kept });
+  },
+  "POST /mesarch/v1/switch-back/*": async (context, request, name) => {
+    const id = await changeable(context, request.user, name);
+    const { version } = await chooseRemoval(context, request.user, name, request.query.get("version"), "index");
+    return json({ kept: await context.services.switchVolumes(id, version, { force: flag(request, "force") }) });
+  },
+  "POST /mesarch/v1/import/*": async (context, { user, query }, name) => {
+    await context.services.beginImport(await changeable(context, user, name), query.get("volume") ?? "");
+    return { status: 204 };
+  },
+  "POST /mesarch/v1/accept/*": async (context, { user, query }, name) => {
+    const index = query.get("index");
+    if (index !== null && !/^\d{1,9}$/.test(index)) throw new MesarchError("invalid", "the index must be a whole number");
+    const id = await changeable(context, user, name);
+    const author = user.principal || undefined;
+    return json({ accepted: await context.services.accept(id, index === null ? undefined : Number(index), { author }) });
+  },
+};
+
+async function changeable(context: ApiContext, user: User, name: string): Promise<string> {
+  const { id } = await visibleService(context, user, name);
+  await requireOnServices(context, user, "change", [id]);
+  return id;
+}

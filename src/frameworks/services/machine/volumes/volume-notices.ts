@@ -1,0 +1,47 @@
+/** Explains what the owner of a service must know or decide about its volumes. */
+import type { Notice } from "../../views.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
+import { indexesAwaitingOwner, isImporting } from "./losses.ts";
+import { expiryOf } from "./removals.ts";
+import { unmetConstraints } from "./volume-constraints.ts";
+
+const MAX_KEPT_NOTICES = 10;
+
+export function volumeNotices(state: State, service: Service): Notice[] {
+  return [...ownerNotices(service), ...keptNotices(state, service), ...unmetConstraints(service, currentVersion(service).app)];
+}
+
+function ownerNotices(service: Service): Notice[] {
+  const { id } = service.record;
+  const { importing, lost } = Object.groupBy(indexesAwaitingOwner(service), (index) => (isImporting(service, index) ? "importing" : "lost"));
+  const notices: Notice[] = [];
+  if (importing !== undefined) {
+    const message =
+      `instance ${importing[0]} is stopped for an import. If that was interrupted, repeat it. ` +
+      `To start with the files as they are, run mesarch service accept ${id} ${importing[0]}`;
+    notices.push({ code: "volume_importing", message, indexes: importing });
+  }
+  if (lost !== undefined) {
+    const { host, index } = service.lostVolumes.get(lost[0]!)!;
+    const message =
+      `the data of instance ${index} was lost with ${host}, so it gets no traffic. Restore a backup into it, or copy the old disk with ` +
+      `mesarch service import. To serve clients with the data that it has then, run mesarch service accept ${id} ${index}`;
+    notices.push({ code: "volume_lost", message, indexes: lost });
+  }
+  return notices;
+}
+
+function keptNotices(state: State, { record: { id, owner } }: Service): Notice[] {
+  const removals = state.volumes.removalsById.get(id).values();
+  const own = removals.filter(({ record }) => record.setAside !== undefined && record.owner.principal === owner.principal);
+  return Array.from(own.take(MAX_KEPT_NOTICES), ({ record, volumes }): Notice => {
+    const { index, awaitsHost } = record.setAside!;
+    const expiry = expiryOf(state, record);
+    const until =
+      awaitsHost === true ? "for the return of that host" : `until ${expiry === undefined ? "it is purged" : new Date(expiry).toISOString()}`;
+    const message =
+      `another volume of instance ${index} is kept on ${volumes.get(index)?.host} ${until}. ` +
+      `To use it, run mesarch service switch-back ${id} ${record.version}`;
+    return { code: "volume_kept", message, indexes: [index] };
+  });
+}
