@@ -37,6 +37,7 @@ import { restores } from "./restores.ts";
 import { routes } from "./routes.ts";
 import { releaseSteps } from "./release-steps.ts";
 import { serviceChanges } from "./service-changes.ts";
+import { serviceData } from "./service-data.ts";
 import { services } from "./services.ts";
 import { snapshots } from "./snapshots.ts";
 import { states } from "./states.ts";
@@ -79,6 +80,7 @@ const CHECKERS: readonly Checker[] = [
   frameworkTerms,
   services,
   serviceChanges,
+  serviceData,
   releaseSteps,
   everyHost,
   routes,
@@ -124,6 +126,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I46",
   "I47",
   "I48",
+  "I65",
   "I58",
   "I62",
   "I63",

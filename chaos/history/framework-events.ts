@@ -70,6 +70,12 @@ export interface FrameworkObservations {
   readonly releaseProcess: WitnessedProcess & { readonly release: string; readonly isStep: boolean };
   /** A user's request allows the framework to destroy these volumes after `retentionMs`. */
   readonly volumesReleased: { readonly volumes: readonly string[]; readonly retentionMs: number };
+  /** The framework has confirmed a command, sent at `sentAt`, after which it must not destroy this volume. */
+  readonly volumeKept: { readonly volume: string; readonly sentAt: number };
+  /** A user's request allows this index, or all, to serve clients from other volumes than before. */
+  readonly volumeAccepted: { readonly service: string; readonly index?: number | undefined };
+  /** Discovery has begun to list an instance on this volume. */
+  readonly volumeServed: { readonly service: string; readonly index: number; readonly volume: string };
   /** The last definition, and the tasks that the framework lists at the end of the run. */
   readonly serviceListed: { readonly service: string; readonly release: string; readonly instances: number; readonly tasks: readonly string[] };
   /** A process of the service with `everyHost`. `agent` is an id. */

@@ -50,6 +50,7 @@ export const meanings: Readonly<Record<string, string>> = {
   I45: "No run of a cron job is repeated or silently skipped",
   I46: "Every leader carries out a drain",
   I47: "No volume of a service is destroyed without a request",
+  I65: "No data of a service is deleted or replaced without a request",
   I48: "No version of a service starts that should not",
   I49: "A host that is down is reported in time, and so is its return",
   I50: "A host that a master can reach is never declared silent",

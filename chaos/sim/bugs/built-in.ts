@@ -19,6 +19,20 @@ const bugs: readonly SourceBug[] = [
     breaks: ["I47"],
   },
   {
+    name: "built-in: the empty replacement of a lost volume gets traffic",
+    file: "src/frameworks/services/machine/volumes/losses.ts",
+    find: "return isStateful(app) && app.refillsVolumes !== true;",
+    replace: "return false;",
+    breaks: ["I65"],
+  },
+  {
+    name: "built-in: a switch back destroys the newer volume",
+    file: "src/frameworks/services/machine/volumes/set-aside.ts",
+    find: "  return newer;",
+    replace: "  if (newer !== undefined) purgeRemoval(state, newer);\n  return undefined;",
+    breaks: ["I47", "I65"],
+  },
+  {
     name: "built-in: a failed rollout falls back to a version that was replaced before",
     file: "src/frameworks/services/machine/rollout/converge.ts",
     find: "? undefined : proven[0],",

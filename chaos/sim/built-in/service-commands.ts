@@ -1,4 +1,5 @@
 /** A user's commands to the services framework. Each records which releases may start, and which volumes may be destroyed. */
+import type { RemovalRecord } from "../../../src/frameworks/services/machine/records.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import type { ChangeResult, ServicesEvent, VolumeView } from "../../../src/frameworks/services/views.ts";
 import type { Instances } from "./instances.ts";
@@ -18,6 +19,7 @@ export class ServiceCommands {
   /** The size of the volumes in new releases. */
   volumeMb = 8;
   readonly #framework: Instances<Services>;
+  readonly #now: () => number;
   readonly #updatable: readonly SimService[];
   /** The change that began each deployment of a new release. */
   readonly #updates = new Map<string | undefined, number>();
@@ -53,6 +55,7 @@ export class ServiceCommands {
     },
     restore: (services, target) => {
       const removal = pick(services.queries.removals(DATABASE), target);
+      if (removal?.setAside !== undefined && services.queries.service(DATABASE) !== undefined) return this.#switchBack(services, removal);
       return removal && this.#change(services, DATABASE, () => services.restore(DATABASE, removal.version));
     },
     purge: (services, target) => {
@@ -61,12 +64,16 @@ export class ServiceCommands {
       return services.purge(DATABASE, version);
     },
     wipe: (services, target) => {
-      const volume = pick(services.queries.volumes(DATABASE), target);
-      return volume && this.wipe(services, DATABASE, volume);
+      const held = STATEFUL.find(({ id }) => isHeld(services, id));
+      if (held !== undefined && target % 3 === 0) return this.accept(services, held.id);
+      const volumes = services.queries.volumes(DATABASE);
+      const volume = volumes.find((each) => isOutOfContact(services, DATABASE, each)) ?? pick(volumes, target);
+      return volume && this.wipe(services, DATABASE, volume, target % 4 < 2);
     },
   };
 
-  constructor(framework: Instances<Services>, services: readonly SimService[]) {
+  constructor(framework: Instances<Services>, services: readonly SimService[], now: () => number) {
+    this.#now = now;
     this.#updatable = services.filter(({ steady }) => steady === undefined);
     this.#framework = framework;
   }
@@ -88,12 +95,34 @@ export class ServiceCommands {
     this.#updates.set(deploymentId, change);
   }
 
-  wipe(services: Services, id: string, volume: VolumeView): Promise<void> {
-    this.#release([volume], 0);
-    return services.wipe(id, volume.persistenceId);
+  async wipe(services: Services, id: string, volume: VolumeView, keeps: boolean = false): Promise<void> {
+    const isKept = keeps || isOutOfContact(services, id, volume);
+    const sentAt = this.#now();
+    this.#release([volume], isKept ? services.queries.volumeRetentionMs : 0);
+    await services.wipe(id, volume.persistenceId, { keeps });
+    if (isKept) this.#framework.observe("volumeKept", { volume: tokenOf(volume), sentAt });
+  }
+
+  accept(services: Services, service: string): Promise<unknown> {
+    this.#framework.observe("volumeAccepted", { service });
+    return services.accept(service);
+  }
+
+  async #switchBack(services: Services, { version, setAside }: RemovalRecord): Promise<void> {
+    const { queries } = services;
+    const both = [...queries.removal(DATABASE, version)!.volumes, ...queries.volumes(DATABASE).filter(({ index }) => index === setAside!.index)];
+    const sentAt = this.#now();
+    this.#framework.observe("volumeAccepted", { service: DATABASE, index: setAside!.index });
+    await services.switchVolumes(DATABASE, version);
+    for (const volume of both) this.#framework.observe("volumeKept", { volume: tokenOf(volume), sentAt });
+    this.#framework.observe("mark", { name: "services: switch back" });
   }
 
   receive(event: ServicesEvent): void {
+    if (event.type === "instance" && event.change === "readiness" && event.instance.isReady) {
+      const { serviceId: service, index, volumes } = event.instance;
+      for (const volume of volumes) this.#framework.observe("volumeServed", { service, index, volume: tokenOf(volume) });
+    }
     const change = event.type === "deployment" && event.change === "succeeded" ? this.#updates.get(event.deployment.id) : undefined;
     if (change !== undefined) this.#framework.observe("serviceDeployed", { change });
   }
@@ -107,6 +136,7 @@ export class ServiceCommands {
     const release = releaseOf(services, service);
     const isRemoved = (queries.service(service)?.status ?? "removing") === "removing";
     if (isRemoved) this.#release(before.volumes, queries.volumeRetentionMs);
+    if (isRemoved) this.#framework.observe("volumeAccepted", { service });
     const volumes = isRemoved ? [] : queries.volumes(service).map(tokenOf);
     this.#framework.observe("serviceChange", { change, service, release, leaves: isRollback ? before.release : undefined, volumes });
     const result = await response;
@@ -126,8 +156,19 @@ function releaseOf({ queries }: Services, id: string): string | undefined {
   return view.app.env["RELEASE"] as string;
 }
 
+export function isHeld({ queries }: Services, id: string): boolean {
+  return queries.service(id)?.notices?.some(({ code }) => code === "volume_lost") === true;
+}
+
+/** Whether the service's status shows the user that the volume's host does not answer. */
+function isOutOfContact({ queries }: Services, id: string, volume: VolumeView): boolean {
+  return queries.instances(id).some(({ index, host, phase, hostState }) => {
+    return index === volume.index && host === volume.host && (phase === "unreachable" || hostState !== undefined);
+  });
+}
+
 /** The history names a volume by the label of its reservation. */
-function tokenOf({ persistenceId }: VolumeView): string {
+function tokenOf({ persistenceId }: Pick<VolumeView, "persistenceId">): string {
   return persistenceId.slice(0, persistenceId.lastIndexOf("-"));
 }
 

@@ -10,7 +10,7 @@ import { SimIngress } from "./ingress.ts";
 import { Instances } from "./instances.ts";
 import type { TaskProcess } from "./processes.ts";
 import { RoutingTableCopy } from "./routing-table.ts";
-import { ServiceCommands } from "./service-commands.ts";
+import { isHeld, ServiceCommands } from "./service-commands.ts";
 import { BROKEN, type SimService } from "./service-definitions.ts";
 import { type BuiltInWorkload, writeKeys } from "./workload.ts";
 
@@ -50,7 +50,7 @@ export class ServicesWorkload implements BuiltInWorkload {
       return services;
     });
     this.ingress = new SimIngress(this.framework);
-    this.commands = new ServiceCommands(this.framework, definitions);
+    this.commands = new ServiceCommands(this.framework, definitions, () => cluster.time.now);
   }
 
   begin(): void {
@@ -151,6 +151,7 @@ export class ServicesWorkload implements BuiltInWorkload {
     const view = queries.service(service.id);
     const isHalted = view?.notices?.some(({ code }) => code === "cancelled") === true;
     if (view === undefined || isHalted || (view.app.env["RELEASE"] as string).endsWith(BROKEN)) return this.commands.update(services, service);
+    if (isHeld(services, service.id)) return this.commands.accept(services, service.id);
     // A backup can have agents and volumes that no longer exist.
     if (this.#restoredAt === Infinity) return;
     const stuck = view.waiting.flatMap(({ code, indexes }) => (code === "volume" ? indexes : []));

@@ -1,0 +1,45 @@
+/** I65: the data of a service is neither deleted nor replaced without its owner's request. I47 covers the volumes that were never set aside. */
+import type { EventOf } from "../history/event.ts";
+import type { Evidence } from "./evidence.ts";
+import { Tally, type Verdict } from "./verdict.ts";
+import { volumeOf } from "./volumes.ts";
+
+type Served = EventOf<"volumeServed">;
+
+/** Tested: volumes that were set aside, and volumes that followed another in their index. */
+export function serviceData(evidence: Evidence): readonly Verdict[] {
+  const tally = new Tally("I65");
+  for (const kept of evidence.of("volumeKept")) checkKept(tally, evidence, kept);
+  for (const uses of Map.groupBy(evidence.of("volumeServed"), ({ value }) => `${value.service} ${value.index}`).values()) {
+    const firstUses = Array.from(Map.groupBy(uses, ({ value }) => value.volume).values(), ([first]) => first!);
+    for (const [position, next] of firstUses.slice(1).entries()) checkSuccession(tally, evidence, firstUses[position]!, next);
+  }
+  return [tally.verdict()];
+}
+
+/** Keeping a volume withdraws all earlier requests to destroy it. */
+function checkKept(tally: Tally, evidence: Evidence, kept: EventOf<"volumeKept">): void {
+  const { volume, sentAt } = kept.value;
+  tally.tested();
+  const removal = evidence.of("volumeRemoved").find(({ value }) => volumeOf(evidence, value.writers[0]!) === volume);
+  if (removal === undefined) return;
+  const requests = evidence.of("volumesReleased").filter(({ t, value }) => t >= sentAt && value.volumes.includes(volume));
+  if (requests.some(({ t, value }) => t + value.retentionMs <= removal.t)) return;
+  tally.violated(`volume ${volume} was destroyed, although it had to be kept`, kept, removal);
+}
+
+function checkSuccession(tally: Tally, evidence: Evidence, earlier: Served, next: Served): void {
+  const { service, index, volume } = next.value;
+  const isBetween = ({ seq }: { readonly seq: number }): boolean => earlier.seq < seq && seq < next.seq;
+  // A restore of etcd is the operator's request to return to the volumes that the backup knows.
+  if (evidence.of("restored").some(isBetween)) return;
+  tally.tested();
+  const isGivenUp = evidence.of("volumesReleased").some(({ seq, value }) => seq < next.seq && value.volumes.includes(earlier.value.volume));
+  const acceptances = evidence.of("volumeAccepted").filter(({ value }) => value.service === service && (value.index ?? index) === index);
+  if (isGivenUp || acceptances.some(isBetween)) return;
+  tally.violated(
+    `instance ${index} of ${service} got traffic on volume ${volume} in place of ${earlier.value.volume}, without a request`,
+    earlier,
+    next,
+  );
+}
