@@ -1,5 +1,5 @@
 /** The data of a service through removal, growth and the loss of its volume or agent, on a real cluster. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
 import { runCliOnTerminal } from "../support/cli-in-process.ts";
@@ -126,10 +126,13 @@ test.serial("I65: after agent gone, the instance starts empty without traffic, u
   const disk = join(gone.workDirectory, "volumes/roles", role, volumes[0].persistenceId);
   const importOn = ({ workDirectory }) => service("import", "shop/db", "0", disk, `--work-dir=${workDirectory}`);
   t.regex((await importOn(gone)).err, new RegExp(`Run this command as root on ${other.name}`));
+  chmodSync(disk, 0o755);
   const { code, err } = await importOn(other);
   t.is(code, 0, err);
   await rowsAre("beeed");
   await eventually("it is healthy", async () => (await read("services/shop/db")).health.state === "healthy");
   t.is(readFileSync(join(/are kept in (.*)/.exec(err)[1], "rows"), "utf8"), "d");
   t.is(readFileSync(join(disk, "rows"), "utf8"), "beee");
+  const [{ persistenceId }] = await read("volumes/shop/db");
+  t.is(statSync(join(other.workDirectory, "volumes/roles", role, persistenceId)).mode & 0o777, 0o700);
 });

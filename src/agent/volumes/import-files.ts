@@ -1,5 +1,5 @@
 /** Replaces the files of an idle volume with those of a directory. It runs in an operator's command, on the volume's host. */
-import { realpath, stat } from "node:fs/promises";
+import { chmod, chown, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { VolumeSpec } from "../../core/model/volume-spec.ts";
 import { MesarchError } from "../../util/base/errors.ts";
@@ -42,16 +42,27 @@ export async function planImport(workDirectory: string, volume: VolumeSpec, give
 
 /** The volume's present files are copied into the new directory `saved` first. The source is only read, so a failed import can be repeated. */
 export async function importFiles({ source, target, uid }: ImportPlan, saved: string): Promise<void> {
-  // Other tasks of the volume's user must not put links in the way of a copy by root.
-  await runDiskScript('[ "$(id -u)" != 0 ] || { chown 0 "$target"; chmod 700 "$target"; }', { target });
-  await makeDirectory(saved, 0o700);
-  await runDiskScript('cp -a "$target/." "$saved/"; sync', { target, saved });
-  await emptyDirectory(target);
-  await runDiskScript('cp -a "$source/." "$target/"', { source, target });
+  const isRoot = process.getuid?.() === 0;
+  const [before, from] = await Promise.all([stat(target), stat(source)]);
   // The task's user may have had another id on the old host. A task of root chooses the owners of its files itself.
-  const { uid: from } = await stat(source);
-  if (uid !== undefined && uid !== 0 && uid !== from && process.getuid?.() === 0) {
-    await runDiskScript('chown -R -h "--from=+$from" -- "+$uid" "$target/."', { target, from: String(from), uid: String(uid) });
+  const owner = uid === undefined || uid === 0 ? from.uid : uid;
+  try {
+    // Other tasks of the volume's user must not put links in the way of a copy by root.
+    if (isRoot) await chown(target, 0, -1);
+    await chmod(target, 0o700);
+    await makeDirectory(saved, 0o700);
+    await runDiskScript('cp -a "$target/." "$saved/"; sync', { target, saved });
+    await emptyDirectory(target);
+    await runDiskScript('cp -a "$source/." "$target/"', { source, target });
+    if (isRoot && owner !== from.uid) {
+      await runDiskScript('chown -R -h "--from=+$from" -- "+$owner" "$target/."', { target, from: String(from.uid), owner: String(owner) });
+    }
+  } catch (error) {
+    if (isRoot) await chown(target, before.uid, before.gid);
+    throw error;
+  } finally {
+    // The source may be open to other users.
+    await chmod(target, before.mode);
   }
   await runDiskScript("sync", {});
 }

@@ -14,14 +14,17 @@ const MAX_WARNINGS = 50;
 /** A pattern can be expensive, so one call matches at most this many new values. Later calls continue with the others. */
 const MATCHES_PER_CALL = 8;
 
+interface Budget {
+  matches: number;
+}
+
 /** By value: whether it meets the pattern of the constraint. */
 const matched = new WeakMap<Constraint, Map<string, boolean>>();
 
 /** Returns one notice for each constraint of `app` that some of the service's volumes do not meet. */
-export function unmetConstraints(service: Service, app: App): Notice[] {
+export function unmetConstraints(service: Service, app: App, budget: Budget = { matches: MATCHES_PER_CALL }): Notice[] {
   if (app.constraints.length === 0 || service.volumes.size === 0) return [];
   const volumes = service.record.indexes.flatMap((index) => service.volumes.get(index) ?? []);
-  const budget = { matches: MATCHES_PER_CALL };
   return app.constraints.flatMap((constraint): Notice[] => {
     // Whether a volume fits its group depends on the order in which the volumes were created.
     if (constraint.operator === "GROUP_BY") return [];
@@ -43,9 +46,10 @@ export function unmetConstraints(service: Service, app: App): Notice[] {
 }
 
 export function constraintWarnings(state: State, changes: readonly ServiceChange[]): string[] {
+  const budget = { matches: MATCHES_PER_CALL };
   const warnings = changes.values().flatMap(({ id, after }) => {
     const service = state.services.get(id);
-    return service === undefined || after === undefined ? [] : unmetConstraints(service, after).map(({ message }) => `${id}: ${message}`);
+    return service === undefined || after === undefined ? [] : unmetConstraints(service, after, budget).map(({ message }) => `${id}: ${message}`);
   });
   return warnings.take(MAX_WARNINGS).toArray();
 }
@@ -54,7 +58,8 @@ export function constraintWarnings(state: State, changes: readonly ServiceChange
 export function skipFutileRestarts(state: State, service: Service): void {
   const { app, version, runVersion } = currentVersion(service);
   if (!isStateful(app) || service.record.pendingSteps?.includes(runVersion) === true) return;
-  const unmet = new Set(unmetConstraints(service, app).flatMap(({ indexes }) => indexes));
+  // The warnings of this change have matched the patterns already.
+  const unmet = new Set(unmetConstraints(service, app, { matches: 0 }).flatMap(({ indexes }) => indexes));
   const isFutile = new Map<App, boolean>();
   for (const instance of service.instances.values()) {
     const { index, startedAt, stopReason } = instance.record;
@@ -79,7 +84,7 @@ function isKnown({ versions }: Service, volume: VolumeRecord, field: string): bo
   return versions.get(volume.runVersion)?.app.constraints.some((each) => each.field === field) === true;
 }
 
-function meets(constraint: Constraint, value: string | undefined, spread: Counter<string>, budget: { matches: number }): boolean {
+function meets(constraint: Constraint, value: string | undefined, spread: Counter<string>, budget: Budget): boolean {
   if (value === undefined || (constraint.operator !== "LIKE" && constraint.operator !== "UNLIKE")) return isSatisfied(constraint, value, spread);
   const results = matched.get(constraint) ?? new Map<string, boolean>();
   matched.set(constraint, results);
