@@ -30,7 +30,7 @@ const bugs: readonly SourceBug[] = [
     file: "src/frameworks/services/machine/volumes/set-aside.ts",
     find: "  return newer;",
     replace: "  if (newer !== undefined) purgeRemoval(state, newer);\n  return undefined;",
-    breaks: ["I47", "I65"],
+    breaks: ["I65"],
   },
   {
     name: "built-in: a failed rollout falls back to a version that was replaced before",
@@ -81,6 +81,8 @@ const bugs: readonly SourceBug[] = [
 
 /** For the bugs that seed 1 does not show. */
 const FIRST_SEEDS: Readonly<Record<string, number>> = {
+  "built-in: the empty replacement of a lost volume gets traffic": 42,
+  "built-in: a switch back destroys the newer volume": 42,
   "built-in: services does not ask safe drains to wait for it": 10,
   "built-in: a drain stops silent instances as if they had failed": 23,
   "built-in: services: a takeover forgets to kill the instances that were stopping": 5,

@@ -21,7 +21,7 @@ test("I65: an index gets traffic on another volume only after a wipe or an accep
 });
 
 test("I65: a restore of etcd allows only the next change of the volume", (t) => {
-  const restored = (): Story => served(first().observe("restored", "operator", { to: 1 }), "w");
+  const restored = (): Story => served(first().restored(1), "w");
   t.is(outcomeOf(restored()), "untested");
   rejected(t, served(restored(), "x"), "I65", /on volume x in place of w/);
 });
