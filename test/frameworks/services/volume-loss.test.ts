@@ -2,6 +2,7 @@
 import test from "ava";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
 import { accept, beginImport, purge, restore, switchVolumes, wipe } from "../../../src/frameworks/services/machine/volumes/volume-commands.ts";
+import { TaskState } from "../../../src/sdk/index.ts";
 import { idle, startApi } from "./api/in-process.ts";
 import { SimulatedCluster } from "./driver.ts";
 import { TableReader } from "./routing/table-reader.ts";
@@ -137,6 +138,19 @@ test("I65: the hold survives a crash at any write, scaling to 0, and a removal w
   act(cluster, purge, removals(cluster)[0]);
   cluster.run(2 * MINUTE);
   t.deepEqual([...cluster.store.keys()], []);
+});
+
+test("I65: a held instance that a restored backup lacks gets no traffic as an orphan", (t) => {
+  const cluster = running({ routes: [{ host: "web.example" }] });
+  const ingress = new TableReader(cluster);
+  const [original, restoreBackup] = [ingress.backends(), cluster.backUp()];
+  cluster.markGone(cluster.agents[0]!);
+  cluster.run(MINUTE);
+  restoreBackup();
+  cluster.run(10_000);
+  const orphans = cluster.machine.command(cluster.now, (state) => [...state.orphans.byTaskId.values()]);
+  t.like(orphans, [{ record: { launch: { wasHeld: true } }, status: { state: TaskState.TASK_RUNNING } }]);
+  t.deepEqual([ingress.backends(), cluster.machine.queries.orphans("/web")], [original, []]);
 });
 
 test("a service that refills its volumes is told of the replacement once, and needs no acceptance", (t) => {

@@ -1,6 +1,9 @@
 import type { App } from "../definitions/app.ts";
 import type { PeerReference } from "../definitions/templates.ts";
 
+/** Marks a task that was launched with `isHeld`, because a restore of etcd can lose the record of that. */
+export const HELD_LABEL = "mesarch.services.held";
+
 /** Everything that distinguishes the task of one instance. */
 export interface Launch {
   readonly app: App;
@@ -19,6 +22,8 @@ export interface Launch {
   readonly requiresVolumes?: boolean | undefined;
   /** Undefined without persistent volumes. `replaced`: the earlier ones were lost, and these have not been accepted or refilled. */
   readonly volumeState?: "new" | "kept" | "replaced" | undefined;
+  /** It gets no traffic until its owner accepts the replacement of its volumes. */
+  readonly isHeld?: boolean | undefined;
   /** Returns the value of a stored secret, or throws. */
   readonly readSecret: (source: string) => Uint8Array;
   /** Returns the value of a template's placeholder, or throws. */

@@ -11,7 +11,7 @@ import { containerOf, labelsOf } from "./container.ts";
 import { diagnosisRequestOf } from "./diagnosis.ts";
 import { environmentOf } from "./environment.ts";
 import { imageRequestOf, usesImageCheck } from "./image.ts";
-import type { Launch } from "./launch.ts";
+import { HELD_LABEL, type Launch } from "./launch.ts";
 import { loopbackRequestOf } from "./loopback.ts";
 import { withTemplates } from "./templates.ts";
 
@@ -35,6 +35,7 @@ export function taskInfoOf(launch: Launch, shownName: string = instanceName(laun
       ...app.labels,
       ...loopbackRequestOf(launch),
       ...(app.everyHost && { [STOPS_LAST_LABEL]: "true" }),
+      ...(launch.isHeld === true && { [HELD_LABEL]: "true" }),
       ...diagnosisRequestOf(app),
       ...imageRequestOf(launch),
       ...((app.healthChecks.length > 0 || usesImageCheck(app)) && { [START_INTERVAL_LABEL]: "true" }),

@@ -17,6 +17,7 @@ export class TableReader {
     const page = this.#cluster.machine.command(this.#cluster.now, (state) => feedPage(state, this.position));
     if (page.startsSnapshot) this.table = { services: {}, certificates: {}, challenges: {} };
     for (const { kind, key, value } of page.entries) {
+      this.table[kind] ??= {};
       if (value === undefined) delete this.table[kind][key];
       else this.table[kind][key] = value;
     }

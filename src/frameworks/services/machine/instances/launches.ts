@@ -19,7 +19,7 @@ import { spreadOf } from "../placement/spread.ts";
 import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
 import { chooseDisks } from "../volumes/disks.ts";
-import { volumeStateOf } from "../volumes/losses.ts";
+import { isHeld, volumeStateOf } from "../volumes/losses.ts";
 import { portKey, readPeer, withReservedPorts } from "../volumes/peers.ts";
 import { needsGrowth } from "../volumes/reservation-plan.ts";
 import { awaitAgent } from "../volumes/volume-agents.ts";
@@ -165,6 +165,7 @@ function place(state: State, instance: Instance, { offer, ports }: LaunchContext
     hostPorts,
     requiresVolumes: awaitsImageVolumes(instance),
     volumeState: volume && volumeStateOf(service, record.index),
+    isHeld: isHeld(service, record.index),
     readPeer: (reference) => readPeer(state, instance, volume, reference),
   });
   if (volume !== undefined) saveVolume(state, service, volume);

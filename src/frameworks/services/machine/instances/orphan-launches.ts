@@ -3,6 +3,7 @@ import { hostOf } from "../../../../core/model/host-port.ts";
 import { ownerOfTask } from "../../../../core/model/task-owner.ts";
 import { ContainerInfo_DockerInfo_Network, type TaskInfo, type TaskView } from "../../../../sdk/index.ts";
 import type { Network } from "../../definitions/app.ts";
+import { HELD_LABEL } from "../../launch/launch.ts";
 import type { OrphanLaunch, OrphanPort } from "../records.ts";
 
 /** A definition can override any variable, so the owner and the address come from the masters. */
@@ -19,6 +20,7 @@ export function orphanLaunchOf({ record, agentAddress }: Pick<TaskView, "record"
     ports: portsOf(task, mode),
     hasHealthCheck: task.healthCheck !== undefined,
     hasCheck: task.check !== undefined,
+    ...(task.labels?.labels.some(({ key }) => key === HELD_LABEL) === true && { wasHeld: true }),
   };
 }
 

@@ -99,7 +99,7 @@ export function mayServe({ record, status: { state, healthy, checkStatus } }: Or
 export function isServing(orphan: Orphan): boolean {
   const { launch } = orphan.record;
   const { healthy, checkStatus } = orphan.status;
-  if (launch === undefined || !mayServe(orphan)) return false;
+  if (launch === undefined || launch.wasHeld === true || !mayServe(orphan)) return false;
   return (!launch.hasHealthCheck || healthy !== undefined) && (!launch.hasCheck || checkStatus !== undefined);
 }
 

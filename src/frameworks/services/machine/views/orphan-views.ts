@@ -7,7 +7,7 @@ import type { State } from "../state.ts";
 export function orphanViews(state: State, serviceId: string): OrphanView[] {
   return orphansOf(state, serviceId).flatMap((orphan) => {
     const { record, status, addresses } = orphan;
-    if (record.launch === undefined || status.state !== TaskState.TASK_RUNNING) return [];
+    if (record.launch === undefined || record.launch.wasHeld === true || status.state !== TaskState.TASK_RUNNING) return [];
     const { owner, index, host, mode, ports } = record.launch;
     return [{ owner, index, host, mode, ports, addresses, isReady: isServing(orphan) }];
   });
