@@ -61,6 +61,7 @@ function versions(evidence: Evidence): Verdict {
 /**
  * For example, release 1 runs in index 0. Release 2 is stored, and the response to release 3 is lost. Both 2 and 3 may then be current.
  * Release 1 may start as a fallback in index 0, until one of them is deployed or has used the volume of that index.
+ * If release 2 or 3 is scaled and has no volumes, release 1 may start in any index.
  */
 function launchProblem(evidence: Evidence, process: Process, changes: readonly Change[], launchedAt: number): string | undefined {
   const { task, service, release, index } = process.value;
@@ -73,9 +74,12 @@ function launchProblem(evidence: Evidence, process: Process, changes: readonly C
   if (since.some(({ value, storedAt }) => value.release === undefined && storedAt < launchedAt)) return "its service had been stopped since";
   if (since.some(({ deployedAt }) => deployedAt < launchedAt)) return "a later release had been deployed";
 
-  const earlier = evidence.of("serviceProcess").filter(({ t, value }) => t < launchedAt && value.service === service && value.index === index);
-  if (!earlier.some(({ value }) => value.release === release)) return `it is not current, and never ran in index ${index}`;
+  const started = evidence.of("serviceProcess").filter(({ t, value }) => t < launchedAt && value.service === service);
+  const earlier = started.filter(({ value }) => value.index === index);
   const volume = volumeOf(evidence, task);
+  const firstStart = started.find(({ value }) => value.release === release)?.t ?? Infinity;
+  const wasScaled = volume === undefined && changes.some(({ t, value }) => t >= firstStart && value.isScaling === true && value.release !== release);
+  if (!wasScaled && !earlier.some(({ value }) => value.release === release)) return `it is not current, and never ran in index ${index}`;
   const known = new Set(evidence.historyAt(launchedAt).of("serviceProcess"));
   const writer = earlier.findLast((other) => known.has(other) && volume !== undefined && volumeOf(evidence, other.value.task) === volume);
   if (writer !== undefined && writer.value.release !== release) return `release ${writer.value.release} had used its volume`;

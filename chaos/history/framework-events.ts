@@ -58,6 +58,8 @@ export interface FrameworkObservations {
     readonly release?: string | undefined;
     /** The release that was current before a rollback. */
     readonly leaves?: string | undefined;
+    /** It changes the number of instances, and keeps the release. */
+    readonly isScaling?: boolean | undefined;
     /** The volumes that the service has afterwards. */
     readonly volumes: readonly string[];
   };

@@ -97,8 +97,8 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   },
   {
     name: "a service without over-capacity gets early replacements",
-    file: `${MACHINE}/instances/replacements.ts`,
-    find: "app.upgradeStrategy.maximumOverCapacity === 0",
+    file: "src/frameworks/services/definitions/strategies.ts",
+    find: "upgradeStrategy.maximumOverCapacity === 0",
     replace: "false",
     breaks: ["I54"],
   },

@@ -23,6 +23,7 @@ const serviceCommandNames = [
   "update",
   "updateBroken",
   "scale",
+  "scaleBroken",
   "rollback",
   "cancel",
   "halt",
@@ -121,7 +122,8 @@ function withEndOfWindow(order: Order): Order {
 function drawCommands(plan: Plan): UserCommand[] {
   return [...serviceCommandNames, ...cronCommandNames].flatMap((name) => {
     const chance = new Chance(plan.seed, `builtIn/${name}`);
-    const times = name === "update" ? drawTimes(plan, chance, 1, [12_000]) : drawTimes(plan, chance, 0.7, [20_000, 50_000]);
+    const share = name === "scaleBroken" ? 0.3 : 0.7;
+    const times = name === "update" ? drawTimes(plan, chance, 1, [12_000]) : drawTimes(plan, chance, share, [20_000, 50_000]);
     return times.map((at) => ({ at, name, target: chance.integer(0, 999) }));
   });
 }

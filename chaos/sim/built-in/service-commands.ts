@@ -32,9 +32,12 @@ export class ServiceCommands {
       this.volumeMb += 1;
       return this.update(services, pick(STATEFUL, target)!);
     },
-    scale: (services, target) => {
-      const { id } = pick(UNBOUNDED, target)!;
-      return this.#change(services, id, () => services.scale(id, target % 3, FORCE));
+    scale: (services, target) => this.scale(services, pick(UNBOUNDED, target)!.id, target % 3),
+    // The minimum capacity of five instances is more than the working release has.
+    scaleBroken: async (services, target) => {
+      const service = pick(UNBOUNDED, target)!;
+      await this.update(services, service, BROKEN);
+      return this.scale(services, service.id, service.hasVolume ? 3 : 5);
     },
     rollback: (services, target) => {
       const { id } = pick(SERVICES, target)!;
@@ -95,6 +98,10 @@ export class ServiceCommands {
     this.#updates.set(deploymentId, change);
   }
 
+  scale(services: Services, id: string, instances: number): Promise<ChangeResult> {
+    return this.#change(services, id, () => services.scale(id, instances, FORCE));
+  }
+
   async wipe(services: Services, id: string, volume: VolumeView, keeps: boolean = false): Promise<void> {
     const isKept = keeps || isOutOfContact(services, id, volume);
     const sentAt = this.#now();
@@ -131,14 +138,15 @@ export class ServiceCommands {
   async #change(services: Services, service: string, send: () => Promise<ChangeResult>, isRollback: boolean = false): Promise<ChangeResult> {
     const { queries } = services;
     const change = ++this.#changes;
-    const before = { release: releaseOf(services, service), volumes: queries.volumes(service) };
+    const before = { release: releaseOf(services, service), volumes: queries.volumes(service), count: queries.definition(service)?.app.instances };
     const response = send();
     const release = releaseOf(services, service);
     const isRemoved = (queries.service(service)?.status ?? "removing") === "removing";
     if (isRemoved) this.#release(before.volumes, queries.volumeRetentionMs);
     if (isRemoved) this.#framework.observe("volumeAccepted", { service });
     const volumes = isRemoved ? [] : queries.volumes(service).map(tokenOf);
-    this.#framework.observe("serviceChange", { change, service, release, leaves: isRollback ? before.release : undefined, volumes });
+    const isScaling = release === before.release && queries.definition(service)?.app.instances !== before.count;
+    this.#framework.observe("serviceChange", { change, service, release, isScaling, leaves: isRollback ? before.release : undefined, volumes });
     const result = await response;
     this.#framework.observe("serviceChangeStored", { change });
     return result;

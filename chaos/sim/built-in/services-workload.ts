@@ -152,6 +152,8 @@ export class ServicesWorkload implements BuiltInWorkload {
     const isHalted = view?.notices?.some(({ code }) => code === "cancelled") === true;
     if (view === undefined || isHalted || (view.app.env["RELEASE"] as string).endsWith(BROKEN)) return this.commands.update(services, service);
     if (isHeld(services, service.id)) return this.commands.accept(services, service.id);
+    // A rollback keeps a number of instances that may not fit.
+    if (view.app.instances > service.instances) return this.commands.scale(services, service.id, service.instances);
     // A backup can have agents and volumes that no longer exist.
     if (this.#restoredAt === Infinity) return;
     const stuck = view.waiting.flatMap(({ code, indexes }) => (code === "volume" ? indexes : []));

@@ -212,7 +212,8 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           if (flags.dryRun !== true && flags.detach === true) await noteWaits(client, report);
           if (flags.dryRun === true || flags.detach === true) return noteRoutes(client, report, httpPorts);
           using stop = stopSignal(io);
-          await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note, operator: client.operator });
+          const isScaling = query?.["instances"] !== undefined;
+          await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note, operator: client.operator, isScaling });
           await noteRoutes(client, report, httpPorts);
         },
         rolloutOptions,

@@ -1,5 +1,6 @@
 /** Reads how many instances a service has, where they run, and how they are restarted and updated. */
 import type { Field } from "../../frameworks/common/documents/field.ts";
+import type { UpgradeStrategy } from "../../frameworks/services/definitions/app.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { limits } from "../../frameworks/services/definitions/limits.ts";
 import type { Draft } from "./draft.ts";
@@ -25,7 +26,9 @@ export function readMode(draft: Draft, deploy: Keys | undefined): void {
   draft.replicas = replicas ?? scale ?? 1;
   if (scale !== undefined && scale !== draft.replicas)
     draft.project.report.refuse(draft.keys.require("scale"), "contradicts deploy.replicas", "Remove it.");
-  Object.assign(draft.fields, { replicated: { instances: draft.replicas }, global: { everyHost: true }, step: { releaseStep: true } }[draft.kind]);
+  // Without a number in the file, a service that was scaled keeps its own.
+  const replicated = (replicas ?? scale) === undefined ? {} : { instances: draft.replicas };
+  Object.assign(draft.fields, { replicated, global: { everyHost: true }, step: { releaseStep: true } }[draft.kind]);
 }
 
 /** The framework restarts every instance that ends. That suits a server whatever its policy, but must not repeat a one-off command. */
@@ -100,15 +103,30 @@ export function readUpdates(draft: Draft, update: Keys | undefined): void {
   const waits = ["delay", "monitor"].flatMap((key) => update?.read(key, readSeconds) ?? []);
   if (waits.length > 0) fields["minReadySeconds"] = Math.max(...waits);
   update?.withoutEffect("max_failure_ratio", "An update continues only while its new instances become ready.");
-  if (draft.kind !== "replicated") return update?.withoutEffect("parallelism", "A global service updates a tenth of its hosts at a time.");
+  if (draft.kind === "step") return update?.withoutEffect("parallelism", "A release step runs once.");
 
+  const parallelism = update?.read("parallelism", (field) => Math.min(readCount(field), limits.instances));
+  if (draft.kind === "global") {
+    if (parallelism !== undefined) fields["upgradeStrategy"] = parallelism === 0 ? { minimumHealthCapacity: 0 } : { maxUnavailable: parallelism };
+    return;
+  }
   const stopsFirst = order === undefined ? isStateful || draft.isExclusive : order === "stop-first";
-  if (update === undefined && (isStateful || !stopsFirst)) return;
+  if (update !== undefined || (!isStateful && stopsFirst)) fields["upgradeStrategy"] = strategyOf(draft, parallelism ?? 1, stopsFirst);
+}
+
+/** A `parallelism` of 0 means all instances. The fractions serve Marathon's clients and older frameworks, which ignore the counts. */
+function strategyOf(draft: Draft, parallelism: number, stopsFirst: boolean): UpgradeStrategy {
   const replicas = Math.max(draft.replicas, 1);
-  const batch = Math.min(replicas, (update?.read("parallelism", readCount) ?? 1) || replicas);
+  const batch = Math.min(replicas, parallelism || replicas);
   // The framework rounds up, so 2 of 3 is 0.6666.
   const share = (count: number): number => Math.floor((count / replicas) * 1e4) / 1e4;
-  fields["upgradeStrategy"] = stopsFirst
-    ? { minimumHealthCapacity: share(replicas - batch), maximumOverCapacity: 0 }
-    : { minimumHealthCapacity: 1, maximumOverCapacity: share(batch) };
+  const isFree = (fraction: string): boolean => fieldAt(draft.keys.self, `x-mesarch.upgradeStrategy.${fraction}`) === undefined;
+  const [unavailable, surge] = stopsFirst ? [parallelism || undefined, 0] : [undefined, parallelism || undefined];
+  return {
+    minimumHealthCapacity: stopsFirst ? share(replicas - batch) : 1,
+    maximumOverCapacity: stopsFirst ? 0 : share(batch),
+    // A count would override a fraction that the file sets itself.
+    ...(unavailable !== undefined && isFree("minimumHealthCapacity") && { maxUnavailable: unavailable }),
+    ...(surge !== undefined && isFree("maximumOverCapacity") && { maxSurge: surge }),
+  };
 }

@@ -3,7 +3,8 @@ import { delay } from "../../util/async/abort.ts";
 import { errorTable, MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
-import { isStep } from "../../frameworks/services/definitions/app.ts";
+import { isStateful, isStep } from "../../frameworks/services/definitions/app.ts";
+import { capacityOf } from "../../frameworks/services/machine/rollout/rollout.ts";
 import type { Failure, Notice, ServiceChange, ServiceView, Waiting } from "../../frameworks/services/views.ts";
 import type { ApiClient } from "../../sdk/delegation/api-client.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
@@ -17,6 +18,8 @@ export interface RolloutOptions {
   readonly signal: AbortSignal;
   readonly note: (line: string) => void;
   readonly operator: Pick<OperatorClient, "logs">;
+  /** The command asks for a number of instances of whichever version works. Default false. */
+  readonly isScaling?: boolean;
 }
 
 const POLL_MS = 200;
@@ -53,7 +56,7 @@ export async function followRollout(api: ApiClient, { changes, steps = [] }: Cha
         unmet ??= unmetConstraint(changes, views.get(id));
       }
       throwIfFailed(
-        [...watches.keys()].flatMap((id) => views.get(id) ?? []),
+        [...watches].flatMap(([id, watch]) => (watch.scalesEarlierVersion(views.get(id)) ? [] : (views.get(id) ?? []))),
         performance.now() > deadline,
       );
     }
@@ -93,6 +96,7 @@ class Watch {
   readonly #action: ServiceChange["action"];
   readonly #note: RolloutOptions["note"];
   readonly #operator: RolloutOptions["operator"];
+  readonly #isScaling: boolean;
   #showsStep: boolean;
   #shownStep: string | undefined;
   readonly #failures = new Set<string>();
@@ -106,7 +110,8 @@ class Watch {
   #lastFailure: Failure | undefined;
   #hasShownOutput = false;
 
-  constructor(id: string, action: ServiceChange["action"], runsStep: boolean, { note, operator }: RolloutOptions) {
+  constructor(id: string, action: ServiceChange["action"], runsStep: boolean, { note, operator, isScaling = false }: RolloutOptions) {
+    this.#isScaling = isScaling;
     this.#id = id;
     this.#action = action;
     this.#note = note;
@@ -163,6 +168,15 @@ class Watch {
     this.#hasShownOutput = output.length > 0;
   }
 
+  /** A failed rollout does not end the wait while the version that still serves gets its further instances. */
+  scalesEarlierVersion(view: ServiceView | undefined): boolean {
+    if (!this.#isScaling || view?.rollout?.state !== "failed" || isStateful(view.app)) return false;
+    const { app, counts, rollout } = view;
+    return (
+      counts.ready > counts.updated && (rollout.failure!.isStopped || counts.ready < capacityOf(app.instances, app.upgradeStrategy, false).minReady)
+    );
+  }
+
   /** Throws if the rollout keeps failing, and the framework will not end it. */
   isDone(view: ServiceView | undefined): boolean {
     const id = this.#id;
@@ -170,8 +184,11 @@ class Watch {
     if (view === undefined) return true;
 
     const { status, counts, lastFailure, runVersion, version, rollout } = view;
-    // Scaling down works although an earlier rollout has failed.
-    if (rollout?.failure !== undefined) return this.#action === "scale" && rollout.failure.isStopped && counts.ready >= view.app.instances;
+    // Scaling works although an earlier rollout has failed.
+    if (rollout?.failure !== undefined) {
+      const working = this.#isScaling || rollout.failure.isStopped ? counts.ready : counts.updated;
+      return this.#action === "scale" && working >= view.app.instances;
+    }
     if ((this.#version ??= runVersion) !== runVersion) throw new MesarchError("conflict", `${id} was changed again during its rollout`);
     if (rollout?.rollsBack === true) return false;
     if (counts.updated > this.#updated) this.#failures.clear();

@@ -149,8 +149,8 @@ export class Services {
     return this.#command((state) => commands.restart(state, id, options), true);
   }
 
-  /** Without a version, returns to the last other one that had a ready instance, and keeps the number of instances. */
-  rollback(id: string, version?: string, options: ChangeOptions = {}): Promise<ChangeResult> {
+  /** Without a version, returns to the last other one that had a ready instance. */
+  rollback(id: string, version?: string, options: commands.RollbackOptions = {}): Promise<ChangeResult> {
     return this.#command((state) => commands.rollback(state, id, version, options));
   }
 

@@ -117,7 +117,7 @@ test("I44: below the minimum, only a broken instance may be stopped", (t) => {
   rejected(t, stopped(false), "I44", /left 1 ready instances instead of 2/);
 });
 
-test("I48: an earlier release starts only as a fallback in its own index", (t) => {
+test("I48: an earlier release starts only as a fallback, in its own index or after a scaling", (t) => {
   const change = (history: History, number: number, more = {}): History =>
     history
       .observe("serviceChange", "framework/services", { change: number, service: "web", release: String(number), volumes: [], ...more })
@@ -126,6 +126,7 @@ test("I48: an earlier release starts only as a fallback in its own index", (t) =
   const restarted = (history: History, index = 0): History => instance(history, "b", { index });
   accepted(t, restarted(updated()), "I48");
   rejected(t, restarted(updated(), 1), "I48", /never ran in index 1/);
+  accepted(t, restarted(change(updated(), 3, { release: "2", isScaling: true }), 1), "I48");
   rejected(t, restarted(updated({ leaves: "1" })), "I48", /a rollback had left it/);
   rejected(t, restarted(updated({ release: undefined })), "I48", /had been stopped/);
   rejected(t, restarted(updated().observe("serviceDeployed", "framework/services", { change: 2 })), "I48", /had been deployed/);

@@ -64,7 +64,7 @@ test("resources that a file does not state get defaults, which are printed", (t)
 
 test("update_config and placement become the strategy and the constraints", (t) => {
   const strategy = (config: string) => Object.values(web(`deploy: { replicas: 3, update_config: { ${config} } }`).upgradeStrategy);
-  t.deepEqual([...strategy("parallelism: 2"), ...strategy("order: stop-first")], [1, 0.6666, 0.6666, 0]);
+  t.deepEqual([...strategy("parallelism: 2"), ...strategy("order: stop-first")], [1, 0.6666, 2, 0.6666, 0, 1, 0]);
   t.like(web("deploy: { update_config: { failure_action: rollback, monitor: 1m } }"), { autoRollback: true, minReadySeconds: 60 });
   const { constraints } = web("deploy: { placement: { constraints: [node.labels.disk == ssd, node.hostname!=a.b], max_replicas_per_node: 2 } }");
   t.is(constraints.map(Object.values).join(" "), "disk,IS,ssd hostname,UNLIKE,a\\.b hostname,MAX_PER,2");
@@ -82,7 +82,7 @@ test("services that share a volume run on its host, and a writer stops before it
   const { apps } = translate(project("volumes: [a:/a]", "  cdn: { image: a, volumes: [a:/b:ro] }\nvolumes: { a: { x-mesarch: { host: h1 } } }"));
   for (const app of [apps.web, apps.cdn]) t.deepEqual(app.constraints, [{ field: "hostname", operator: "IS", value: "h1" }]);
   t.deepEqual([apps.web, apps.cdn].flatMap(parametersOf), ["volume=shop_a:/a:rw", "volume=shop_a:/b:ro"]);
-  t.deepEqual(apps.web.upgradeStrategy, { minimumHealthCapacity: 0, maximumOverCapacity: 0 });
+  t.deepEqual(apps.web.upgradeStrategy, { minimumHealthCapacity: 0, maximumOverCapacity: 0, maxUnavailable: 1, maxSurge: 0 });
 });
 
 test("local files travel in the definition, where viewers cannot read them, and secrets stay outside of it", (t) => {

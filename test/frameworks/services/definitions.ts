@@ -3,8 +3,8 @@ import type { App } from "../../../src/frameworks/services/definitions/app.ts";
 import { type Definitions, readDefinitions } from "../../../src/frameworks/services/definitions/read-definitions.ts";
 
 export function definitions(json: object): Definitions {
-  const { apps, groups } = readDefinitions(documentOf(json));
-  return { apps, groups };
+  const { apps, groups, uncounted } = readDefinitions(documentOf(json));
+  return { apps, groups, uncounted };
 }
 
 /** A small service with these fields. */

@@ -228,7 +228,7 @@ test("a service keeps ten versions and those in use, and rolls back to any of th
   cluster.takeOver();
   const versions = cluster.machine.queries.versions("/web");
   t.deepEqual([versions.length, versions.at(-1)], [11, first]);
-  cluster.command((state) => commands.rollback(state, "/web", first, { force: true }));
+  cluster.command((state) => commands.rollback(state, "/web", first, { force: true, restoresCount: true }));
   t.is(cluster.service().app.instances, 1);
 });
 

@@ -115,7 +115,8 @@ inBrowser("a rollout that is stuck shows why, and is rolled back", async (t) => 
 
   await tab.page.getByRole("row", { name: "The oldest stored version" }).getByRole("button", { name: "Restore" }).click();
   await tab.page.getByRole("dialog").getByRole("button", { name: "Restore" }).click();
-  await tab.page.getByRole("group", { name: "Ready" }).getByText("1 of 1").waitFor();
+  await eventually("the version without routes", async () => (await web()).app.routes === undefined);
+  t.is((await web()).app.instances, 2);
 });
 
 inBrowser("a job shows its next and past runs, and is run, paused and resumed", async (t) => {

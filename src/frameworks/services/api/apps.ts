@@ -102,7 +102,9 @@ async function updateApp(context: ApiContext, request: ApiRequest, name: string)
   const [key, value] = given.length === 1 && isPartial(request) ? given[0]! : [];
   if (key !== "version" && (key !== "instances" || services.queries.definition(id) === undefined)) return updateApps(context, request, id, body.node);
   const result = await changeAs(context, request.user, [id], changeOptions(request), (options) =>
-    key === "version" ? services.rollback(id, value!.string(), options) : services.scale(id, value!.number({ max: limits.instances }), options),
+    key === "version"
+      ? services.rollback(id, value!.string(), { ...options, restoresCount: true })
+      : services.scale(id, value!.number({ max: limits.instances }), options),
   );
   return deployed(result);
 }

@@ -6,6 +6,7 @@ import { describeFor, LAUNCH_PENDING } from "../../common/waiting/describe.ts";
 import { type Cause, type Explanation, withRemedy } from "../../common/waiting/explanation.ts";
 import { type Shortfall, Trial } from "../../common/waiting/trial.ts";
 import { usesHostNetwork } from "../definitions/app.ts";
+import { silenceHoldOf } from "../definitions/strategies.ts";
 import { withHealth } from "../health.ts";
 import type { Finding } from "../machine/placement/demands.ts";
 import type { Notice, ServiceChange, ServiceView, Waiting } from "../views.ts";
@@ -63,6 +64,23 @@ export function unopenedPortWarnings(changes: readonly ServiceChange[]): string[
     if (position < 0) return [];
     const port = app.ports[position]!.servicePort;
     return [`${id} does not get port ${port}, but any free port in $PORT${position}. To serve clients on port ${port}, give it routes.`];
+  });
+}
+
+/** Names the services that wait longer for a silent host because of a field whose main purpose is another. */
+export function lateReplacementWarnings(changes: readonly ServiceChange[]): string[] {
+  return changes.flatMap(({ id, action, after: app }) => {
+    if (app === undefined || action === "none" || app.instances === 0 || app.everyHost === true) return [];
+    if (app.unreachableStrategy === "disabled" || app.unreachableStrategy.replaceWhenSilent === false) return [];
+    const hold = silenceHoldOf(app);
+    if (hold === undefined) return [];
+    const [cause, remedy] =
+      hold === "delay"
+        ? ["inactiveAfterSeconds is above 0", "set that to 0"]
+        : ["maximumOverCapacity is 0", "set unreachableStrategy.replaceWhenSilent to true"];
+    return [
+      `${id}: an instance on a silent host is not replaced before its agent is unreachable, because ${cause}. To replace it sooner, ${remedy}.`,
+    ];
   });
 }
 

@@ -9,7 +9,7 @@ import type { Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, RouteView, ServiceChange, ServiceView } from "../views.ts";
 import { type ApiContext, applyAs, changeAs, notFound, type Visible, visibleService, visibleServices } from "./access.ts";
 import { drainImpactResponse } from "./drain-impact.ts";
-import { explainServices, forecast, unopenedPortWarnings } from "./explain.ts";
+import { explainServices, forecast, lateReplacementWarnings, unopenedPortWarnings } from "./explain.ts";
 import { readBody } from "./read-body.ts";
 import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
 import { changeOptions, flag } from "./requests.ts";
@@ -18,7 +18,7 @@ import { volumeRoutes } from "./volumes.ts";
 export interface ServiceDetails extends ServiceView {
   /** An instance gets traffic if it has `isReady` and no `hold`. */
   readonly instances: readonly InstanceView[];
-  /** Newest first. */
+  /** Newest first, without earlier scalings. */
   readonly versions: readonly string[];
 }
 
@@ -43,14 +43,12 @@ export const nativeRoutes: Routes<ApiContext> = {
   },
   "GET /mesarch/v1/services/*": async (context, { user }, name) => json(await serviceDetails(context, user, name)),
   "PUT /mesarch/v1/services": async (context, request) => {
-    const definitions = await readBody(context, request);
+    const definitions = await readBody(context, request, { keepsCounts: true });
     const result = await applyAs(context, request.user, definitions, { ...changeOptions(request), prune: flag(request, "prune") });
-    return report(
-      context,
-      request,
-      result,
-      definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
-    );
+    return report(context, request, result, [
+      ...definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
+      ...lateReplacementWarnings(result.changes),
+    ]);
   },
   "DELETE /mesarch/v1/services/*": command((services, id, options) => services.remove(id, options)),
   "PUT /mesarch/v1/scale/*": command((services, id, options, query) => services.scale(id, Number(query.get("instances") || NaN), options)),
@@ -105,7 +103,7 @@ export async function serviceDetails(context: ApiContext, user: User, name: stri
   if (view === undefined) throw notFound(visible.id);
   // An owner waits for the checks of a held instance before restoring a backup into it, so here it is ready when it passes them.
   const instances = queries.instances(view.id).map((each) => (each.hold === "ready" ? { ...each, isReady: true } : each));
-  const details = { ...view, instances, versions: queries.versions(view.id) };
+  const details = { ...view, instances, versions: queries.definitionVersions(view.id) };
   return (await explainServices(context, user, [details]))[0]!;
 }
 

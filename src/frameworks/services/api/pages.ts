@@ -68,7 +68,9 @@ export const pageRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/pages/services/*": async (context, { user }, name) => {
     const details = await serviceDetails(context, user, name);
     const [[stop], [change]] = await Promise.all([user.may("stop", [targetOf(details)]), user.may("change", [targetOf(details)])]);
-    const sizes = details.versions.map((version) => context.services.queries.definition(details.id, version)?.app.instances ?? 0);
+    const sizes = context.services.queries
+      .versions(details.id)
+      .map((version) => context.services.queries.definition(details.id, version)?.app.instances ?? 0);
     return json({
       ...details,
       frameworkId: context.frameworkId,
@@ -84,7 +86,7 @@ export const pageRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/pages/versions/*": async (context, { user }, name) => {
     const { id, redact } = await visibleService(context, user, name);
     const { queries } = context.services;
-    const stored = queries.versions(id).map((version) => queries.definition(id, version)!);
+    const stored = queries.definitionVersions(id).map((version) => queries.definition(id, version)!);
     const [summaries, pace] = [[] as VersionSummary[], pacer(systemClock)];
     for (const [index, { version, app }] of stored.entries()) {
       const previous = stored[index + 1];

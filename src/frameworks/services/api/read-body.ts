@@ -11,6 +11,8 @@ import type { ApiContext } from "./access.ts";
 export interface BodyOptions extends Pick<ReadOptions, "id" | "kind" | "base"> {
   /** Each app keeps the top-level fields that the body leaves out. Default false. */
   readonly isPartial?: boolean | undefined;
+  /** An app without `instances` keeps its number, as in a partial update. Default false, which gives Marathon's 1. */
+  readonly keepsCounts?: boolean | undefined;
   /** The body, if it has been parsed already. */
   readonly document?: DocumentNode | undefined;
 }
@@ -19,7 +21,7 @@ export interface BodyOptions extends Pick<ReadOptions, "id" | "kind" | "base"> {
 export async function readBody(
   { services: { queries } }: ApiContext,
   { user, body }: ApiRequest,
-  { isPartial = false, document, ...options }: BodyOptions = {},
+  { isPartial = false, keepsCounts = false, document, ...options }: BodyOptions = {},
 ): Promise<Definitions & { readonly warnings: readonly Problem[] }> {
   await requireAuthor(user);
   const [mayChange, mayRead] = await Promise.all([permissionByOwner(user, "change"), permissionByOwner(user, "readSecrets")]);
@@ -36,7 +38,8 @@ export async function readBody(
     return { versions: queries.versions(id).map((version) => queries.definition(id, version)!), isRedacted: !mayRead(owner) };
   };
   const parsed = document ?? (await inTurns(parseDocumentInSteps(body)));
-  return inTurns(readDefinitionsInSteps(parsed, { ...options, history, current: isPartial ? current : undefined }));
+  const definitions = await inTurns(readDefinitionsInSteps(parsed, { ...options, history, current: isPartial ? current : undefined }));
+  return isPartial || keepsCounts ? definitions : { ...definitions, uncounted: undefined };
 }
 
 /** Refuses a caller that may not define services, before its body is parsed. */

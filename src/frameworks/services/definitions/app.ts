@@ -41,12 +41,12 @@ export interface App {
   readonly dependencies: readonly string[];
   /** The services among `dependencies` that need only run, and not be ready. */
   readonly awaitOnlyStartOf?: readonly string[] | undefined;
-  readonly upgradeStrategy: { readonly minimumHealthCapacity: number; readonly maximumOverCapacity: number };
+  readonly upgradeStrategy: UpgradeStrategy;
   readonly backoffSeconds: number;
   readonly backoffFactor: number;
   readonly maxLaunchDelaySeconds: number;
   readonly killSelection: "YOUNGEST_FIRST" | "OLDEST_FIRST";
-  readonly unreachableStrategy: "disabled" | { readonly inactiveAfterSeconds: number; readonly expungeAfterSeconds: number };
+  readonly unreachableStrategy: "disabled" | UnreachableStrategy;
   readonly taskKillGracePeriodSeconds?: number | undefined;
   /** Marathon has none of these five. Without `startOrder`, instances start in parallel. */
   readonly templates?: readonly Template[] | undefined;
@@ -79,6 +79,21 @@ export interface App {
   readonly progressDeadlineSeconds?: number | undefined;
   /** A rollout that fails returns to the version before it. */
   readonly autoRollback?: true | undefined;
+}
+
+/** Marathon has only the fractions. Each count takes the place of one of them, except for releases 0.2.0 and 0.3.0. */
+export interface UpgradeStrategy {
+  readonly minimumHealthCapacity: number;
+  readonly maximumOverCapacity: number;
+  readonly maxUnavailable?: number | undefined;
+  readonly maxSurge?: number | undefined;
+}
+
+export interface UnreachableStrategy {
+  readonly inactiveAfterSeconds: number;
+  readonly expungeAfterSeconds: number;
+  /** Marathon lacks this field. For its default, see `silenceHoldOf`. */
+  readonly replaceWhenSilent?: boolean | undefined;
 }
 
 /** A command that must succeed before a new version gets instances. Without `cmd` and `args`, see `isStep`. */

@@ -41,7 +41,7 @@ export function withImageVolumes(app: App, paths: readonly string[], minimumSize
   return {
     ...app,
     container: { ...container, volumes, docker: { ...container.docker!, parameters } },
-    upgradeStrategy: { ...app.upgradeStrategy, maximumOverCapacity: 0 },
+    upgradeStrategy: { ...app.upgradeStrategy, maximumOverCapacity: 0, ...(app.upgradeStrategy.maxSurge !== undefined && { maxSurge: 0 }) },
     unreachableStrategy: "disabled",
   };
 }

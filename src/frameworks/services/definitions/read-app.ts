@@ -188,12 +188,26 @@ function readResources(fields: Fields): Pick<App, "cpus" | "mem" | "disk" | "gpu
 }
 
 function readUpgradeStrategy(field: Field | undefined, hasVolumes: boolean): App["upgradeStrategy"] {
-  const given = field?.object((fields) => ({ minimum: fields.get("minimumHealthCapacity"), extra: fields.get("maximumOverCapacity") }));
-  const maximumOverCapacity = given?.extra?.number(FRACTION) ?? (hasVolumes ? 0 : 1);
-  if (hasVolumes && maximumOverCapacity > 0) {
-    given?.extra?.refuse("must be 0 with persistent volumes, because two instances cannot share a volume", "Set it to 0.");
+  const given = field?.object((fields) => ({
+    minimum: fields.get("minimumHealthCapacity"),
+    extra: fields.get("maximumOverCapacity"),
+    unavailable: fields.get("maxUnavailable"),
+    surge: fields.get("maxSurge"),
+  }));
+  const maxUnavailable = given?.unavailable?.integer({ max: limits.instances });
+  const maxSurge = given?.surge?.integer({ max: limits.instances });
+  const maximumOverCapacity = given?.extra?.number(FRACTION) ?? (hasVolumes || maxSurge === 0 ? 0 : 1);
+  if (hasVolumes && maximumOverCapacity + (maxSurge ?? 0) > 0) {
+    const culprit = maximumOverCapacity > 0 ? given?.extra : given?.surge;
+    culprit?.refuse("must be 0 with persistent volumes, because two instances cannot share a volume", "Set it to 0.");
   }
-  return { minimumHealthCapacity: given?.minimum?.number(FRACTION) ?? 1, maximumOverCapacity };
+  const minimumHealthCapacity = given?.minimum?.number(FRACTION) ?? 1;
+  return {
+    minimumHealthCapacity,
+    maximumOverCapacity,
+    ...(maxUnavailable !== undefined && { maxUnavailable }),
+    ...(maxSurge !== undefined && { maxSurge }),
+  };
 }
 
 function readStartOrder(field: Field | undefined, hasVolumes: boolean): App["startOrder"] {
@@ -221,7 +235,10 @@ function readUnreachableStrategy(fields: Fields, hasVolumes: boolean): App["unre
   return field.object((each) => {
     const inactiveAfterSeconds = each.get("inactiveAfterSeconds")?.number(SECONDS) ?? 0;
     const expungeAfterSeconds = each.get("expungeAfterSeconds")?.number({ ...SECONDS, min: inactiveAfterSeconds }) ?? inactiveAfterSeconds;
-    return { inactiveAfterSeconds, expungeAfterSeconds };
+    const early = each.get("replaceWhenSilent");
+    if (early?.boolean() === true && inactiveAfterSeconds > 0)
+      early.warn("has no effect while inactiveAfterSeconds is above 0", "Remove one of the two.");
+    return { inactiveAfterSeconds, expungeAfterSeconds, ...(early && { replaceWhenSilent: early.boolean() }) };
   });
 }
 

@@ -21,6 +21,8 @@ export interface Definitions {
   readonly rollbacks?: ReadonlySet<string>;
   /** The ids of the apps for which the request gives only a number of instances. That resumes no rollout, even if the number is unchanged. */
   readonly scalings?: ReadonlySet<string>;
+  /** The ids of the apps that give no number of instances. A running service then keeps its own. */
+  readonly uncounted?: ReadonlySet<string> | undefined;
 }
 
 const GROUP_LISTS = ["apps", "groups", "dependencies"] as const;
@@ -63,7 +65,8 @@ export function* readDefinitionsInSteps(
     if (kind === "group") yield* reader.group(named, options.base ?? ROOT);
     else yield* reader.app(named, options.base ?? ROOT);
   }
-  return { apps: reader.apps, groups: reader.groups, rollbacks: reader.rollbacks, scalings: reader.scalings, warnings: root.warnings };
+  const { apps, groups, rollbacks, scalings, uncounted } = reader;
+  return { apps, groups, rollbacks, scalings, uncounted, warnings: root.warnings };
 }
 
 /** Removes the wrapper of a saved response, `{"app": …}`. */
@@ -109,6 +112,7 @@ class DefinitionsReader {
   readonly groups: GroupUpdate[] = [];
   readonly rollbacks = new Set<string>();
   readonly scalings = new Set<string>();
+  readonly uncounted = new Set<string>();
   readonly #ids = new Set<string>();
   readonly #options: ReadOptions;
 
@@ -128,6 +132,7 @@ class DefinitionsReader {
     const stored = history.versions[0]?.app;
     const app = earlier ?? readSavedApp(field, history, (each) => readApp(this.#overlay(each, current), base, routesReaderFor(stored)));
     this.#register(field, app.id, base);
+    if (earlier === undefined && !field.has("instances")) this.uncounted.add(app.id);
     // A client that only edits a stored definition, such as an autoscaler, does not publish it by the labels that it already had.
     const isEdit =
       earlier === undefined && (!field.has("labels") || history.versions.some(({ version }) => Date.parse(version) === versionTime(field)));

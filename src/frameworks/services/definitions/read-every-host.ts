@@ -2,19 +2,22 @@
 import { type Constraint, describeConstraint, isHostField } from "../../common/constraints.ts";
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { type App, isStateful } from "./app.ts";
+import { limits } from "./limits.ts";
 
 /** By default, an update takes a tenth of the hosts at a time, and at least one. */
 const DEFAULT_HEALTH_CAPACITY = 0.9;
 
 export function readHostUpgradeStrategy(field: Field | undefined): App["upgradeStrategy"] {
-  const minimum = field?.object((fields) => {
-    const extra = fields.get("maximumOverCapacity");
-    if (extra !== undefined && extra.number({ max: 1 }) > 0) {
-      extra.warn("has no effect with everyHost: the old instance of a host stops before the new one starts", "Remove it.");
+  const given = field?.object((fields) => {
+    for (const extra of [fields.get("maximumOverCapacity"), fields.get("maxSurge")]) {
+      if (extra !== undefined && extra.number({ max: limits.instances }) > 0) {
+        extra.warn("has no effect with everyHost: the old instance of a host stops before the new one starts", "Remove it.");
+      }
     }
-    return fields.get("minimumHealthCapacity")?.number({ max: 1 });
+    return { minimum: fields.get("minimumHealthCapacity")?.number({ max: 1 }), unavailable: fields.get("maxUnavailable") };
   });
-  return { minimumHealthCapacity: minimum ?? DEFAULT_HEALTH_CAPACITY, maximumOverCapacity: 0 };
+  const counts = given?.unavailable && { maxUnavailable: given.unavailable.integer({ max: limits.instances }) };
+  return { minimumHealthCapacity: given?.minimum ?? DEFAULT_HEALTH_CAPACITY, maximumOverCapacity: 0, ...counts };
 }
 
 export function checkEveryHost(fields: Fields, app: App): void {

@@ -19,6 +19,7 @@ import { fieldAt, withField } from "./field-paths.ts";
 import { fieldsWithout } from "./fields.ts";
 import { limits } from "./limits.ts";
 import { redactedField, withoutSecrets, withSecretsOf } from "./redaction.ts";
+import { withUnseenStrategies } from "./strategies.ts";
 import { writeAppWithLegacyFields } from "./write-app.ts";
 
 /** The stored versions of a service that the caller may change. */
@@ -43,7 +44,8 @@ export function readSavedApp(field: Field, { versions, isRedacted }: History, re
   const pairs = DUPLICATED_FIELDS.filter(({ legacy }) => isSaved || (isContainerSaved && legacy.path.startsWith("container.")));
   const resolved = pairs.reduce((each, pair) => resolve(each, pair, candidates, named !== undefined), field);
   const lacksExtensions = isSaved || field.has("versionInfo");
-  const written = read(lacksExtensions ? withExtensions(resolved, current) : resolved);
+  const given = read(lacksExtensions ? withExtensions(resolved, current) : resolved);
+  const written = lacksExtensions && current !== undefined ? withUnseenStrategies(given, current) : given;
   const app = current !== undefined && (lacksExtensions || isContainerSaved) ? withPublicPorts(written, resolved, current) : written;
   // A URI loses its password without a placeholder, so only the caller's permissions show that it was redacted.
   const wasRedacted = redactedField(app) !== undefined || (isSaved && isRedacted);

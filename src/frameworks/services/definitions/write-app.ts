@@ -1,5 +1,6 @@
 /** Writes a definition as Marathon's JSON. Reading the result gives the same definition. */
 import { type App, type Port, usesHostNetwork } from "./app.ts";
+import { marathonStrategies } from "./strategies.ts";
 
 export type Json = Readonly<Record<string, unknown>>;
 
@@ -19,9 +20,9 @@ export function writeApp(app: App): Json {
   return { ...rest, container, portDefinitions: ports.map(definition), requirePorts };
 }
 
-/** Also has the fields of the form before Marathon 1.5, which many clients still read. Marathon's ports have no `public`. */
+/** Also has the fields of the form before Marathon 1.5, which many clients still read. Marathon's ports and strategies have fewer fields. */
 export function writeAppWithLegacyFields(original: App): Json {
-  const app = { ...original, ports: original.ports.map(({ public: _public, ...port }) => port) };
+  const app = { ...original, ...marathonStrategies(original), ports: original.ports.map(({ public: _public, ...port }) => port) };
   const json = writeApp(app);
   const uris = app.fetch.map(({ uri }) => uri);
   if (usesHostNetwork(app)) return { ...json, uris, ports: (json["portDefinitions"] as Json[]).map(({ port }) => port) };

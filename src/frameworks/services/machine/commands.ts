@@ -6,6 +6,7 @@ import { limits } from "../definitions/limits.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, ServiceChange } from "../views.ts";
 import { change } from "./changes/commit.ts";
 import type { Edit } from "./changes/proposal.ts";
+import { countAfter } from "./changes/scaling.ts";
 import type { Instance } from "./instances/instance-state.ts";
 import { stopInstance } from "./instances/instances.ts";
 import type { VersionRecord } from "./records.ts";
@@ -32,12 +33,16 @@ export function restart(state: State, id: string, options: ChangeOptions): Chang
   return change(state, { edits: ids.map((each): Edit => ({ id: each, app: appOf(state, each), runVersion: "new" })) }, options);
 }
 
-/** Without a version, returns to the last other one that had a ready instance, and keeps the number of instances. */
-export function rollback(state: State, id: string, version: string | undefined, options: ChangeOptions): ChangeResult {
+export interface RollbackOptions extends ChangeOptions {
+  /** Also returns to the version's number of instances, as Marathon does. Default false. */
+  readonly restoresCount?: boolean | undefined;
+}
+
+/** Without a version, returns to the last other one that had a ready instance. */
+export function rollback(state: State, id: string, version: string | undefined, options: RollbackOptions): ChangeResult {
   const service = liveService(state, id);
   const { app, runVersion } = version === undefined ? lastWorking(service) : storedVersion(service, version);
-  const instances =
-    version === undefined && app.everyHost === currentVersion(service).app.everyHost ? currentVersion(service).app.instances : app.instances;
+  const instances = options.restoresCount === true ? app.instances : countAfter(currentVersion(service).app, app);
   return change(state, { edits: [{ id, app: { ...app, instances }, runVersion, isRollback: true }] }, options);
 }
 

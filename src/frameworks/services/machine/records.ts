@@ -38,7 +38,10 @@ export interface VersionRecord {
   readonly version: string;
   /** The version that last changed what runs. */
   readonly runVersion: string;
+  /** Releases 0.2.0 and 0.3.0 take the wanted number of instances from here, so the current version must always have it. */
   readonly app: App;
+  /** It differs from the version before it only in the number of instances, and takes no place in the history. */
+  readonly isScaling?: true | undefined;
 }
 
 export interface ServiceRecord {
@@ -78,6 +81,10 @@ export interface RolloutAttempt {
   readonly attemptId?: string | undefined;
   /** The version that an automatic rollback returns to. */
   readonly rollbackTo?: string | undefined;
+  /** The service was scaled since `rollbackTo` was current, so a rollback keeps its number of instances. */
+  readonly wasScaled?: true | undefined;
+  /** The routes of `rollbackTo` that the rollout has given up; see released-routes.ts. */
+  readonly released?: ReleasedRoutes | undefined;
   /** A lower number of instances takes effect only after the release step. */
   readonly defersScaling?: true | undefined;
   readonly failure?: RolloutFailure | undefined;
@@ -85,6 +92,13 @@ export interface RolloutAttempt {
   readonly failedAtProgress?: number | undefined;
   /** For an automatic rollback: the failure that caused it. */
   readonly rolledBack?: RolloutFailure | undefined;
+}
+
+export interface ReleasedRoutes {
+  /** The principal whose change gave them up. */
+  readonly author: string;
+  /** Each route's `routeKey`, and the principal that had the grant for it then. */
+  readonly routes: readonly { readonly key: string; readonly grantee?: string | undefined }[];
 }
 
 /** The limits of a rollout, decided from the instances that ran when it began; see rollout-rules.ts. */

@@ -10,7 +10,7 @@ import { OrphanState } from "./instances/orphan-state.ts";
 import type { PlacementTerms } from "./placement/placement.ts";
 import { PlacementState } from "./placement/placement-state.ts";
 import { type GroupRecord, type InstanceRecord, keys, type ServiceRecord, type VersionRecord } from "./records.ts";
-import { RolloutState } from "./rollout/rollout-state.ts";
+import { type Progress, RolloutState } from "./rollout/rollout-state.ts";
 import { RoutingState } from "./routing/routing-state.ts";
 import type { Settings } from "./settings.ts";
 import { Usage } from "./usage.ts";
@@ -42,8 +42,8 @@ export interface Service extends VolumeHolder {
   waitingStep?: string | undefined;
   /** When a step whose launch was dropped is launched again. */
   stepRetryAt?: number;
-  /** The best score of the rollout, and when it was reached. A takeover resets it. */
-  progress?: { best: number; at: number; deadlineAt?: number } | undefined;
+  /** A takeover resets it. */
+  progress?: Progress | undefined;
 }
 
 export interface FailureSeries {

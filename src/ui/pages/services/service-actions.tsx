@@ -91,8 +91,8 @@ export function RollBack({
         </p>
       ) : (
         <p>
-          It returns to the version of {formatTime(Date.parse(version))}, with the number of
-          instances that it had then.
+          It returns to the version of {formatTime(Date.parse(version))}, and keeps its number of
+          instances.
           <input type="hidden" name="version" value={version} />
         </p>
       )}

@@ -5,9 +5,10 @@ import { ancestorsOf, ROOT } from "../../definitions/ids.ts";
 import type { Definitions, GroupUpdate } from "../../definitions/read-definitions.ts";
 import type { ChangeOptions, ChangeResult } from "../../views.ts";
 import { removalOf } from "../commands.ts";
-import { currentVersion, type State } from "../state.ts";
+import { currentVersion, isRemoving, type State } from "../state.ts";
 import { change } from "./commit.ts";
 import type { Edit } from "./proposal.ts";
+import { countAfter } from "./scaling.ts";
 
 export interface ApplyOptions extends ChangeOptions {
   /** The owner of the services and groups that are new. Existing ones keep theirs. */
@@ -20,20 +21,32 @@ export interface ApplyOptions extends ChangeOptions {
   readonly createOnly?: boolean | undefined;
 }
 
-export function apply(state: State, { apps, groups, rollbacks, scalings }: Definitions, options: ApplyOptions): ChangeResult {
+export function apply(state: State, { apps, groups, rollbacks, scalings, uncounted }: Definitions, options: ApplyOptions): ChangeResult {
   const taken = options.createOnly === true ? [...apps, ...groups].find(({ id }) => id !== ROOT && state.tree.has(id)) : undefined;
   if (taken !== undefined) throw new MesarchError("conflict", `${taken.id} already exists`, { remedy: "Update it, or use another id." });
   const listed = new Set([...apps, ...groups].flatMap(({ id }) => [id, ...ancestorsOf(id)]));
   const below = groups.flatMap((group) => replacedChildren(state, group, listed, options)).flatMap((id) => [...state.tree.subtree(id)]);
   const removal = removalOf(state, new Set(below).difference(listed));
   const editOf = (app: App): Edit =>
-    repeatedEdit(state, app.id, options) ?? { id: app.id, app, resumes: scalings?.has(app.id) !== true, isRollback: rollbacks?.has(app.id) === true };
+    repeatedEdit(state, app.id, options) ?? {
+      id: app.id,
+      app: uncounted?.has(app.id) === true ? withCurrentCount(state, app) : app,
+      resumes: scalings?.has(app.id) !== true,
+      isRollback: rollbacks?.has(app.id) === true,
+    };
   const edits = [...apps.map(editOf), ...removal.edits];
   const defined = groups.map(({ id, dependencies, omitted = [] }): [string, Group | undefined] => {
     const kept = omitted.includes("dependencies") && options.prune !== true ? state.groups.get(id)?.dependencies : undefined;
     return [id, { id, dependencies: kept ?? dependencies }];
   });
   return change(state, { edits, groups: new Map([...defined, ...removal.groups]), owner: options.owner }, options);
+}
+
+/** A suspended service takes the number of `app`, so that applying its file resumes it. */
+function withCurrentCount(state: State, app: App): App {
+  const service = state.services.get(app.id);
+  if (service === undefined || isRemoving(service)) return app;
+  return { ...app, instances: countAfter(currentVersion(service).app, app) || app.instances };
 }
 
 /** A service that this request has changed already stays as it is, even if its rollout has failed or was rolled back since. */

@@ -62,12 +62,14 @@ export function storedBytes(app: App): number {
   return new TextEncoder().encode(JSON.stringify(app)).length;
 }
 
-/** Deletes old versions, except those that instances run or that a rollback would return to. */
+/** Deletes old versions, except those that instances run or that a rollback would return to. Scalings displace only scalings. */
 export function pruneVersions(state: State, service: Service): void {
   const { versions, record, instances } = service;
   const old = [...versions.keys()].slice(0, -state.settings.keptVersions);
   if (old.length === 0) return;
+  const definitions = [...versions.values()].filter(({ isScaling }) => isScaling !== true).slice(-state.settings.keptVersions);
   const pinned = new Set([
+    ...definitions.map(({ version }) => version),
     ...record.proven,
     record.deployment?.previousVersion,
     record.deployment?.rollbackTo,

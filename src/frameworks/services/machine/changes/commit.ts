@@ -5,12 +5,14 @@ import type { Action, ChangeOptions, ChangeResult, ServiceChange } from "../../v
 import { forgetInstance, reviewInstance, stopInstance } from "../instances/instances.ts";
 import { type DeploymentPart, keys } from "../records.ts";
 import { awaitDependencies, emitDeployment, joinDeployment, leaveDeployment } from "../rollout/deployments.ts";
-import { attemptFor, pendingStepsAfter } from "../rollout/rollout-attempts.ts";
+import { releasedAfter } from "../rollout/released-routes.ts";
+import { attemptFor, pendingStepsAfter, scalesUpdate } from "../rollout/rollout-attempts.ts";
 import { stopAbandonedDependents } from "../rollout/rollout-failures.ts";
+import { progressAfterScaling } from "../rollout/rollout-progress.ts";
 import { isHalted, rulesFor } from "../rollout/rollout-rules.ts";
 import { dropWaitingStep } from "../rollout/step-launches.ts";
 import { indexRoutes } from "../routing/claims.ts";
-import { currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
+import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
 import { Usage } from "../usage.ts";
 import { recordEvent } from "../views/history.ts";
 import { transferVolumes } from "../volumes/removals.ts";
@@ -19,7 +21,7 @@ import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBy
 import { summarizeChange } from "./change-summary.ts";
 import { renewOwner } from "./owners.ts";
 import { onlyScalesDown, type Proposed, propose, type Request } from "./proposal.ts";
-import { indexesFor } from "./scaling.ts";
+import { indexesFor, onlyScales } from "./scaling.ts";
 import { writeVersion } from "./stored-versions.ts";
 
 /** Throws before it changes anything. */
@@ -38,7 +40,7 @@ export function change(state: State, request: Request, options: ChangeOptions): 
   const deploymentId = state.newId();
   // A large change takes several writes. With dependencies first, no prefix of them starts a service too early.
   for (const proposed of proposal.changes)
-    commit(state, proposed, { id: deploymentId, version: proposal.version, requestId: options.requestId }, request.owner);
+    commit(state, proposed, { id: deploymentId, version: proposal.version, requestId: options.requestId }, request.owner, options.author);
   for (const proposed of proposal.changes.filter(({ action }) => action !== "none")) {
     recordEvent(state, state.services.get(proposed.id)!, { kind: "rollout", message: summarizeChange(proposed), author: options.author });
   }
@@ -66,6 +68,7 @@ function commit(
   proposed: Proposed,
   { id, version, requestId }: Pick<DeploymentPart, "id" | "version" | "requestId">,
   creator: Owner | undefined,
+  author: string | undefined,
 ): void {
   const { action, after, runVersion, edit } = proposed;
   const existing = state.services.get(proposed.id);
@@ -79,12 +82,16 @@ function commit(
   const waits = needsRollout && (action === "start" || action === "restart" || wasBlocked);
   const restored = state.volumes.removals.get(edit.restores ?? "")?.record.indexes;
   const indexes = after === undefined ? [] : (restored ?? indexesFor(existing, after, edit.dropped));
-  const rules = existing && after && rulesFor(state, existing, { app: after, runVersion, indexes, isRollback: edit.isRollback === true });
+  const isScaling = onlyScales(proposed);
+  const rules = existing && after && rulesFor(state, existing, { app: after, runVersion, indexes, isRollback: edit.isRollback === true, isScaling });
   const pendingSteps = pendingStepsAfter(service, proposed);
   const isStepPending = after !== undefined && pendingSteps?.includes(runVersion) === true;
+  const attempt = attemptFor(state, service, proposed, isStepPending);
+  const progress = scalesUpdate(service, proposed) ? progressAfterScaling(service, indexes) : undefined;
   const deployment: DeploymentPart = {
     ...rules,
-    ...attemptFor(state, service, proposed, isStepPending),
+    ...attempt,
+    released: releasedAfter(state, service, proposed, attempt.rollbackTo, author),
     // An autoscaler can act between an apply and its repetition, which must still be recognized.
     requestId: action === "scale" && edit.resumes !== true ? service.record.deployment?.requestId : requestId,
     isHalted: action !== "restart" && isHalted(service),
@@ -98,17 +105,19 @@ function commit(
   };
   dropWaitingStep(state, service);
   leaveDeployment(state, service, "superseded");
+  service.progress = progress;
   if (after === undefined) updateService(state, service, { deployment, indexes });
   else {
     if (existing !== undefined) countCurrent(state, service, -1);
     const stored = onlyScalesDown(proposed) && !hasRoomFor(state, service, after) ? service.record.version : version;
-    const record = { version: stored, runVersion, app: after };
+    const isExtra = stored === version ? isScaling : currentVersion(service).isScaling;
+    const record = { version: stored, runVersion, app: after, isScaling: isExtra || undefined };
     addVersion(state, service, record, storedBytes(after));
     writeVersion(state, service, record, isStepPending);
     updateService(state, service, { version: stored, deployment, pendingSteps, indexes });
     countCurrent(state, service, 1);
     pruneVersions(state, service);
-    service.backoffs.clear();
+    resetBackoffs(service, isScaling ? indexes : []);
     state.events.push({ type: "service", change: "defined", id: proposed.id, owner: service.record.owner, app: after, version });
   }
   indexRoutes(state, service);
@@ -118,6 +127,13 @@ function commit(
   reviewInstances(state, service);
   transferVolumes(state, service);
   state.dirty.add(service);
+}
+
+/** Scaling keeps the failures of the indexes that stay, so that it cannot hide a crash loop. */
+function resetBackoffs(service: Service, keptIndexes: readonly number[]): void {
+  const runVersions = [currentVersion(service).runVersion, ...service.record.proven];
+  const kept = new Set(keptIndexes.flatMap((index) => runVersions.map((runVersion) => backoffKey(index, runVersion))));
+  for (const key of service.backoffs.keys()) if (!kept.has(key)) service.backoffs.delete(key);
 }
 
 /** A user who asks for the definition that an automatic rollback has restored accepts that rollback. */

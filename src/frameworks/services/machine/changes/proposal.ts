@@ -32,6 +32,8 @@ export interface Edit {
   readonly isRollback?: boolean | undefined;
   /** The failure that causes this automatic rollback. */
   readonly rolledBack?: RolloutFailure | undefined;
+  /** The keys of the routes that this automatic rollback may claim without a grant. */
+  readonly regains?: readonly string[] | undefined;
   /** If the definition is unchanged, a rollout of it that was cancelled or has stopped continues. */
   readonly resumes?: boolean | undefined;
   /** The key of a removal whose volumes the service gets back. */

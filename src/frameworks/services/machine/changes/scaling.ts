@@ -1,10 +1,20 @@
 /** Chooses the indexes that a service keeps or gets when it is scaled. */
-import { type App, isStateful } from "../../definitions/app.ts";
+import { type App, isStateful, isStep } from "../../definitions/app.ts";
+import type { ServiceChange } from "../../views.ts";
 import { Counter } from "../indexes.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { groupingOf, zoneAt } from "../placement/spread.ts";
 import type { Location } from "../records.ts";
 import type { Service } from "../state.ts";
+
+export function onlyScales({ action, differences }: ServiceChange): boolean {
+  return action === "scale" && differences.every(({ field }) => field === "instances");
+}
+
+/** The number of instances that a service keeps when it goes from `current` to `next`. A step and `everyHost` have numbers of their own. */
+export function countAfter(current: App, next: App): number {
+  return current.everyHost === next.everyHost && isStep(current) === isStep(next) ? current.instances : next.instances;
+}
 
 /** New indexes are the lowest free ones, so a stateful service returns to its volumes. `dropped` are given up first. */
 export function indexesFor(service: Service | undefined, app: App, dropped: readonly number[] = []): number[] {

@@ -5,9 +5,10 @@
 import { keys, type VersionRecord } from "../records.ts";
 import type { Service, State } from "../state.ts";
 
-export function writeVersion(state: State, service: Service, { version, runVersion, app }: VersionRecord, isStepPending: boolean): void {
+export function writeVersion(state: State, service: Service, record: VersionRecord, isStepPending: boolean): void {
+  const { version, app } = record;
   const stored = isStepPending ? { ...app, dependencies: [...app.dependencies, app.id] } : app;
-  state.put(service.record.owner.principal, keys.version(app.id, version), { version, runVersion, app: stored }, { secret: true });
+  state.put(service.record.owner.principal, keys.version(app.id, version), { ...record, app: stored }, { secret: true });
 }
 
 export function readVersion(stored: VersionRecord): VersionRecord {

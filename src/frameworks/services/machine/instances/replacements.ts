@@ -3,13 +3,14 @@
  * the rollout, and the rollout then fills its index like any empty one. surplus.ts ends that state.
  */
 import { isStateful } from "../../definitions/app.ts";
+import { type SilenceHold, silenceHoldOf } from "../../definitions/strategies.ts";
 import { Counter } from "../indexes.ts";
 import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
 import type { Instance } from "./instance-state.ts";
 import { reviewInstance } from "./instances.ts";
 
 /** The part of a definition that forbids a second instance of an index while the first may be running. */
-export type Exclusivity = "everyHost" | "volumes" | "disabled" | "delay" | "capacity";
+export type Exclusivity = "everyHost" | "volumes" | SilenceHold;
 
 const BATCH_INTERVAL_MS = 1_000;
 /** In a large cluster a batch is this share of all instances, so that half of them are replaced within 100 s. */
@@ -21,9 +22,7 @@ export function exclusivityOf(service: Service): Exclusivity | undefined {
   const { app } = currentVersion(service);
   if (app.everyHost === true) return "everyHost";
   if (isStateful(app) || service.volumes.size > 0) return "volumes";
-  if (app.unreachableStrategy === "disabled") return "disabled";
-  if (app.unreachableStrategy.inactiveAfterSeconds > 0) return "delay";
-  return app.upgradeStrategy.maximumOverCapacity === 0 ? "capacity" : undefined;
+  return silenceHoldOf(app);
 }
 
 export function silentInstances({ instances }: Service): Instance[] {

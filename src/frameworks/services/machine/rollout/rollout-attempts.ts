@@ -1,6 +1,7 @@
 /** Decides what a change inherits from the rollout that it takes over. Call these before the service's record changes. */
 import { isStep } from "../../definitions/app.ts";
 import type { Proposed } from "../changes/proposal.ts";
+import { onlyScales } from "../changes/scaling.ts";
 import type { RolloutAttempt } from "../records.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
 import { attemptOf, failureOf, isStopped, needsStep } from "./rollout-view.ts";
@@ -9,18 +10,30 @@ import { attemptOf, failureOf, isStopped, needsStep } from "./rollout-view.ts";
 export function attemptFor(state: State, service: Service, proposed: Proposed, isStepPending: boolean): RolloutAttempt {
   const { action, after, edit } = proposed;
   if (after === undefined || isRemoving(service)) return {};
+  const { rollbackTo, wasScaled, defersScaling } = service.record.deployment ?? {};
   if (action === "restart") {
     const awaitsStep = isStepPending || after.dependencies.flatMap((id) => state.services.get(id) ?? []).some(needsStep);
-    return { rollbackTo: rollbackTargetOf(service, proposed), rolledBack: edit.rolledBack, defersScaling: awaitsStep || undefined };
+    const target = rollbackTargetOf(service, proposed);
+    return {
+      rollbackTo: target,
+      wasScaled: target === rollbackTo ? wasScaled : undefined,
+      rolledBack: edit.rolledBack,
+      defersScaling: awaitsStep || undefined,
+    };
   }
   if (!isDeploying(service)) return {};
-  const { rollbackTo, defersScaling } = service.record.deployment!;
   return {
     attemptId: attemptOf(service),
     rollbackTo,
-    failure: isStopped(service) ? failureOf(service) : undefined,
+    wasScaled: action === "scale" || wasScaled,
     defersScaling: action === "scale" ? undefined : defersScaling,
+    failure: isStopped(service) || scalesUpdate(service, proposed) ? failureOf(service) : undefined,
   };
+}
+
+/** Whether the change only scales a service whose version is being replaced. The update then keeps its deadline and its failure. */
+export function scalesUpdate(service: Service, proposed: Proposed): boolean {
+  return onlyScales(proposed) && proposed.after!.instances > 0 && isDeploying(service) && service.record.deployment!.minReadyMs !== undefined;
 }
 
 /** A correction of an unfinished rollout returns to the version before both. A rollback is never rolled back. */

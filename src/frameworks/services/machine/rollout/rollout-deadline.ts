@@ -2,10 +2,13 @@
 import { MesarchError } from "../../../../sdk/index.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { change } from "../changes/commit.ts";
+import { countAfter } from "../changes/scaling.ts";
 import { backoffKey, currentVersion, type Service, type State, updateService } from "../state.ts";
 import { noticesOf } from "../views/notices.ts";
 import { giveUpStep } from "./release-steps.ts";
+import { regainableRoutes } from "./released-routes.ts";
 import { clearFailure, failRollout } from "./rollout-failures.ts";
+import { scoreOf } from "./rollout-progress.ts";
 import { attemptOf, failureOf, isStopped, liveStep, needsStep, rollsBack, stepView } from "./rollout-view.ts";
 
 const DEFAULT_DEADLINE_SECONDS = 600;
@@ -13,11 +16,14 @@ const CRASH_LOOP_FAILURES = 5;
 
 /** Only a new best counts as progress, so instances that become ready and fail again do not postpone the deadline. */
 export function watchProgress(state: State, service: Service): void {
-  const { app } = currentVersion(service);
-  const score = progressOf(service);
+  const { app, runVersion } = currentVersion(service);
+  const { indexes, proven } = service.record;
+  const score = scoreOf(service, indexes, service.progress?.awaited);
   const progress = (service.progress ??= { best: service.record.deployment!.failedAtProgress ?? score, at: state.now });
   if (score > progress.best) {
-    progress.best = score;
+    // Once the new version has worked, no further old instance starts, so all indexes count again.
+    if (proven[0] === runVersion) progress.awaited = undefined;
+    progress.best = scoreOf(service, indexes, progress.awaited);
     progress.at = state.now;
     clearFailure(state, service, "deadline");
   }
@@ -38,19 +44,6 @@ export function watchProgress(state: State, service: Service): void {
 function isCrashLooping(service: Service): boolean {
   const { runVersion } = currentVersion(service);
   return service.record.indexes.some((index) => (service.backoffs.get(backoffKey(index, runVersion))?.failures ?? 0) >= CRASH_LOOP_FAILURES);
-}
-
-/** Rises when the step starts, when a new instance becomes available, and when one that has to leave is gone. */
-function progressOf(service: Service): number {
-  if (needsStep(service)) return liveStep(service)?.state === "running" ? 1 : 0;
-  const { runVersion } = currentVersion(service);
-  const indexes = new Set(service.record.indexes);
-  let score = 0;
-  for (const { record, isAvailable } of service.instances.values()) {
-    if (record.runVersion !== runVersion || !indexes.has(record.index)) score -= 1;
-    else if (isAvailable) score += 1;
-  }
-  return score;
 }
 
 /** The waits that are under way, and that the definition or the settings ask for. They extend the deadline. */
@@ -87,7 +80,9 @@ function expire(state: State, service: Service, seconds: number): void {
 function causeOf(state: State, service: Service): string {
   const { runVersion } = currentVersion(service);
   const { lastFailure, record } = service;
-  const isCurrent = lastFailure !== undefined && lastFailure.at >= Date.parse(record.deployment!.version) && lastFailure.version >= runVersion;
+  const { attemptId, version } = record.deployment!;
+  const isCurrent =
+    lastFailure !== undefined && (attemptId !== undefined || lastFailure.at >= Date.parse(version)) && lastFailure.version >= runVersion;
   if (needsStep(service)) {
     const cause = isCurrent && lastFailure.isStep === true ? lastFailure.message : stepView(state, service)?.message;
     return `the release step cannot start: ${cause || "an earlier one has not ended"}`;
@@ -108,8 +103,9 @@ export function rollBackIfAsked(state: State, service: Service): boolean {
   const part = service.record.deployment!;
   const target = service.versions.get(part.rollbackTo ?? "");
   if (target === undefined) return false;
-  const { instances } = part.attemptId === undefined ? target.app : app;
-  const edit = { id: app.id, app: { ...target.app, instances }, runVersion: target.runVersion, isRollback: true, rolledBack: part.failure };
+  const instances = (part.wasScaled ?? part.attemptId) === undefined ? target.app.instances : countAfter(app, target.app);
+  const undo = { isRollback: true, rolledBack: part.failure, regains: regainableRoutes(state, service) };
+  const edit = { ...undo, id: app.id, app: { ...target.app, instances }, runVersion: target.runVersion };
   try {
     change(state, { edits: [edit] }, { force: true, requestId: part.requestId });
     return true;

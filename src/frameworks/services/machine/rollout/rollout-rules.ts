@@ -4,6 +4,7 @@ import { awaitedPortsOf, lacksAwaitedPort } from "./awaited-ports.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import type { RolloutRules, VersionRecord } from "../records.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
+import { capacityOf } from "./rollout.ts";
 
 /** The wait for a port is limited, because the new version may use none, and an older agent reports nothing. */
 export const LISTEN_TIMEOUT_MS = 120_000;
@@ -11,15 +12,18 @@ export const LISTEN_TIMEOUT_MS = 120_000;
 export interface RolloutTarget extends Pick<VersionRecord, "app" | "runVersion"> {
   readonly indexes: readonly number[];
   readonly isRollback: boolean;
+  /** The change concerns only the number of instances. */
+  readonly isScaling: boolean;
 }
 
 /**
  * Call this before the service's record changes. A change that takes over an unfinished rollout inherits its rules.
  *
  * For example, version 1 runs in index 0, and version 2 is applied with three instances. Version 1 may then be started in index 0 only.
- * A correction to version 3 keeps that. Scaling to 0 drops the index, so version 1 never starts again.
+ * A correction to version 3 keeps that. Scaling asks for working instances, so it opens all indexes to version 1, unless they need
+ * volumes. Scaling to 0 drops every index, so version 1 never starts again.
  */
-export function rulesFor(state: State, service: Service, { app, runVersion, indexes, isRollback }: RolloutTarget): RolloutRules {
+export function rulesFor(state: State, service: Service, { app, runVersion, indexes, isRollback, isScaling }: RolloutTarget): RolloutRules {
   const [proven] = service.record.proven;
   const left = currentVersion(service).runVersion;
   const earlier = activeRules(service);
@@ -30,14 +34,16 @@ export function rulesFor(state: State, service: Service, { app, runVersion, inde
   const old = startedInstances(service).filter(({ record }) => record.runVersion !== runVersion);
   const working = old.filter(({ isPassing, phase }) => isPassing || phase === "unconfirmed");
   const inherited = left === proven ? [] : (earlier.fallbackIndexes ?? []);
-  const fallback = new Set(runVersion === left ? inherited : [...inherited, ...indexesRunning(service, proven)]);
+  const scaled = isScaling && inherited.length > 0 && !isStateful(app) && service.volumes.size === 0 ? indexes : inherited;
+  const fallback = new Set(runVersion === left ? scaled : [...inherited, ...indexesRunning(service, proven)]);
   const defaultMs = working.length > 0 || (earlier.minReadyMs ?? 0) > 0 ? state.settings.minReadyMs : 0;
   const wasReachable = earlier.needsPublishedAddress === true || hasReachableVersion(working);
+  const keepsServing = capacityOf(indexes.length, app.upgradeStrategy, false).minReady > 0;
   return {
     fallbackIndexes: isRollback && left === proven ? [] : indexes.filter((index) => fallback.has(index)),
     minReadyMs: app.minReadySeconds === undefined ? defaultMs : app.minReadySeconds * 1_000,
-    needsPublishedAddress: wasReachable && app.upgradeStrategy.minimumHealthCapacity > 0,
-    awaitedPorts: app.upgradeStrategy.minimumHealthCapacity > 0 ? (awaitedPortsOf(app, working) ?? earlier.awaitedPorts) : undefined,
+    needsPublishedAddress: wasReachable && keepsServing,
+    awaitedPorts: keepsServing ? (awaitedPortsOf(app, working) ?? earlier.awaitedPorts) : undefined,
   };
 }
 

@@ -15,6 +15,15 @@ export interface Deployment {
   hasFailed?: boolean;
 }
 
+/** The best score of a rollout, and when it was reached; see rollout-progress.ts. */
+export interface Progress {
+  best: number;
+  at: number;
+  deadlineAt?: number;
+  /** After a scaling: the only indexes in which the end of an old instance is progress. */
+  awaited?: ReadonlySet<number> | undefined;
+}
+
 export class RolloutState {
   readonly deployments = new Map<string, Deployment>();
   /** For each service or group: how many services at or below it are being deployed. */

@@ -67,9 +67,10 @@ interface Slot<M> {
 /** If the strategy leaves no room to replace anything, a stateless service gets one extra instance and a stateful one may lack one. */
 export function capacityOf(count: number, strategy: App["upgradeStrategy"], isStateful: boolean): { minReady: number; maxTotal: number } {
   const share = (fraction: number): number => Math.max(0, Math.ceil(count * fraction - 1e-9));
-  const minReady = share(strategy.minimumHealthCapacity);
+  const { maxUnavailable, maxSurge = share(strategy.maximumOverCapacity) } = strategy;
+  const minReady = maxUnavailable === undefined ? share(strategy.minimumHealthCapacity) : Math.max(0, count - maxUnavailable);
   if (isStateful) return { minReady: Math.max(0, Math.min(minReady, count - 1)), maxTotal: count };
-  return { minReady, maxTotal: Math.max(count + share(strategy.maximumOverCapacity), minReady + 1) };
+  return { minReady, maxTotal: Math.max(count + maxSurge, minReady + 1) };
 }
 
 export function planRollout<M extends Member>(situation: Situation<M>): Plan<M> {

@@ -3,6 +3,7 @@ import { MesarchError, sameContent } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
 import { ANY_HOST, claimedName, type Route, routeKey, routesOf } from "../../definitions/routes.ts";
 import type { ChangeOptions } from "../../views.ts";
+import type { Edit } from "../changes/proposal.ts";
 import { readSecret } from "../changes/secrets.ts";
 import { Counter, MultiMap } from "../indexes.ts";
 import type { State } from "../state.ts";
@@ -26,15 +27,18 @@ export class RouteAdmission {
   readonly #released = new Set<Candidate>();
   /** The new claims, by `claimedName`. */
   readonly #added = new MultiMap<string, Candidate>();
+  /** By service id: the keys of the routes that need no grant. */
+  readonly #regained = new Map<string, readonly string[] | undefined>();
   readonly #counts: Counter<string>;
   #total: number;
 
   /** @param edits all definitions of the command, with `withServicePorts` applied. */
-  constructor(state: State, edits: readonly { readonly id: string; readonly app: App | undefined }[], options: ChangeOptions) {
+  constructor(state: State, edits: readonly Edit[], options: ChangeOptions) {
     this.#state = state;
     this.#options = options;
     this.#counts = new Counter(state.routing.routeCounts);
-    for (const { id, app } of edits) {
+    for (const { id, app, regains } of edits) {
+      this.#regained.set(id, regains);
       const kept = new Set(routesOf(app).map(routeKey));
       for (const claim of state.routing.claimsByService.get(id) ?? []) if (!kept.has(routeKey(claim.route))) this.#released.add(claim);
     }
@@ -62,7 +66,8 @@ export class RouteAdmission {
     const { serviceId, principal, route } = candidate;
     const name = claimedName(route);
     const current = this.#state.routing.names.get(name);
-    const isAllowed = this.#options.isAdmin === true || principal === "" || current?.principal === principal;
+    const isRegained = this.#regained.get(serviceId)?.includes(routeKey(route)) === true;
+    const isAllowed = this.#options.isAdmin === true || isRegained || principal === "" || current?.principal === principal;
     if (!isAllowed && route.host === ANY_HOST) {
       const remedy = "Give the route a host in a domain that is granted to you.";
       return new MesarchError("refused", `${serviceId}: only admins may claim the HTTP port for all host names`, { remedy });

@@ -123,6 +123,12 @@ export class Queries {
     return [...(this.#state.services.get(id)?.versions.keys() ?? [])].reverse();
   }
 
+  /** Newest first, without the earlier versions that only scaled the service. */
+  definitionVersions(id: string): string[] {
+    const stored = [...(this.#state.services.get(id)?.versions.values() ?? [])].reverse();
+    return stored.filter(({ isScaling }, position) => position === 0 || isScaling !== true).map(({ version }) => version);
+  }
+
   /** Ordered by index, and then oldest first. */
   instances(id: string): InstanceView[] {
     return Array.from(this.#state.services.get(id)?.instances.values() ?? [], instanceView).sort((a, b) => a.index - b.index);

@@ -11,6 +11,7 @@ const NOT_REPLACED: Readonly<Record<Exclusivity, string>> = {
   volumes: "no replacement starts, because the persistent volumes are there",
   disabled: "no replacement starts, because unreachableStrategy is disabled. If the host is off for good, mark its agent as gone",
   delay: "no replacement starts until the agent has been unreachable for the inactiveAfterSeconds of unreachableStrategy",
+  declined: "no replacement starts until the masters declare the agent unreachable, because replaceWhenSilent is false",
   capacity: "no replacement starts until the masters declare the agent unreachable, because maximumOverCapacity is 0",
 };
 
