@@ -8,11 +8,11 @@ import { readCount, readSeconds, readText } from "./values.ts";
 /** As in Docker, whatever the file leaves out or sets to zero comes from the image. `healthChecks` applies if the image has no check. */
 export function readHealthCheck(keys: Keys): Partial<Pick<App, "healthChecks" | "imageHealthCheck">> {
   const settings = {
-    intervalSeconds: keys.read("interval", readSeconds),
-    timeoutSeconds: keys.read("timeout", readSeconds),
-    startPeriodSeconds: keys.read("start_period", readSeconds),
-    startIntervalSeconds: keys.read("start_interval", readSeconds),
-    retries: keys.read("retries", readCount),
+    intervalSeconds: keys.read("interval", readSeconds) || undefined,
+    timeoutSeconds: keys.read("timeout", readSeconds) || undefined,
+    startPeriodSeconds: keys.read("start_period", readSeconds) || undefined,
+    startIntervalSeconds: keys.read("start_interval", readSeconds) || undefined,
+    retries: keys.read("retries", readCount) || undefined,
   };
   const command = keys.read("test", readTest);
   if (keys.flag("disable") === true || command === false) return { imageHealthCheck: false };

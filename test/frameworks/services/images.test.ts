@@ -44,6 +44,10 @@ class ImageCluster extends SimulatedCluster {
     return disk && `${agent.id}:${disk.persistence.id}:${source}`;
   }
 
+  listed(): string[] {
+    return this.machine.queries.readyInstances("/web").map(({ taskId }) => taskId);
+  }
+
   notice(code: string): string | undefined {
     return this.service().notices.find((notice) => notice.code === code)?.message;
   }
@@ -205,10 +209,25 @@ test("an update waits until the new instance listens on the ports that no defini
     cluster.run(30_000);
     t.is(first.killedAt, undefined);
     t.truthy(cluster.notice("not_listening"));
+    t.deepEqual(cluster.listed(), [first.id]);
     cluster.listen(second, ready);
+    t.deepEqual(cluster.listed(), [second.id]);
     cluster.run(5_000);
     t.not(first.killedAt, undefined);
   }
+});
+
+test("a new instance that has not been seen to listen is listed if no other is left", (t) => {
+  const cluster = new ImageCluster({});
+  cluster.deploy({});
+  const [first] = cluster.liveTasks();
+  cluster.listen(first, "80");
+  cluster.deploy({ env: { A: "1" } });
+  const [, second] = cluster.liveTasks();
+  cluster.crash(first);
+  cluster.run(0);
+  t.deepEqual(cluster.listed(), [second.id]);
+  t.like(cluster.events.findLast(({ change }) => change === "readiness").instance, { taskId: second.id, isReady: true });
 });
 
 test("the update of a worker waits for no port, although its image exposes one", (t) => {

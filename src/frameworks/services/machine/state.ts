@@ -32,6 +32,8 @@ export interface Service extends VolumeHolder {
   readonly healthRestarts: Map<number, number>;
   /** The number of instances with `isReady`. */
   readyCount: number;
+  /** At the last convergence, a ready instance did not await its port; see listing.ts. */
+  hasListener?: boolean;
   lastFailure: Failure | undefined;
   /** By index; see stability.ts. */
   failureSeries: Map<number, FailureSeries>;

@@ -44,7 +44,8 @@ export function addImageVolumes(state: State, instance: Instance, status: TaskSt
   if (paths.length === 0 || record.startedAt !== undefined || record.stopReason !== undefined || !awaitsImageVolumes(instance)) return false;
   const isKept = canKeep(app, paths);
   // Instances use the definition of the run version, which is the oldest. With that one last, a takeover in between only repeats this.
-  for (const version of [...service.versions.values()].reverse().filter(({ runVersion }) => runVersion === record.runVersion)) {
+  for (const { bytes: _bytes, ...version } of [...service.versions.values()].reverse()) {
+    if (version.runVersion !== record.runVersion) continue;
     const changed = { ...version, app: isKept ? withImageVolumes(version.app, paths) : { ...version.app, imageVolumes: undefined } };
     addVersion(state, service, changed, storedBytes(changed.app));
     writeVersion(state, service, changed, false);

@@ -1,6 +1,7 @@
 /** Decides which instances discovery lists. */
 import { TaskState } from "../../../../sdk/index.ts";
 import { healthChecksOf } from "../../launch/checks.ts";
+import { isYetToListen } from "../rollout/rollout-rules.ts";
 import type { Instance } from "./instance-state.ts";
 
 /**
@@ -8,7 +9,15 @@ import type { Instance } from "./instance-state.ts";
  * and one failed health check is often a slow response.
  */
 export function isListed(instance: Instance): boolean {
-  return instance.isReady || (instance.service.readyCount === 0 && (instance.isPassing || hasRetriesLeft(instance)));
+  const { isReady, isPassing, service } = instance;
+  if (isReady) return service.hasListener !== true || !awaitsPort(instance);
+  return service.readyCount === 0 && (isPassing || hasRetriesLeft(instance));
+}
+
+/** Without a check, a new instance is ready before it listens. While the update waits for its port, clients use the other instances. */
+export function awaitsPort(instance: Instance): boolean {
+  const { app, isAvailable } = instance;
+  return !isAvailable && app.healthChecks.length + app.readinessChecks.length === 0 && isYetToListen(instance);
 }
 
 /** Whether the instance has served, and only a health check fails that has not reached its limit. A check without a limit has no retries. */

@@ -8,6 +8,7 @@ import type { Instance } from "../instances/instance-state.ts";
 import { publishListing, stopInstance } from "../instances/instances.ts";
 import { launchInstance } from "../instances/launches.ts";
 import { isInRollout, isOutOfContact, lifecycleOf } from "../instances/lifecycle.ts";
+import { awaitsPort } from "../instances/listing.ts";
 import { dropOneOffs } from "../instances/one-offs.ts";
 import { replaceOrphans } from "../instances/orphans.ts";
 import { queueReplacements, silentInstances } from "../instances/replacements.ts";
@@ -33,7 +34,8 @@ const LAUNCHES_PER_STEP = 100;
 
 export function converge(state: State, service: Service): void {
   const silent = silentInstances(service);
-  for (const instance of service.instances.values()) if (!instance.isReady) publishListing(state, instance);
+  service.hasListener = service.instances.values().some((instance) => instance.isReady && !awaitsPort(instance));
+  for (const instance of service.instances.values()) publishListing(state, instance);
   queueReplacements(state, service, silent);
   replaceOrphans(state, service);
   reviewCoverage(state, service);
