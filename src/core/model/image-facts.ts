@@ -1,5 +1,5 @@
 /**
- * What the image of a service's instance declares. Only the agent can always read an image: it has the credentials and the archives,
+ * Facts from the image of a service's instance. Only the agent can always read an image: it has the credentials and the archives,
  * and it knows which image a tag names on its host. It reports these facts as JSON in the status label `IMAGE_LABEL`.
  */
 import type { CheckCommand, CheckTiming } from "./docker-health.ts";

@@ -90,3 +90,13 @@ test("a readiness check, and a health check without a limit, take effect with th
   report(tasks[0], { checkStatus: { type: 2, http: { statusCode: 503 } } });
   t.deepEqual(cluster.listed(), []);
 });
+
+test("I65: retries do not list an instance on the replacement of a lost volume after a takeover", (t) => {
+  const { cluster, report, tasks } = running({ container: { volumes: [{ containerPath: "data", persistent: { size: 100 } }] } });
+  cluster.markGone(tasks[0].agent);
+  cluster.run(60_000);
+  report(cluster.liveTasks()[0], { healthy: false });
+  cluster.takeOver();
+  cluster.run(1_000);
+  t.like(cluster.instances(), [{ phase: "running", isReady: false }]);
+});

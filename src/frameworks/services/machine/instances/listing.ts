@@ -24,7 +24,7 @@ export function awaitsPort(instance: Instance): boolean {
 export function hasRetriesLeft(instance: Instance): boolean {
   const { app, record, status, hasPassed, isHealthy, isCheckPassed, healthFailures } = instance;
   if (instance.isPassing || !hasPassed || instance.needsRestart || record.stopReason !== undefined) return false;
-  if (instance.phase !== "running" || status?.state !== TaskState.TASK_RUNNING) return false;
+  if (instance.hold !== undefined || instance.phase !== "running" || status?.state !== TaskState.TASK_RUNNING) return false;
   if (app.readinessChecks.length > 0 && isCheckPassed !== true) return false;
   const { primary, secondary } = healthChecksOf(app);
   if (secondary?.maxConsecutiveFailures === 0 && isCheckPassed !== true) return false;
