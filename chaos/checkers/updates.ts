@@ -84,13 +84,13 @@ export function isNobodys(evidence: Evidence, { launch, framework }: UpdateStrea
 function repetitions(evidence: Evidence): Verdict {
   const tally = new Tally("I18");
   for (const branch of evidence.branches) {
-    toldAlike(tally, branch);
+    repeatedUnchanged(tally, branch);
     for (const launch of branch.history.registry.launches.values()) writtenOnce(tally, branch, launch);
   }
   return tally.verdict();
 }
 
-function toldAlike(tally: Tally, { history, from }: Branch): void {
+function repeatedUnchanged(tally: Tally, { history, from }: Branch): void {
   for (const [uuid, [first, ...repeated]] of Map.groupBy(history.of("update"), ({ value }) => value.uuid)) {
     if (uuid === "") continue;
     for (const event of repeated.filter(({ t }) => t >= from)) {

@@ -65,7 +65,7 @@ export const meanings: Readonly<Record<string, string>> = {
   I62: "A service on every host has one instance on each",
   I63: "A route has a backend while a ready instance runs",
   I64: "No instance is killed while an ingress lists it",
-  I66: "What a restore loses ends as the manual says",
+  I66: "Writes that a restore loses end as documented",
   I59: "Only batch tasks are preempted, for a higher priority",
   I60: "A claim has one set of victims",
   I61: "Claims are met, and holds end",

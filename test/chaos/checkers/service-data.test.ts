@@ -1,28 +1,27 @@
 import test from "ava";
 import { calm, type Story } from "../history-builder.ts";
-import { rejected, verdictOn } from "../verdicts.ts";
+import { accepted, exempt, rejected, untested } from "../verdicts.ts";
 
 const ACTOR = "framework/services";
 
 const served = (history: Story, volume: string): Story => history.observe("volumeServed", ACTOR, { service: "db", index: 0, volume });
 const released = (history: Story, retentionMs = 0, volume = "v"): Story =>
   history.observe("volumesReleased", ACTOR, { volumes: [volume], retentionMs });
-const accepted = (history: Story, index = 0): Story => history.observe("volumeAccepted", ACTOR, { service: "db", index });
+const acceptedByOwner = (history: Story, index = 0): Story => history.observe("volumeAccepted", ACTOR, { service: "db", index });
 const first = (): Story => served(calm(), "v");
-/** These histories leave out the reservations, so they do not satisfy the other invariants. */
-const outcomeOf = (history: Story): string => verdictOn(history.events, "I65").outcome;
 
 test("I65: an index gets traffic on another volume only after a wipe or an acceptance", (t) => {
-  t.is(outcomeOf(served(released(first()), "w")), "held");
-  t.is(outcomeOf(served(accepted(first()), "w")), "held");
-  for (const history of [first(), accepted(first(), 1), released(first(), 0, "other"), served(accepted(calm()), "v")]) {
+  accepted(t, served(released(first()), "w"), "I65");
+  accepted(t, served(acceptedByOwner(first()), "w"), "I65");
+  for (const history of [first(), acceptedByOwner(first(), 1), released(first(), 0, "other"), served(acceptedByOwner(calm()), "v")]) {
     rejected(t, served(history, "w"), "I65", /on volume w in place of v/);
   }
 });
 
 test("I65: a restore of etcd allows only the next change of the volume", (t) => {
   const restored = (): Story => served(first().restored(1), "w");
-  t.is(outcomeOf(restored()), "untested");
+  untested(t, restored(), "I65");
+  exempt(t, restored(), "I65");
   rejected(t, served(restored(), "x"), "I65", /on volume x in place of w/);
 });
 
@@ -35,8 +34,10 @@ test("I65: a volume that was set aside is destroyed only after a later request a
     );
     return history.after(10).observe("volumeKept", ACTOR, { volume: "v", sentAt: history.events.at(-1)!.t + 1 });
   };
-  const destroyed = (history: Story): Story => history.observe("volumeRemoved", "agent/h-s1", { writers: ["a"] });
-  t.is(outcomeOf(destroyed(released(kept(), 1_000).after(1_000))), "held");
+  const operation = { agent: "s1", framework: "f1", operation: "d", state: "OPERATION_PENDING", change: {}, destroys: ["v"] };
+  const destroyed = (history: Story): Story =>
+    history.commit({ table: "operation", id: "u1", operation }).observe("volumeRemoved", "agent/h-s1", { writers: ["a"] });
+  accepted(t, destroyed(released(kept(), 1_000).after(1_000)), "I65");
   rejected(t, destroyed(kept()), "I65", /had to be kept/);
   rejected(t, destroyed(released(kept(), 1_000).after(900)), "I65", /had to be kept/);
 });
