@@ -1,7 +1,8 @@
 /** Bugs that take a site off the ingress, or fail its requests. */
 import type { PlantedBug } from "./planted-bug.ts";
 
-const SEEDS = { flag: "--frameworks", seeds: 40 } as const;
+/** Seed 17 restores etcd. */
+const SEEDS = { flag: "--frameworks", firstSeed: 17, seeds: 40 } as const;
 
 export const routeBugs: readonly PlantedBug[] = [
   {

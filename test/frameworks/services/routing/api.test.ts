@@ -175,3 +175,18 @@ test("labels that an earlier release stored publish nothing until the file is ap
   t.is((await succeed(APPLY, web)).changes[0].action, "update");
   t.is(queries.routes("/web").length, 3);
 });
+
+test("only admins accept a restore, and tenants do not see what it has left over", async (t) => {
+  const { call, succeed } = await startApi(t);
+  const kept = { routes: 1, certificates: 0, examples: ["shop.example"] };
+  const request = encodeURIComponent(JSON.stringify({ id: "a", host: "192.0.2.1", kept }));
+  const poll = () => call(`GET /mesarch/v1/routing-table?request=${request}`, undefined, "mesarch-ingress", { "sec-mesarch-client": "ingress" });
+  t.deepEqual((await poll()).entries, []);
+  t.deepEqual((await succeed("GET /mesarch/v1/accept-restore", undefined, "viewer")).ingresses, [{ host: "192.0.2.1", ...kept }]);
+  t.regex((await succeed("GET /mesarch/v1/health", undefined, "viewer")).leftByRestore, /shop\.example/);
+  t.is((await succeed("GET /mesarch/v1/health", undefined, "bob")).leftByRestore, undefined);
+  t.like(await call("GET /mesarch/v1/accept-restore", undefined, "bob"), { code: "refused" });
+  for (const principal of ["bob", "operator"]) t.like(await call("POST /mesarch/v1/accept-restore", undefined, principal), { code: "refused" });
+  await succeed("POST /mesarch/v1/accept-restore");
+  t.like((await poll()).entries, [{ kind: "acceptedLineages", value: true }]);
+});
