@@ -1,8 +1,8 @@
 /** Bugs that take a site off the ingress, or fail its requests. */
 import type { PlantedBug } from "./planted-bug.ts";
 
-/** Seed 17 restores etcd. */
-const SEEDS = { flag: "--frameworks", firstSeed: 17, seeds: 40 } as const;
+/** In this plan, a service is removed before a backup and created again after it. */
+const SEEDS = { plan: "restored-routes", seeds: 10 } as const;
 
 export const routeBugs: readonly PlantedBug[] = [
   {

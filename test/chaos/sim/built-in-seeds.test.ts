@@ -1,4 +1,5 @@
 /** Fixed seeds in which the services and cron frameworks run against the real masters and agents. */
+import { readFileSync } from "node:fs";
 import test from "ava";
 import { planOfSeed } from "../../../chaos/sim/built-in/plan.ts";
 import { judge } from "../../../chaos/sim/judge.ts";
@@ -54,4 +55,10 @@ test("three eighths of the seeds have services and cron, but none that was pinne
   const hasThem = (seed) => planOfSeed(seed).builtIn !== undefined;
   t.is(Array.from({ length: 40 }, (_, index) => 1e6 + index).filter(hasThem).length, 15);
   t.deepEqual([3, 211, 239, 545810552, 303362042, 712898646, 708094849].filter(hasThem), []);
+});
+
+test.serial("I63 and I64: a service that a restored backup lacks keeps its route, and is drained when it is replaced", async (t) => {
+  const { flaws, tested } = await judge(JSON.parse(readFileSync(new URL("../../../chaos/sim/plans/restored-routes.json", import.meta.url), "utf8")));
+  t.deepEqual(flaws, []);
+  for (const invariant of ["I63", "I64"]) t.true(tested[invariant] > 0, invariant);
 });

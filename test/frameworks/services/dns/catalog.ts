@@ -12,7 +12,7 @@ export class Catalog {
   names = this.#load();
 
   /** Returns the address of its instance. `isReleased` stands for a service that e87e5cc9 created. */
-  define(id: string, principal = "", { isReleased = false, isReady = true, aliases = [], hold = undefined } = {}): string {
+  define(id: string, principal = "", { isReleased = false, isReady = true, aliases = [], hold } = {}): string {
     const hostAddress = `10.0.0.${++this.#created}`;
     const ports = [{ name: "http_api", protocol: "tcp", hostPort: 31_000 }];
     const instance = { index: 0, phase: "running", isReady, hold, hostAddress, addresses: [], ports };
