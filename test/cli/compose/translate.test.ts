@@ -70,6 +70,11 @@ test("update_config and placement become the strategy and the constraints", (t) 
   t.is(constraints.map(Object.values).join(" "), "disk,IS,ssd hostname,UNLIKE,a\\.b hostname,MAX_PER,2");
 });
 
+test("x-mesarch declares that a service refills its volumes", (t) => {
+  const { apps } = translate("services: { db: { image: a, volumes: [data:/data], x-mesarch: { refillsVolumes: true } } }\nvolumes: { data: }");
+  t.true(apps.db.refillsVolumes);
+});
+
 test("the order of named volumes in the file does not change the definition", (t) => {
   const volumes = "volumes: { a:, b: { x-mesarch: { size: 2g } } }";
   const app = web("volumes: [b:/b:nocopy, a:/a/]", volumes);

@@ -1,4 +1,4 @@
-/** What happens to a service's data when its host is unreachable or gone. */
+/** Tests the data of a service whose host is unreachable or gone. */
 import test from "ava";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
 import { accept, beginImport, purge, restore, switchVolumes, wipe } from "../../../src/frameworks/services/machine/volumes/volume-commands.ts";
@@ -153,7 +153,7 @@ test("I65: a held instance that a restored backup lacks gets no traffic as an or
   t.deepEqual([ingress.backends(), cluster.machine.queries.orphans("/web")], [original, []]);
 });
 
-test("a service that refills its volumes is told of the replacement once, and needs no acceptance", (t) => {
+test("a service that refills its volumes gets the state replaced once, and needs no acceptance", (t) => {
   t.deepEqual(volumeStates(running()), ["new"]);
   const cluster = lost({ refillsVolumes: true });
   t.deepEqual([volumeStates(cluster), cluster.service().health.state], [["replaced"], "healthy"]);

@@ -207,7 +207,7 @@ export interface OrphanLaunch {
   readonly ports: readonly OrphanPort[];
   readonly hasHealthCheck: boolean;
   readonly hasCheck: boolean;
-  /** It may run on an empty volume that nobody has accepted, so it keeps only the traffic that it has already. */
+  /** It may run on an empty volume that its owner has not accepted, so it keeps only the traffic that it has already. */
   readonly wasHeld?: true;
 }
 

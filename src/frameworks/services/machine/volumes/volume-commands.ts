@@ -78,7 +78,7 @@ export function beginImport(state: State, id: string, volumeId: string): void {
   if (!isCreated(volume)) {
     throw new MesarchError("conflict", `the volume of ${id} is still being created`, { remedy: "Wait until its instance has started." });
   }
-  // Without this order, a takeover could leave the instance running while the mark says that it is stopped.
+  // The stop is stored first, so that no takeover finds a running instance on a volume that is being imported.
   stopIndex(state, service, volume.index);
   saveVolume(state, service, { ...volume, isImporting: true, isUnused: undefined });
 }
