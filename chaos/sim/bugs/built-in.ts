@@ -82,7 +82,7 @@ const bugs: readonly SourceBug[] = [
 /** For the bugs that seed 1 does not show. */
 const FIRST_SEEDS: Readonly<Record<string, number>> = {
   "built-in: the empty replacement of a lost volume gets traffic": 42,
-  "built-in: a switch back destroys the newer volume": 42,
+  "built-in: a switch back destroys the newer volume": 48,
   "built-in: services does not ask safe drains to wait for it": 10,
   "built-in: a drain stops silent instances as if they had failed": 23,
   "built-in: services: a takeover forgets to kill the instances that were stopping": 5,
