@@ -11,10 +11,10 @@ import { services } from "../traffic.ts";
 const pages = ["backup-and-restore", "replace-hosts", "troubleshooting", "manual-setup"];
 const read = (name: string): string => readFileSync(join(import.meta.dirname, `../../../docs/${name}.md`), "utf8");
 // The earlier sections of the manual setup are not about recovery. test/e2e/setup.test.ts runs `host`, `setup` and `snapshot`,
-// and `doctor` has its own tests.
+// and `doctor` and `service accept-restore` have their own tests.
 const text = pages.map((name) => read(name).replace(/^# Set up a cluster manually[^]*?^## Replace an etcd member/m, "")).join("\n");
 const unused = new Set(
-  [...text.matchAll(/^mesarch (?!master --|agent --|host |setup |snapshot |doctor)([^#\n]*[^#\s])/gm)].map(([, command]) => command!),
+  [...text.matchAll(/^mesarch (?!master --|agent --|host |setup |snapshot |doctor|service accept-restore)([^#\n]*[^#\s])/gm)].map(([, command]) => command!),
 );
 
 /** Runs a command of these pages with these words in the place of its capital ones. */
