@@ -14,7 +14,9 @@ const read = (name: string): string => readFileSync(join(import.meta.dirname, `.
 // and `doctor` and `service accept-restore` have their own tests.
 const text = pages.map((name) => read(name).replace(/^# Set up a cluster manually[^]*?^## Replace an etcd member/m, "")).join("\n");
 const unused = new Set(
-  [...text.matchAll(/^mesarch (?!master --|agent --|host |setup |snapshot |doctor|service accept-restore)([^#\n]*[^#\s])/gm)].map(([, command]) => command!),
+  [...text.matchAll(/^mesarch (?!master --|agent --|host |setup |snapshot |doctor|service accept-restore)([^#\n]*[^#\s])/gm)].map(
+    ([, command]) => command!,
+  ),
 );
 
 /** Runs a command of these pages with these words in the place of its capital ones. */
