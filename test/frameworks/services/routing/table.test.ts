@@ -231,3 +231,19 @@ test("URLs have the ports of the ingress, and a problem if it is missing or cann
     ["tcp://192.0.2.1:5432", "port_unavailable"],
   ]);
 });
+
+test("I64: a removal waits until the ingress has drained a replaced instance on a silent host", (t) => {
+  const { cluster, reader } = start({ instances: 1 });
+  const [{ agentId, taskId }] = cluster.instances();
+  const draining = reader.backends().map(({ id }) => id);
+  cluster.cutOff(agentId);
+  cluster.run(20_000);
+  reader.report({ draining });
+  cluster.command((state) => remove(state, "/web", { force: true }));
+  cluster.run(5_000);
+  t.true(cluster.instances().some((each) => each.taskId === taskId));
+  reader.read();
+  reader.report();
+  cluster.run(2_000);
+  t.is(cluster.service(), undefined);
+});

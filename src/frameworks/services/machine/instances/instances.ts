@@ -121,7 +121,9 @@ export function reviewInstance(state: State, instance: Instance): void {
   }
   const { lostAt, expungeAt } = unreachableDeadlines(instance);
   const isLost = isDue(lostAt) || (instance.record.isReplaced === true && (isSilent || instance.phase === "unreachable"));
-  const holdsUpRemoval = isLost && stopReason === "removed" && instance.phase !== "unconfirmed";
+  // An ingress may still reach a host that is silent for the masters.
+  const awaitsDrain = instance.killAt !== undefined && instance.service.wasRouted === true;
+  const holdsUpRemoval = isLost && stopReason === "removed" && instance.phase !== "unconfirmed" && !awaitsDrain;
   if (isLost && !instance.isLost && stopReason === undefined) recordLoss(state, instance);
   if (isDue(expungeAt) || holdsUpRemoval) return forgetInstance(state, instance);
   if (isLost !== instance.isLost) {
