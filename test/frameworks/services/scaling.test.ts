@@ -175,6 +175,21 @@ test("a rollback to a named version keeps the number of instances", (t) => {
   t.deepEqual(readyCommands(cluster), Array(5).fill("v1"));
 });
 
+test("a rollback to a named version resumes a suspended service", (t) => {
+  const cluster = serving();
+  const { version } = cluster.service();
+  scale(cluster, 0);
+  cluster.command((state) => commands.rollback(state, "/web", version, {}));
+  cluster.run(30 * S);
+  t.deepEqual(readyCommands(cluster), ["v1", "v1"]);
+});
+
+test("a change that neither restarts nor scales does not make an automatic rollback keep the number of the failed file", (t) => {
+  const cluster = deploy(serving({ instances: 5 }), "sick", { ...ROLLBACK, instances: 1 }, 5 * S);
+  deploy(cluster, "sick", { ...ROLLBACK, instances: 1, backoffSeconds: 2 }, 120 * S);
+  t.like(cluster.service().app, { cmd: "v1", instances: 5 });
+});
+
 test("an automatic rollback undoes the number of the failed file, but no scaling", (t) => {
   t.like(deploy(serving(), "sick", { ...ROLLBACK, instances: 4 }, 90 * S).service().app, { cmd: "v1", instances: 2 });
   const cluster = deploy(serving(), "sick", ROLLBACK);

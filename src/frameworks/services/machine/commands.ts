@@ -42,7 +42,9 @@ export interface RollbackOptions extends ChangeOptions {
 export function rollback(state: State, id: string, version: string | undefined, options: RollbackOptions): ChangeResult {
   const service = liveService(state, id);
   const { app, runVersion } = version === undefined ? lastWorking(service) : storedVersion(service, version);
-  const instances = options.restoresCount === true ? app.instances : countAfter(currentVersion(service).app, app);
+  const kept = countAfter(currentVersion(service).app, app);
+  // Naming a version resumes a suspended service.
+  const instances = options.restoresCount === true || (version !== undefined && kept === 0) ? app.instances : kept;
   return change(state, { edits: [{ id, app: { ...app, instances }, runVersion, isRollback: true }] }, options);
 }
 

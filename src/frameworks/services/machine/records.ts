@@ -81,8 +81,8 @@ export interface RolloutAttempt {
   readonly attemptId?: string | undefined;
   /** The version that an automatic rollback returns to. */
   readonly rollbackTo?: string | undefined;
-  /** The service was scaled since `rollbackTo` was current, so a rollback keeps its number of instances. */
-  readonly wasScaled?: true | undefined;
+  /** The service was scaled since `rollbackTo` was current, so a rollback keeps its number of instances. Release 0.3.0 does not store it. */
+  readonly wasScaled?: boolean | undefined;
   /** The routes of `rollbackTo` that the rollout has given up; see released-routes.ts. */
   readonly released?: ReleasedRoutes | undefined;
   /** A lower number of instances takes effect only after the release step. */

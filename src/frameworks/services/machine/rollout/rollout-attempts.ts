@@ -10,13 +10,14 @@ import { attemptOf, failureOf, isStopped, needsStep } from "./rollout-view.ts";
 export function attemptFor(state: State, service: Service, proposed: Proposed, isStepPending: boolean): RolloutAttempt {
   const { action, after, edit } = proposed;
   if (after === undefined || isRemoving(service)) return {};
-  const { rollbackTo, wasScaled, defersScaling } = service.record.deployment ?? {};
+  const { rollbackTo, defersScaling } = service.record.deployment ?? {};
+  const wasScaled = wasScaledDuring(service.record.deployment ?? {});
   if (action === "restart") {
     const awaitsStep = isStepPending || after.dependencies.flatMap((id) => state.services.get(id) ?? []).some(needsStep);
     const target = rollbackTargetOf(service, proposed);
     return {
       rollbackTo: target,
-      wasScaled: target === rollbackTo ? wasScaled : undefined,
+      wasScaled: target === rollbackTo && wasScaled ? true : undefined,
       rolledBack: edit.rolledBack,
       defersScaling: awaitsStep || undefined,
     };
@@ -29,6 +30,11 @@ export function attemptFor(state: State, service: Service, proposed: Proposed, i
     defersScaling: action === "scale" ? undefined : defersScaling,
     failure: isStopped(service) || scalesUpdate(service, proposed) ? failureOf(service) : undefined,
   };
+}
+
+/** Release 0.3.0 records only that another deployment has continued the attempt, which is usually a scaling. */
+export function wasScaledDuring({ wasScaled, attemptId }: RolloutAttempt): boolean {
+  return wasScaled ?? attemptId !== undefined;
 }
 
 /** Whether the change only scales a service whose version is being replaced. The update then keeps its deadline and its failure. */

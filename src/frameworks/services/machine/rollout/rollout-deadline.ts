@@ -7,6 +7,7 @@ import { backoffKey, currentVersion, type Service, type State, updateService } f
 import { noticesOf } from "../views/notices.ts";
 import { giveUpStep } from "./release-steps.ts";
 import { regainableRoutes } from "./released-routes.ts";
+import { wasScaledDuring } from "./rollout-attempts.ts";
 import { clearFailure, failRollout } from "./rollout-failures.ts";
 import { scoreOf } from "./rollout-progress.ts";
 import { attemptOf, failureOf, isStopped, liveStep, needsStep, rollsBack, stepView } from "./rollout-view.ts";
@@ -103,7 +104,7 @@ export function rollBackIfAsked(state: State, service: Service): boolean {
   const part = service.record.deployment!;
   const target = service.versions.get(part.rollbackTo ?? "");
   if (target === undefined) return false;
-  const instances = (part.wasScaled ?? part.attemptId) === undefined ? target.app.instances : countAfter(app, target.app);
+  const instances = wasScaledDuring(part) ? countAfter(app, target.app) : target.app.instances;
   const undo = { isRollback: true, rolledBack: part.failure, regains: regainableRoutes(state, service) };
   const edit = { ...undo, id: app.id, app: { ...target.app, instances }, runVersion: target.runVersion };
   try {
