@@ -70,6 +70,7 @@ test.serial("the store lost, a master moved, an agent retired: each documented c
   for (const id of running) await scheduler.kill(id);
   t.is((await drained).code, 0);
   await succeeds(cluster, "agent activate HOST", { HOST });
+  t.regex((await run(cluster, "agent gone HOST", { HOST })).text, /not confirmed/);
   await succeeds(cluster, "agent gone HOST --yes", { HOST });
   // What units pass to RestartPreventExitStatus=.
   t.is((await agent!.exited).code, 0);
