@@ -7,6 +7,13 @@ import { systemClock } from "../util/async/clock.ts";
 import { inTurns } from "../util/async/in-turns.ts";
 import { replaceFile } from "../util/files/replace-file.ts";
 
+interface RestoreSection {
+  readonly lineage?: string;
+  readonly frameworkId?: string;
+  readonly isTracked?: boolean;
+  readonly keptFrameworkId?: string;
+}
+
 export const TABLE_FILE = "table.jsonl";
 const TURN_MS = 5;
 
@@ -15,8 +22,8 @@ export function emptyTable(): RoutingTable {
 }
 
 /** Releases up to 0.3.0 read only the first two kinds, which include what is kept. */
-function sectionsOf({ services, certificates, lineage, kept }: ServedTable): Record<string, ReadonlyMap<string, unknown> | undefined> {
-  const restore = new Map(Object.entries({ lineage, isTracked: kept?.isTracked }));
+function sectionsOf({ services, certificates, lineage, frameworkId, kept }: ServedTable): Record<string, ReadonlyMap<string, unknown> | undefined> {
+  const restore = new Map(Object.entries({ lineage, frameworkId, isTracked: kept?.isTracked, keptFrameworkId: kept?.frameworkId }));
   return { services, certificates, restore, keptServices: kept?.services, keptCertificates: kept?.certificates };
 }
 
@@ -44,8 +51,10 @@ export async function loadTable(directory: string): Promise<ServedTable | undefi
     throw new Error(`${path} is damaged`);
   });
   const section = <T>(kind: string): Map<string, T> => (sections.get(kind) ?? new Map()) as Map<string, T>;
-  const { lineage, isTracked } = Object.fromEntries(section("restore")) as { lineage?: string; isTracked?: boolean };
+  const { lineage, frameworkId, isTracked, keptFrameworkId } = Object.fromEntries(section("restore")) as RestoreSection;
   const kept: ServedTable["kept"] =
-    isTracked === undefined ? undefined : { isTracked, services: section("keptServices"), certificates: section("keptCertificates") };
-  return { services: section("services"), certificates: section("certificates"), challenges: new Map(), lineage, kept };
+    isTracked === undefined
+      ? undefined
+      : { isTracked, frameworkId: keptFrameworkId, services: section("keptServices"), certificates: section("keptCertificates") };
+  return { services: section("services"), certificates: section("certificates"), challenges: new Map(), lineage, frameworkId, kept };
 }

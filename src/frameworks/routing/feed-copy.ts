@@ -5,6 +5,7 @@ import type { RoutingTable } from "./table.ts";
 /** The table with the facts by which an ingress handles a restore of etcd; see `FeedEntry`. */
 export interface ReceivedTable extends RoutingTable {
   readonly lineage: string;
+  readonly frameworkId: string | undefined;
   readonly survivors: ReadonlyMap<string, readonly string[]>;
   readonly acceptedLineages: ReadonlyMap<string, true>;
 }
@@ -14,8 +15,10 @@ type Entries = Record<FeedEntry["kind"], Map<string, unknown>>;
 export class FeedCopy {
   #entries: Entries = copyOf(undefined);
   #lineage: string = "";
+  #frameworkId: string | undefined;
 
-  add({ startsSnapshot, entries, position }: FeedPage): void {
+  add({ startsSnapshot, entries, position, frameworkId }: FeedPage): void {
+    this.#frameworkId = frameworkId;
     if (startsSnapshot) this.#entries = copyOf(undefined);
     this.#lineage = position.feed.slice(0, LINEAGE_LENGTH);
     for (const { kind, key, value } of entries) {
@@ -28,7 +31,7 @@ export class FeedCopy {
 
   /** Call it after a complete page. Later pages do not change the result. */
   table(): ReceivedTable {
-    return { ...copyOf(this.#entries), lineage: this.#lineage } as ReceivedTable;
+    return { ...copyOf(this.#entries), lineage: this.#lineage, frameworkId: this.#frameworkId } as ReceivedTable;
   }
 }
 

@@ -44,6 +44,8 @@ export interface FeedPage {
   readonly startsSnapshot: boolean;
   readonly entries: readonly FeedEntry[];
   readonly position: FeedPosition;
+  /** A framework sees all tasks that were launched with its id, also after a restore. Releases up to 0.3.0 do not send it. */
+  readonly frameworkId?: string | undefined;
   /** The reader now has the whole table. Until then, it keeps using its previous one. */
   readonly isComplete: boolean;
 }

@@ -10,6 +10,7 @@ import type { Backend, Certificate, HttpRoute, KeptSummary, Pool, RoutedService,
 export interface ServedTable extends RoutingTable {
   /** Undefined if an earlier release saved the table. */
   readonly lineage?: string | undefined;
+  readonly frameworkId?: string | undefined;
   readonly kept?: Kept | undefined;
 }
 
@@ -17,7 +18,9 @@ export interface ServedTable extends RoutingTable {
 export interface Kept {
   readonly services: ReadonlyMap<string, RoutedService>;
   readonly certificates: ReadonlyMap<string, OwnedCertificate>;
-  /** The framework has reported survivors, so it sees the earlier instances. Any that it does not list has stopped serving. */
+  /** The framework that launched their instances. */
+  readonly frameworkId: string | undefined;
+  /** The framework sees the earlier instances. Any that it does not list has stopped serving. */
   readonly isTracked: boolean;
 }
 
@@ -28,15 +31,18 @@ interface OwnedCertificate extends Certificate {
 const MAX_EXAMPLES = 5;
 
 export function tableToServe(previous: ServedTable | undefined, received: ReceivedTable): ServedTable {
-  const { lineage, services, certificates, challenges } = received;
-  const table = { lineage, services, certificates, challenges };
+  const { lineage, frameworkId, services, certificates, challenges } = received;
+  const table = { lineage, frameworkId, services, certificates, challenges };
   const before = previous?.lineage === undefined || previous.lineage === lineage ? previous?.kept : keepAll(previous);
   if (before === undefined || received.acceptedLineages.has(lineage)) return table;
   const names = new Names(received);
-  const isTracked = before.isTracked || received.survivors.size > 0;
+  // If an earlier release sent the kept routes, only a survivor shows that the framework is the same.
+  const isSameFramework = before.frameworkId === undefined ? received.survivors.size > 0 : before.frameworkId === frameworkId;
+  const isTracked = before.isTracked || isSameFramework;
   const survivors = new Set(received.survivors.values().flatMap((ids) => ids));
   const isServing = (backend: Backend): boolean => (isTracked ? survivors.has(backend.id) : !names.isAddressReused(backend));
   const kept = {
+    frameworkId: before.frameworkId,
     isTracked,
     services: missingServices(before, received, names, isServing),
     certificates: missingCertificates(before, received, names),
@@ -58,10 +64,10 @@ export function summaryOf(kept: Kept | undefined): KeptSummary | undefined {
   return { routes: routes.length, certificates: hosts.length, examples: [...new Set([...routes, ...hosts])].slice(0, MAX_EXAMPLES) };
 }
 
-function keepAll(table: RoutingTable): Kept {
+function keepAll(table: ServedTable): Kept {
   const names = new Names(table);
   const certificates = new Map(table.certificates.entries().map(([host, { chain, key }]) => [host, { chain, key, owner: names.ownerOf(host) }]));
-  return { services: table.services, certificates, isTracked: false };
+  return { services: table.services, certificates, frameworkId: table.frameworkId, isTracked: false };
 }
 
 /** A pool without routes stays while the new table's pool of the same name has no backends, and it has some. */

@@ -59,6 +59,13 @@ test("a backend that has ended does not return when the next term knows no survi
   t.deepEqual(backendIds(serve(before("alice"), received("second", { survivors: { "/web": [] } }), received("second"))), []);
 });
 
+test("only the framework that launched the kept backends decides whether they have ended", (t) => {
+  const first = { ...before("alice"), frameworkId: "one" };
+  t.deepEqual(backendIds(serve(first, { ...received("second"), frameworkId: "one" })), []);
+  const other = { ...received("second", { survivors: { "/api": [] } }), frameworkId: "two" };
+  t.deepEqual(backendIds(serve(first, other, other)), ["a"]);
+});
+
 test("with a framework of release 0.3.0, kept backends stay until their address is reused, and join no other route", (t) => {
   t.deepEqual(backendIds(serve(before(undefined), received("second"))), ["a"]);
   const other = { pools: [{ name: "default", httpRoutes: [], tcpPorts: [5432], backends: [backend("b")] }] };
@@ -69,7 +76,10 @@ test("with a framework of release 0.3.0, kept backends stay until their address 
 test("an ingress that restarts before or after the restore decides in the same way", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-kept-"));
   t.teardown(() => rm(directory, { recursive: true }));
-  const tables = [before("alice"), received("second", { survivors: { "/web": [] } }), received("second")];
+  const tables = [before("alice"), received("second", { survivors: { "/web": [] } }), received("second")].map((each) => ({
+    ...each,
+    frameworkId: "one",
+  }));
   let table;
   for (const each of tables) {
     await saveTable(directory, tableToServe(table, each));

@@ -22,6 +22,10 @@ class RoutedCluster extends SimulatedCluster {
   readonly #copy = new FeedCopy();
   #position;
 
+  constructor(agents: number = 3) {
+    super(agents, { term: { generation: 1, frameworkId: "services" } });
+  }
+
   onStep = () => {
     if (this.machine.isReconciled) this.machine.command(this.now, (state) => this.#follow(state));
     this.fewest = Math.min(this.fewest, this.served().length);
@@ -215,4 +219,17 @@ test("removing a service stops its orphans", (t) => {
   cluster.command((state) => remove(state, "/web", { force: true }));
   cluster.run(10 * SECOND);
   t.deepEqual([cluster.commands(), cluster.backends()], [[], undefined]);
+});
+
+test("a kept route loses an instance that ended before the ingress got its first table, although no other survives", (t) => {
+  const cluster = restored(undefined, { cmd: "alice", instances: 1 }, 1);
+  const { onStep } = cluster;
+  cluster.onStep = () => {};
+  cluster.run(SECOND);
+  cluster.crash(cluster.liveTasks()[0]);
+  cluster.run(SECOND);
+  cluster.takeOver();
+  cluster.onStep = onStep;
+  cluster.run(20 * SECOND);
+  t.deepEqual(cluster.backends(), []);
 });

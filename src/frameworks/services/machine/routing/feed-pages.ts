@@ -27,7 +27,8 @@ export function feedPage(state: State, received: FeedPosition | undefined): Feed
     revision = change.revision;
     break;
   }
-  return { startsSnapshot: from !== received, entries, position: { ...from, revision }, isComplete: revision === log.revision };
+  const frameworkId = state.settings.term?.frameworkId;
+  return { startsSnapshot: from !== received, entries, position: { ...from, revision }, frameworkId, isComplete: revision === log.revision };
 }
 
 function entryOf(state: State, { kind, key }: Change): FeedEntry {
