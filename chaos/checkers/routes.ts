@@ -26,6 +26,7 @@ function backends(evidence: Evidence): Verdict {
     if (table.generation !== previous?.generation)
       wasReady = new Map(Object.entries(previous?.backends ?? {}).map(([route, tasks]) => [route, new Set(tasks)]));
     else for (const route of Object.keys(previous.ready)) if (table.ready[route] === undefined) wasReady.delete(route);
+    if (table.isAccepted === true) for (const route of wasReady.keys()) if (table.ready[route] === undefined) wasReady.delete(route);
     for (const [route, tasks] of Object.entries(table.ready)) wasReady.set(route, new Set(tasks).union(wasReady.get(route) ?? new Set()));
     for (const task of table.stopping) stopped.add(task);
     for (const [route, tasks] of wasReady) {

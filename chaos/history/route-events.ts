@@ -10,6 +10,8 @@ export interface RouteObservations {
     /** The other fields describe the framework at this time, when it sent the table. */
     readonly fetchedAt: number;
     readonly generation: number;
+    /** An admin has accepted the restore. */
+    readonly isAccepted?: boolean;
     /** Has every route that the framework's store defines. */
     readonly ready: TasksByRoute;
     readonly stopping: readonly string[];

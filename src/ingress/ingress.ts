@@ -1,7 +1,7 @@
 /** Keeps one HAProxy running with the latest routing table. */
 import { join } from "node:path";
 import type { ReceivedTable } from "../frameworks/routing/feed-copy.ts";
-import { type ServedTable, summaryOf, tableToServe } from "../frameworks/routing/kept-routes.ts";
+import { keptBackendsOf, type ServedTable, summaryOf, tableToServe } from "../frameworks/routing/kept-routes.ts";
 import type { IngressStatus, KeptSummary, RoutingTable } from "../frameworks/routing/table.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { Semaphore } from "../util/async/semaphore.ts";
@@ -43,7 +43,7 @@ const UPDATE_CHECK_MS = 10_000;
 
 const routedPorts = (table: RoutingTable): number[] => poolsOf(table).flatMap(({ tcpPorts }) => tcpPorts);
 const withoutInvalid = memoized((table: RoutingTable) => validTable(table, () => {}));
-const keptIn = memoized(({ kept }: ServedTable) => ({ kept: summaryOf(kept) }));
+const keptIn = memoized((table: ServedTable) => ({ kept: summaryOf(table.kept), keptBackends: keptBackendsOf(table) }));
 const serverNames = memoized(({ backends }: Plan) => new Set(backends.values().flatMap(({ servers }) => servers.keys())));
 
 export class Ingress {

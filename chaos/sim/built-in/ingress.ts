@@ -1,7 +1,7 @@
 /** An ingress without HAProxy. It applies each table late, and then takes time to finish its requests to the backends that have left. */
 import { FeedCopy } from "../../../src/frameworks/routing/feed-copy.ts";
 import type { FeedPosition } from "../../../src/frameworks/routing/feed.ts";
-import { type ServedTable, tableToServe } from "../../../src/frameworks/routing/kept-routes.ts";
+import { keptBackendsOf, type ServedTable, tableToServe } from "../../../src/frameworks/routing/kept-routes.ts";
 import { routeKey } from "../../../src/frameworks/services/definitions/routes.ts";
 import { feedPage } from "../../../src/frameworks/services/machine/routing/feed-pages.ts";
 import { backendId, reportIngress } from "../../../src/frameworks/services/machine/routing/ingresses.ts";
@@ -105,6 +105,7 @@ export class SimIngress {
       httpPort: 80,
       applied: this.#applied,
       draining: [...this.#draining.keys()].map(backendId),
+      keptBackends: this.#table && keptBackendsOf(this.#table),
     });
     for (let isComplete = false; !isComplete;) {
       const page = feedPage(state, this.#received);
@@ -114,7 +115,14 @@ export class SimIngress {
     const records = [...state.instances.byTaskId.values(), ...state.orphans.byTaskId.values()].map(({ record }) => record);
     for (const { taskId } of records) this.#tasks.set(backendId(taskId), taskId);
     const stopping = records.filter((record) => ("serviceId" in record ? record.stopReason : record.isStopping) !== undefined);
-    return { fetchedAt: this.#framework.world.time.now, generation, ready: readyTasks(state), stopping: stopping.map(({ taskId }) => taskId) };
+    const isAccepted = state.routing.restore?.isAccepted === true;
+    return {
+      fetchedAt: this.#framework.world.time.now,
+      generation,
+      isAccepted,
+      ready: readyTasks(state),
+      stopping: stopping.map(({ taskId }) => taskId),
+    };
   }
 
   #apply({ fetchedAt, ...facts }: FrameworkFacts): void {

@@ -1,4 +1,5 @@
 /** Runs the services framework, and compares it with the hosts once the cluster is healed. */
+import { acceptRestore, restoreView } from "../../../src/frameworks/services/machine/routing/restores.ts";
 import { Services, servicesInfo } from "../../../src/frameworks/services/services.ts";
 import { TaskView } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { AgentRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
@@ -156,6 +157,8 @@ export class ServicesWorkload implements BuiltInWorkload {
     if (view.app.instances > service.instances) return this.commands.scale(services, service.id, service.instances);
     // A backup can have agents and volumes that no longer exist.
     if (this.#restoredAt === Infinity) return;
+    const { machine } = services.routing;
+    if (machine.read(restoreView).services.some(({ id }) => id === service.id)) return machine.command(acceptRestore);
     const stuck = view.waiting.flatMap(({ code, indexes }) => (code === "volume" ? indexes : []));
     const missing = queries
       .volumes(service.id)

@@ -35,5 +35,5 @@ function previewOf({ ingresses, services, serviceCount }: RestoreView): string[]
     ...services.map(({ id, instances }) => `${id} loses ${counted(instances, "running instance")}; any volumes are kept`),
     ...(serviceCount > services.length ? [`${serviceCount - services.length} more services lose their instances`] : []),
   ];
-  return lines.length > 0 ? lines : ["no connected ingress keeps earlier routes, and no instance lacks its service"];
+  return lines.length > 0 ? lines : ["no connected ingress keeps earlier routes, and no instance waits for this decision"];
 }

@@ -11,6 +11,8 @@ export const FEED_PATH = "/mesarch/v1/routing-table";
 export const POLL_MS = 5_000;
 /** For each list of a status, so that a request fits into a URL. A full `draining` list means that any backend may be draining. */
 export const MAX_REPORTED = 200;
+/** The same for `keptBackends`. A full list means that a kept route may lead to any instance. */
+export const MAX_KEPT_BACKENDS = 50;
 /** The id of a feed begins with the lineage of the framework's store, which changes when the store loses writes. */
 export const LINEAGE_LENGTH = 8;
 

@@ -5,6 +5,7 @@
  * another owner has its name, or when an admin accepts the restore. A kept route leads only to instances of its own owner.
  */
 import type { ReceivedTable } from "./feed-copy.ts";
+import { MAX_KEPT_BACKENDS } from "./feed.ts";
 import type { Backend, Certificate, HttpRoute, KeptSummary, Pool, RoutedService, RoutingTable } from "./table.ts";
 
 export interface ServedTable extends RoutingTable {
@@ -16,12 +17,17 @@ export interface ServedTable extends RoutingTable {
 
 /** Parts of the table that was in effect before the lineage changed. */
 export interface Kept {
-  readonly services: ReadonlyMap<string, RoutedService>;
+  readonly services: ReadonlyMap<string, KeptService>;
   readonly certificates: ReadonlyMap<string, OwnedCertificate>;
   /** The framework that launched their instances. */
   readonly frameworkId: string | undefined;
   /** The framework sees the earlier instances. Any that it does not list has stopped serving. */
   readonly isTracked: boolean;
+}
+
+interface KeptService extends RoutedService {
+  /** `hasSuccessor`: the new table has a pool of the same service, owner and name. */
+  readonly pools: readonly (Pool & { readonly hasSuccessor?: true })[];
 }
 
 interface OwnedCertificate extends Certificate {
@@ -64,6 +70,13 @@ export function summaryOf(kept: Kept | undefined): KeptSummary | undefined {
   return { routes: routes.length, certificates: hosts.length, examples: [...new Set([...routes, ...hosts])].slice(0, MAX_EXAMPLES) };
 }
 
+/** See `IngressStatus.keptBackends`. */
+export function keptBackendsOf({ kept }: ServedTable): string[] {
+  const pools = [...(kept?.services.values() ?? [])].flatMap((service) => service.pools);
+  const ids = new Set(pools.flatMap(({ hasSuccessor, backends }) => (hasSuccessor === true ? [] : backends.map(({ id }) => id))));
+  return [...ids].slice(0, MAX_KEPT_BACKENDS);
+}
+
 function keepAll(table: ServedTable): Kept {
   const names = new Names(table);
   const certificates = new Map(table.certificates.entries().map(([host, { chain, key }]) => [host, { chain, key, owner: names.ownerOf(host) }]));
@@ -71,8 +84,8 @@ function keepAll(table: ServedTable): Kept {
 }
 
 /** A pool without routes stays while the new table's pool of the same name has no backends, and it has some. */
-function missingServices(before: Kept, table: RoutingTable, names: Names, isServing: (backend: Backend) => boolean): Map<string, RoutedService> {
-  const services = new Map<string, RoutedService>();
+function missingServices(before: Kept, table: RoutingTable, names: Names, isServing: (backend: Backend) => boolean): Map<string, KeptService> {
+  const services = new Map<string, KeptService>();
   for (const [id, service] of before.services) {
     const { owner } = service;
     const pools = service.pools.flatMap((pool) => {
@@ -80,7 +93,7 @@ function missingServices(before: Kept, table: RoutingTable, names: Names, isServ
       const tcpPorts = pool.tcpPorts.filter((port) => !names.hasRoute(tcpKey(port)));
       const successor = ownService(table.services, id, owner)?.pools.find(({ name }) => name === pool.name);
       const isNeeded = httpRoutes.length + tcpPorts.length > 0 || (successor?.backends.length === 0 && pool.backends.some(isServing));
-      return isNeeded ? [{ ...pool, httpRoutes, tcpPorts }] : [];
+      return isNeeded ? [{ name: pool.name, backends: pool.backends, httpRoutes, tcpPorts, ...(successor && { hasSuccessor: true as const }) }] : [];
     });
     if (pools.length > 0) services.set(id, { owner, pools });
   }

@@ -66,6 +66,8 @@ export interface IngressStatus {
   readonly draining?: readonly string[] | undefined;
   /** Undefined unless it serves routes or certificates that the framework has lost; see kept-routes.ts. */
   readonly kept?: KeptSummary | undefined;
+  /** The ids of the backends of kept routes that no pool of the framework can take over. The framework does not replace them. */
+  readonly keptBackends?: readonly string[] | undefined;
 }
 
 export interface KeptSummary {

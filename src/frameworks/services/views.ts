@@ -117,7 +117,7 @@ export interface RouteProblem {
 export interface RestoreView {
   /** The ingresses that serve routes or certificates which the store lacks. */
   readonly ingresses: readonly (KeptSummary & { readonly host: string })[];
-  /** The services that the store lacks, although they have instances. The list is cut off after 100. */
+  /** The services with instances that the store lacks, and that only a user's decision stops. The list is cut off after 100. */
   readonly services: readonly { readonly id: string; readonly instances: number }[];
   readonly serviceCount: number;
 }

@@ -7,6 +7,7 @@ import { describeFor } from "../../common/waiting/describe.ts";
 import { type Outcome, Trial } from "../../common/waiting/trial.ts";
 import type { DrainImpact, DrainReport } from "../drain-views.ts";
 import { type ApiContext, visibleServices } from "./access.ts";
+import { maySeeAll } from "./routing.ts";
 
 const MAX_AGENTS = 200;
 /** The CLI of 0.3.0 looks for room itself, and warns unless it finds room for the `replacement`. This one fits on any agent. */
@@ -35,6 +36,9 @@ export async function drainImpactResponse(context: ApiContext, { user, query }: 
     const steps = cause === "replacements" ? trial && queries.tryReplacements(trial, id, agentIds, minimum - remaining) : undefined;
     services.push(steps === undefined ? impact : await withRoom(user, impact, await inTurns(steps)));
   }
+  // An orphan may have no service, or another owner than the service with its id.
+  const orphaned = queries.orphanImpacts(agentIds);
+  if (orphaned.length > 0 && (await maySeeAll(user))) for (const impact of orphaned) services.push(impact);
   return json({ services } satisfies DrainReport);
 }
 

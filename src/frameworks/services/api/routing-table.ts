@@ -41,6 +41,7 @@ function readRequest(fields: Fields): FeedRequest {
     failedPorts: list("failedPorts").map((port) => port.integer(PORT_RANGE)),
     draining: list("draining").map((id) => id.string(64)),
     kept: fields.get("kept")?.object(readKept),
+    keptBackends: list("keptBackends").map((id) => id.string(64)),
     received: fields.get("received")?.object(readPosition),
     applied: fields.get("applied")?.object(readPosition),
   };

@@ -8,6 +8,7 @@ import { change } from "./changes/commit.ts";
 import type { Edit } from "./changes/proposal.ts";
 import { countAfter } from "./changes/scaling.ts";
 import type { Instance } from "./instances/instance-state.ts";
+import { confirmDefinition } from "./instances/orphan-replacement.ts";
 import { stopInstance } from "./instances/instances.ts";
 import type { VersionRecord } from "./records.ts";
 import { dependenciesOf, leaveDeployment } from "./rollout/deployments.ts";
@@ -22,7 +23,9 @@ export function scale(state: State, id: string, instances: number, options: Chan
   if (!Number.isInteger(instances) || instances < 0 || instances > limits.instances) {
     throw new MesarchError("invalid", `the number of instances must be a whole number from 0 to ${limits.instances}`);
   }
-  return change(state, { edits: [{ id, app: { ...appOf(state, id), instances } }] }, options);
+  const result = change(state, { edits: [{ id, app: { ...appOf(state, id), instances } }] }, options);
+  if (options.dryRun !== true) confirmDefinition(state, id);
+  return result;
 }
 
 /** Restarts a service, or all services below a group in the order of their dependencies. An empty id must not restart everything. */

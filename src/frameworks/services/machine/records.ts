@@ -60,6 +60,10 @@ export interface ServiceRecord {
   readonly pendingSteps?: readonly string[] | undefined;
   /** The latest release step, stored before it is launched. */
   readonly step?: StepRecord | undefined;
+  /** The lineage of the store in which a user last applied or scaled it while it had orphans. */
+  readonly confirmedIn?: string | undefined;
+  /** The number of its ready instances when an orphan last made room for this run version. */
+  readonly lastOrphanStop?: { readonly lineage: string; readonly runVersion: string; readonly ready: number } | undefined;
 }
 
 /** The optional fields describe the launch. There is none if the task could not be built. */
@@ -195,6 +199,10 @@ export interface OrphanRecord {
   /** Undefined until its task has been looked up. */
   readonly launch?: OrphanLaunch | undefined;
   readonly isStopping?: true | undefined;
+  /** An ingress has reported a kept route that leads only to instances from before the restore, including this one. */
+  readonly hasKeptRoute?: true | undefined;
+  /** Its volume was recorded as lost, which must not be repeated after the owner has accepted that. */
+  readonly isLossRecorded?: true | undefined;
 }
 
 export interface OrphanLaunch {
@@ -209,6 +217,8 @@ export interface OrphanLaunch {
   readonly hasCheck: boolean;
   /** It may run on an empty volume that its owner has not accepted, so it keeps only the traffic that it has already. */
   readonly wasHeld?: true;
+  /** Set if it has persistent volumes. */
+  readonly volumeToken?: string;
 }
 
 export type OrphanPort = Omit<InstancePort, "servicePort">;
@@ -266,6 +276,8 @@ export interface VolumeRecord extends Location {
   /** See volumes/lifecycle.ts for these two. */
   readonly isImporting?: boolean | undefined;
   readonly isLost?: boolean | undefined;
+  /** With `isLost`: the volume exists, but a restore of etcd has lost its record. Only its token and its agent are known. */
+  readonly isUnrecorded?: true | undefined;
   /** It is destroyed when it is next offered. */
   readonly isRetired?: boolean | undefined;
 }

@@ -1,16 +1,19 @@
 /** Routes and names through a restore of etcd, from the machine to the table that an ingress serves. */
 import test from "ava";
 import { FeedCopy } from "../../../../src/frameworks/routing/feed-copy.ts";
-import { summaryOf, tableToServe } from "../../../../src/frameworks/routing/kept-routes.ts";
+import { keptBackendsOf, summaryOf, tableToServe } from "../../../../src/frameworks/routing/kept-routes.ts";
 import { ServiceNames } from "../../../../src/frameworks/services/dns/service-names.ts";
-import { remove } from "../../../../src/frameworks/services/machine/commands.ts";
+import { remove, scale } from "../../../../src/frameworks/services/machine/commands.ts";
 import { feedPage } from "../../../../src/frameworks/services/machine/routing/feed-pages.ts";
 import { backendId, reportIngress } from "../../../../src/frameworks/services/machine/routing/ingresses.ts";
 import { acceptRestore, restoreView } from "../../../../src/frameworks/services/machine/routing/restores.ts";
+import { accept } from "../../../../src/frameworks/services/machine/volumes/volume-commands.ts";
 import { SimulatedCluster } from "../driver.ts";
 
 const SECOND = 1_000;
 const SHOP = { instances: 3, healthChecks: [{ protocol: "TCP" }], routes: [{ host: "shop.example" }] };
+const VOLUME = { container: { volumes: [{ containerPath: "data", persistent: { size: 16 } }] } };
+const PINNED = { constraints: [["hostname", "IS", "gone"]] };
 const as = (principal: string) => ({ owner: { principal }, isAdmin: true });
 
 /** A cluster with an ingress that follows every step. */
@@ -36,7 +39,8 @@ class RoutedCluster extends SimulatedCluster {
     this.#copy.add(page);
     this.#position = page.position;
     this.table = tableToServe(this.table, this.#copy.table());
-    reportIngress(state, { id: "a", host: "a", httpPort: 80, applied: page.position, draining: this.draining, kept: summaryOf(this.table.kept) });
+    const kept = { kept: summaryOf(this.table.kept), keptBackends: keptBackendsOf(this.table) };
+    reportIngress(state, { id: "a", host: "a", httpPort: 80, applied: page.position, draining: this.draining, ...kept });
   }
 
   backends(host: string = "shop.example") {
@@ -122,8 +126,7 @@ test("orphans that hold the ports of their replacements stop one at a time", (t)
 });
 
 test("orphans on volumes stop one at a time", (t) => {
-  const volume = { container: { volumes: [{ containerPath: "data", persistent: { size: 16 } }] } };
-  const cluster = restored({ cmd: "v1", ...volume }, { cmd: "v2", ...volume });
+  const cluster = restored({ cmd: "v1", ...VOLUME }, { cmd: "v2", ...VOLUME });
   cluster.run(60 * SECOND);
   t.deepEqual([cluster.fewest, cluster.served()], [2, ["v1", "v1", "v1"]]);
 });
@@ -232,4 +235,91 @@ test("a kept route loses an instance that ended before the ingress got its first
   cluster.onStep = onStep;
   cluster.run(20 * SECOND);
   t.deepEqual(cluster.backends(), []);
+});
+
+test("I65: the replacement of an orphan whose volume the backup lacks is held, and the orphan serves until the owner accepts", (t) => {
+  const cluster = restored(undefined, { cmd: "data", instances: 1, ...VOLUME });
+  cluster.run(20 * SECOND);
+  const { warnings } = cluster.apply({ ...SHOP, cmd: "empty", instances: 1, ...VOLUME });
+  t.regex(warnings.join(), /\/web gets empty volumes/);
+  cluster.run(70 * SECOND);
+  cluster.takeOver();
+  cluster.run(10 * SECOND);
+  const states = cluster.liveTasks().map(({ env }) => env["MESARCH_VOLUME_STATE"]);
+  t.deepEqual([cluster.fewest, cluster.served(), states], [1, ["data"], ["new", "replaced"]]);
+  const volumeId = cluster.liveTasks()[0].info.resources.find(({ disk }) => disk?.persistence).disk.persistence.id;
+  const notice = cluster.service().notices.find(({ code }) => code === "volume_lost");
+  t.true(notice.message.includes(`lacks its volume ${volumeId} on`));
+  cluster.command((state) => accept(state, "/web", 0, {}));
+  cluster.run(70 * SECOND);
+  t.deepEqual([cluster.fewest, cluster.served(), cluster.commands()], [1, ["empty"], ["empty"]]);
+  t.true(JSON.stringify([...cluster.scenario.tables.agents.values()], (_, value) => (typeof value === "bigint" ? 0 : value)).includes(volumeId));
+});
+
+test("orphans with a route that the backup lacks stay until the definition is applied, also without a report of the ingress", (t) => {
+  const cluster = restored({ cmd: "v1", routes: [] }, { cmd: "v2" });
+  cluster.run(20 * SECOND);
+  const { onStep } = cluster;
+  cluster.onStep = () => {};
+  cluster.takeOver();
+  cluster.run(20 * SECOND);
+  cluster.onStep = onStep;
+  t.deepEqual(cluster.served(), ["v2", "v2", "v2"]);
+  t.regex(cluster.service().notices.find(({ code }) => code === "orphans").message, /mesarch service accept-restore/);
+  cluster.deploy({ cmd: "v3" });
+  t.deepEqual(cluster.commands(), ["v3", "v3", "v3"]);
+});
+
+for (const [instances, name, decide] of [
+  [0, "accepted", (cluster) => cluster.command(acceptRestore)],
+  [1, "scaled", (cluster) => cluster.command((state) => scale(state, "/web", 1, {}))],
+] as const) {
+  test(`orphans beyond the backup's ${instances} instances stay until that is ${name}`, (t) => {
+    const cluster = restored({ cmd: "v1", instances }, { cmd: "v1" });
+    cluster.run(30 * SECOND);
+    t.deepEqual([cluster.fewest, cluster.command(restoreView).services], [3, [{ id: "/web", instances: 3 - instances }]]);
+    decide(cluster);
+    cluster.run(10 * SECOND);
+    t.is(cluster.commands().length, instances);
+  });
+}
+
+test("no orphan stops for a replacement that its agent cannot take, or for one failed check", (t) => {
+  const cluster = restored({ cmd: "v1", ...PINNED }, { cmd: "v2" });
+  cluster.run(80 * SECOND);
+  for (const healthy of [false, true]) {
+    cluster.report(cluster.liveTasks()[0], { healthy });
+    cluster.run(5 * SECOND);
+  }
+  t.deepEqual(cluster.served(), ["v2", "v2", "v2"]);
+});
+
+test("only one orphan stops for replacements that fit nowhere, also through a takeover", (t) => {
+  const cluster = restored({ cmd: "v1", cpus: 1_000 }, { cmd: "v2" });
+  cluster.run(70 * SECOND);
+  cluster.takeOver();
+  cluster.run(70 * SECOND);
+  t.deepEqual(cluster.served(), ["v2", "v2"]);
+});
+
+test("orphans that cannot be looked up outlast another owner's service with their id, until the restore is accepted", (t) => {
+  const cluster = new RoutedCluster();
+  const restore = cluster.backUp();
+  cluster.deploy({ cmd: "alice", instances: 1 }, as("alice"));
+  cluster.findTask = () => undefined;
+  restore();
+  cluster.run(20 * SECOND);
+  cluster.deploy({ instances: 1, cmd: "bob", routes: [] }, as("bob"));
+  t.deepEqual([cluster.served(), cluster.command(restoreView).services], [["alice"], [{ id: "/web", instances: 1 }]]);
+  cluster.command(acceptRestore);
+  cluster.run(10 * SECOND);
+  t.deepEqual(cluster.commands(), ["bob"]);
+});
+
+test("a drain warns about the orphans on its agents", (t) => {
+  const cluster = restored(undefined, { cmd: "v2", instances: 1 });
+  cluster.run(20 * SECOND);
+  const impactsOf = (agentId: string) => cluster.machine.queries.orphanImpacts(new Set([agentId]));
+  t.like(impactsOf(cluster.liveTasks()[0].info.agentId.value), [{ id: "/web", cause: "restore", instances: 1, remaining: 0 }]);
+  t.deepEqual(impactsOf("other"), []);
 });

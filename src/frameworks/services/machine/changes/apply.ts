@@ -5,6 +5,7 @@ import { ancestorsOf, ROOT } from "../../definitions/ids.ts";
 import type { Definitions, GroupUpdate } from "../../definitions/read-definitions.ts";
 import type { ChangeOptions, ChangeResult } from "../../views.ts";
 import { removalOf } from "../commands.ts";
+import { confirmDefinition } from "../instances/orphan-replacement.ts";
 import { currentVersion, isRemoving, type State } from "../state.ts";
 import { change } from "./commit.ts";
 import type { Edit } from "./proposal.ts";
@@ -39,7 +40,9 @@ export function apply(state: State, { apps, groups, rollbacks, scalings, uncount
     const kept = omitted.includes("dependencies") && options.prune !== true ? state.groups.get(id)?.dependencies : undefined;
     return [id, { id, dependencies: kept ?? dependencies }];
   });
-  return change(state, { edits, groups: new Map([...defined, ...removal.groups]), owner: options.owner }, options);
+  const result = change(state, { edits, groups: new Map([...defined, ...removal.groups]), owner: options.owner }, options);
+  if (options.dryRun !== true) for (const { id } of apps) confirmDefinition(state, id);
+  return result;
 }
 
 /** A suspended service takes the number of `app`, so that applying its file resumes it. */

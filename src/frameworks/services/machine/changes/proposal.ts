@@ -12,6 +12,7 @@ import { RouteAdmission, withServicePorts } from "../routing/admission.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
 import { Usage } from "../usage.ts";
 import { imageVolumeWarnings } from "../views/image-notices.ts";
+import { orphanVolumeWarnings } from "../volumes/orphan-volumes.ts";
 import { checkStorageChange, keptVolumeWarnings, volumesOf } from "../volumes/storage-changes.ts";
 import { constraintWarnings } from "../volumes/volume-constraints.ts";
 import { groupBytes, storedBytes } from "./catalog.ts";
@@ -103,6 +104,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
       ...missingDependencies(state, overlay),
       ...imageVolumeWarnings(state, changes),
       ...constraintWarnings(state, changes),
+      ...orphanVolumeWarnings(state, changes, request.owner?.principal),
       ...keptVolumeWarnings(
         state,
         changes.filter(({ edit }) => edit.restores === undefined),

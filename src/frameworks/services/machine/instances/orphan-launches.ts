@@ -11,6 +11,7 @@ export function orphanLaunchOf({ record, agentAddress }: Pick<TaskView, "record"
   const task = record!.info!;
   const index = task.command?.environment?.variables.find(({ name }) => name === "MESARCH_INSTANCE_INDEX")?.value;
   const mode = networkModeOf(task);
+  const volumeId = task.resources.find(({ disk }) => disk?.persistence !== undefined)?.disk!.persistence!.id;
   return {
     owner: ownerOfTask(task) ?? "",
     index: Number(index) || 0,
@@ -21,6 +22,7 @@ export function orphanLaunchOf({ record, agentAddress }: Pick<TaskView, "record"
     hasHealthCheck: task.healthCheck !== undefined,
     hasCheck: task.check !== undefined,
     ...(task.labels?.labels.some(({ key }) => key === HELD_LABEL) === true && { wasHeld: true }),
+    ...(volumeId !== undefined && { volumeToken: volumeId.slice(0, volumeId.lastIndexOf("-")) }),
   };
 }
 

@@ -14,18 +14,9 @@ export interface Orphan {
 
 export type DescribedOrphan = Orphan & { readonly record: { readonly launch: OrphanLaunch } };
 
-/** The orphans that have the same service id. */
-export interface OrphanGroup {
-  readonly members: Set<Orphan>;
-  /** When this term began to replace them. */
-  replacingSince?: number;
-  /** The service's `readyCount` when the last one was stopped to make room. */
-  readyAtLastStop?: number;
-}
-
 export class OrphanState {
   readonly byTaskId = new Map<string, Orphan>();
-  readonly byService = new Map<string, OrphanGroup>();
+  readonly byService = new Map<string, Set<Orphan>>();
   /** Changes whenever `byService` gets another key. */
   revision: number = 0;
   /** The stored orphans whose tasks have not been reconciled yet. */

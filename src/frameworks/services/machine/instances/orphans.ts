@@ -3,18 +3,15 @@
  * record when etcd was restored or lost. Such an orphan keeps its traffic until its service has replaced it, or an admin stops it.
  */
 import { TaskState, type TaskStatus, type TaskView } from "../../../../sdk/index.ts";
-import { isStateful } from "../../definitions/app.ts";
 import { isCheckPassed } from "../../launch/checks.ts";
 import { keys, type OrphanRecord } from "../records.ts";
 import { backendsChangedFor, noteSurvivor } from "../routing/claims.ts";
 import { DRAIN_CHECK_MS, isAwaitingIngresses, newDrain } from "../routing/ingresses.ts";
-import { currentVersion, isRemoving, runsOnEveryHost, type Service, type State } from "../state.ts";
+import type { State } from "../state.ts";
 import { orphanLaunchOf } from "./orphan-launches.ts";
-import type { DescribedOrphan, Orphan, OrphanGroup } from "./orphan-state.ts";
+import type { DescribedOrphan, Orphan } from "./orphan-state.ts";
 import { parseTaskId, predatesRestore } from "./task-ids.ts";
 
-/** The replacements may need the orphans' ports or resources. After this time, the orphans make room for them. */
-const REPLACEMENT_MS = 60_000;
 const LOOKUP_RETRY_MS = 5_000;
 
 export function addOrphan(state: State, status: TaskStatus): void {
@@ -40,10 +37,10 @@ function register(state: State, record: OrphanRecord): Orphan {
   const orphan = { record, serviceId, status: {}, addresses: [] };
   orphans.byTaskId.set(record.taskId, orphan);
   if (!orphans.byService.has(serviceId)) {
-    orphans.byService.set(serviceId, { members: new Set() });
+    orphans.byService.set(serviceId, new Set());
     orphans.revision += 1;
   }
-  orphans.byService.get(serviceId)!.members.add(orphan);
+  orphans.byService.get(serviceId)!.add(orphan);
   noteSurvivor(state, serviceId);
   if (record.launch === undefined) {
     orphans.undescribed.add(orphan);
@@ -58,7 +55,7 @@ export function describeOrphan(state: State, taskId: string, task: Pick<TaskView
   if (orphan === undefined) return;
   state.orphans.undescribed.delete(orphan);
   if (task === undefined) state.deadlines.set(`orphanLookup:${taskId}`, state.now + LOOKUP_RETRY_MS);
-  else save(state, orphan, { launch: orphanLaunchOf(task) });
+  else saveOrphan(state, orphan, { launch: orphanLaunchOf(task) });
   noteChange(state, orphan);
 }
 
@@ -80,7 +77,7 @@ export function forgetOrphan(state: State, taskId: string): void {
   orphans.byTaskId.delete(taskId);
   orphans.unconfirmed.delete(orphan);
   orphans.undescribed.delete(orphan);
-  const { members } = orphans.byService.get(orphan.serviceId)!;
+  const members = orphans.byService.get(orphan.serviceId)!;
   members.delete(orphan);
   if (members.size === 0) orphans.byService.delete(orphan.serviceId);
   deadlines.clear(`orphanLookup:${taskId}`);
@@ -104,7 +101,7 @@ export function isServing(orphan: Orphan): boolean {
 }
 
 export function orphansOf(state: State, serviceId: string): Orphan[] {
-  return [...(state.orphans.byService.get(serviceId)?.members ?? [])];
+  return [...(state.orphans.byService.get(serviceId) ?? [])];
 }
 
 /** An id may have passed to another owner, so only the orphans that are known to be this owner's get its traffic. */
@@ -118,41 +115,9 @@ export function isAbandoned(state: State, { serviceId, record: { launch } }: Orp
   return owner === undefined || (launch !== undefined && launch.owner !== owner.principal);
 }
 
-/** Stops the service's orphans when each of its indexes is ready, and earlier only as far as the replacements need their place. */
-export function replaceOrphans(state: State, service: Service): void {
-  const { id, indexes } = service.record;
-  const group = state.orphans.byService.get(id);
-  // Until then, instances of the backup that have ended can appear to be ready.
-  if (group === undefined || state.routing.servingSince === undefined) return;
-  const isReplaceable = (orphan: Orphan): boolean => orphan.record.isStopping !== true && !state.orphans.undescribed.has(orphan);
-  const orphans = [...group.members].filter((orphan) => isReplaceable(orphan) && !isAbandoned(state, orphan));
-  if (orphans.length === 0) return;
-  const ready = new Set(service.instances.values().flatMap(({ isReady, record }) => (isReady ? [record.index] : [])));
-  const isReplaced = isRemoving(service) || (indexes.every((index) => ready.has(index)) && (ready.size > 0 || !runsOnEveryHost(service)));
-  for (const orphan of isReplaced ? orphans : orphansInTheWay(state, service, group, orphans)) stopOrphan(state, orphan);
-}
-
-/** Serving orphans stop one at a time, and the next one only when another instance is ready. */
-function orphansInTheWay(state: State, service: Service, group: OrphanGroup, orphans: readonly Orphan[]): readonly Orphan[] {
-  const dueAt = (group.replacingSince ??= state.now) + REPLACEMENT_MS;
-  const isOverdue = state.now >= dueAt;
-  if (!isOverdue) state.deadlines.setEarlier(`service:${service.record.id}`, dueAt);
-  const hasVolumes = isStateful(currentVersion(service).app);
-  if (!isOverdue && !hasVolumes && !runsOnEveryHost(service)) return [];
-  // The members of a quorum may become ready only together.
-  if (isOverdue && hasVolumes) return orphans;
-  const instances = [...service.instances.values()];
-  const launched = new Set(instances.flatMap(({ record }) => (record.launch === undefined ? [] : [record.index])));
-  const needless = orphans.filter((orphan) => !mayServe(orphan) || (hasVolumes && launched.has(orphan.record.launch?.index ?? -1)));
-  const waiting = new Set(instances.flatMap(({ phase, record }) => (phase === "waiting" ? [record.index] : [])));
-  if (needless.length > 0 || waiting.size === 0 || service.readyCount <= (group.readyAtLastStop ?? -1)) return needless;
-  group.readyAtLastStop = service.readyCount;
-  return [orphans.find(({ record }) => waiting.has(record.launch?.index ?? -1)) ?? orphans[0]!];
-}
-
 /** Takes the orphan out of discovery, and kills it when clients have had time to notice. */
 export function stopOrphan(state: State, orphan: Orphan): void {
-  save(state, orphan, { isStopping: true });
+  saveOrphan(state, orphan, { isStopping: true });
   noteChange(state, orphan);
   scheduleKill(state, orphan);
 }
@@ -169,7 +134,7 @@ export function killWhenDrained(state: State, taskId: string): void {
 }
 
 /** The record lets the next term wait for the orphan's status. Without it, that term finds the orphan again a moment later. */
-function save(state: State, orphan: Orphan, changes: Partial<OrphanRecord>): void {
+export function saveOrphan(state: State, orphan: Orphan, changes: Partial<OrphanRecord>): void {
   orphan.record = { ...orphan.record, ...changes };
   if (!state.isStoreFull) state.put("", keys.orphan(orphan.record.taskId), orphan.record);
 }

@@ -35,6 +35,10 @@ export function parseOneOffTaskId(taskId: string): string | undefined {
 }
 
 /** Whether the store may have lost writes since this id was created. */
-export function predatesRestore({ settings }: State, uuid: string): boolean {
-  return !uuid.startsWith(settings.idPrefix.slice(0, LINEAGE_LENGTH));
+export function predatesRestore(state: State, uuid: string): boolean {
+  return !uuid.startsWith(currentLineage(state));
+}
+
+export function currentLineage({ settings }: State): string {
+  return settings.idPrefix.slice(0, LINEAGE_LENGTH);
 }

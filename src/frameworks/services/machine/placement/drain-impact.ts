@@ -1,6 +1,7 @@
 /** Predicts what the loss of some agents means for a service. */
 import type { DrainImpact } from "../../drain-views.ts";
 import type { Instance } from "../instances/instance-state.ts";
+import { mayServe } from "../instances/orphans.ts";
 import { currentVersion, isRemoving, runsOnEveryHost, type State } from "../state.ts";
 import { countReady, DrainCapacity } from "./drain-capacity.ts";
 
@@ -10,6 +11,7 @@ const CAUSES: Readonly<Record<DrainImpact["cause"], string>> = {
   replicas: "its other replicas are not ready, or are being drained",
   rollout: "its instances cannot move until its new version works; correct that version, or roll it back",
   replacements: "it needs room and time to start replacements elsewhere",
+  restore: "a restore of etcd has lost the records of its instances, so they do not move; apply its definition, and wait until they are replaced",
 };
 
 export function servicesOn(state: State, agentId: string): string[] {
@@ -35,6 +37,16 @@ export function drainImpact(state: State, id: string, agentIds: ReadonlySet<stri
   const isUnproven = proven !== undefined && proven !== currentVersion(service).runVersion;
   if (isUnproven && service.record.deployment?.phase === "rolling") return withMessage({ ...counts, cause: "rollout" });
   return withMessage({ ...counts, cause: "replacements" });
+}
+
+/** Lists the services that lose serving orphans, which never move. Their definition may be lost, so all of them count as needed. */
+export function orphanImpacts(state: State, agentIds: ReadonlySet<string>): DrainImpact[] {
+  return [...state.orphans.byService].flatMap(([id, orphans]) => {
+    const serving = [...orphans].filter(mayServe);
+    const agents = serving.map(({ record }) => record.launch?.agentId ?? state.tracker.get(record.taskId)?.status?.agentId?.value ?? "");
+    const remaining = agents.filter((agentId) => !agentIds.has(agentId)).length;
+    return remaining === serving.length ? [] : [withMessage({ id, cause: "restore", instances: serving.length, minimum: serving.length, remaining })];
+  });
 }
 
 function withMessage(impact: Omit<DrainImpact, "message">): DrainImpact {

@@ -20,10 +20,14 @@ export function placementOf(state: State, service: Service, task: Omit<Task, "pr
 /** For the instances that could run on any agent. The tracker plans all tasks together that share these terms. */
 export function sharedPlacementOf(state: State, service: Service, runVersion: string): PlacementTerms {
   const { app } = service.versions.get(runVersion)!;
-  const siblings: Siblings = { spreads: () => spreadsOf(service, runVersion, app), wanted: () => service.record.indexes.length };
-  const terms = service.placements.get(runVersion) ?? placementOf(state, service, { app, siblings });
+  const terms = service.placements.get(runVersion) ?? placementOf(state, service, { app, siblings: siblingsOf(service, runVersion) });
   service.placements.set(runVersion, terms);
   return terms;
+}
+
+export function siblingsOf(service: Service, runVersion: string): Siblings {
+  const { app } = service.versions.get(runVersion)!;
+  return { spreads: () => spreadsOf(service, runVersion, app), wanted: () => service.record.indexes.length };
 }
 
 export function millisecondsOf(time: { readonly nanoseconds?: bigint | undefined } | undefined): number | undefined {

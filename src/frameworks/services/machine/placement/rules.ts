@@ -1,6 +1,7 @@
 /** Lists the rules that decide whether an agent may get a task of a service. */
+import type { AgentReport } from "../../../../sdk/index.ts";
 import type { Siblings } from "../../../common/placement/constraint-rule.ts";
-import type { PlacementRule } from "../../../common/placement/rule.ts";
+import { firstObstacle, type PlacementRule } from "../../../common/placement/rule.ts";
 import { agentRules, maintenanceRule } from "../../../common/placement/rules.ts";
 import { type App, isStateful, persistentVolumes } from "../../definitions/app.ts";
 import type { Location } from "../records.ts";
@@ -28,6 +29,12 @@ export function rulesOf(state: State, { app, principal, siblings, isPinned }: Ta
     ...(isStateful(app) ? [diskRule(app)] : []),
     storeRule(state, principal),
   ];
+}
+
+/** Applies the rules that need no offer. */
+export function acceptsAgent(state: State, { app, principal, siblings }: Task, agent: AgentReport): boolean {
+  if (state.placement.vacatedAgents.has(agent.agentId)) return false;
+  return firstObstacle([...agentRules(state.placement, app, siblings), storeRule(state, principal)], agent) === undefined;
 }
 
 /** For an instance whose volume exists. Only maintenance can keep it off the volume's agent, and only if the service can do without it. */
@@ -60,7 +67,7 @@ function diskRule(app: App): PlacementRule {
 }
 
 /** No agent is acceptable while the launch could not be stored. */
-function storeRule(state: State, principal: string): PlacementRule {
+function storeRule(state: State, principal: string): PlacementRule<unknown> {
   const refusal = (): string | undefined => (state.isStoreFull ? STORE_FULL : state.usage.launchRefusal(principal, state.settings));
   return {
     obstacle() {

@@ -10,7 +10,7 @@ import { launchInstance } from "../instances/launches.ts";
 import { isInRollout, isOutOfContact, lifecycleOf } from "../instances/lifecycle.ts";
 import { awaitsPort } from "../instances/listing.ts";
 import { dropOneOffs } from "../instances/one-offs.ts";
-import { replaceOrphans } from "../instances/orphans.ts";
+import { replaceOrphans } from "../instances/orphan-replacement.ts";
 import { queueReplacements, silentInstances } from "../instances/replacements.ts";
 import { resolveSurplus } from "../instances/surplus.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";

@@ -1,8 +1,9 @@
 /** The steps after a restore of etcd: the wait for the agents, the report of what is left over, and the admin's decision. */
 import type { RestoreView } from "../../views.ts";
-import { isAbandoned, stopOrphan } from "../instances/orphans.ts";
+import { undecidedOrphans } from "../instances/orphan-replacement.ts";
+import { stopOrphan } from "../instances/orphans.ts";
 import type { Orphan } from "../instances/orphan-state.ts";
-import { LINEAGE_LENGTH } from "../../../routing/feed.ts";
+import { currentLineage } from "../instances/task-ids.ts";
 import { keys, type RestoreRecord } from "../records.ts";
 import type { State } from "../state.ts";
 import { liveIngresses } from "./ingresses.ts";
@@ -15,7 +16,7 @@ const MAX_SHOWN_SERVICES = 100;
 
 /** Returns false if the record is of an earlier lineage. */
 export function loadRestore(state: State, record: RestoreRecord): boolean {
-  if (record.lineage !== state.settings.idPrefix.slice(0, LINEAGE_LENGTH)) return false;
+  if (record.lineage !== currentLineage(state)) return false;
   remember(state, record);
   return true;
 }
@@ -36,7 +37,7 @@ export function settleRestore(state: State): number | undefined {
 
 export function restoreView(state: State): RestoreView {
   const counts = new Map<string, number>();
-  for (const { serviceId } of abandonedOrphans(state)) counts.set(serviceId, (counts.get(serviceId) ?? 0) + 1);
+  for (const { serviceId } of leftovers(state)) counts.set(serviceId, (counts.get(serviceId) ?? 0) + 1);
   return {
     ingresses: liveIngresses(state).flatMap(({ host, kept }) => (kept === undefined ? [] : [{ host, ...kept }])),
     serviceCount: counts.size,
@@ -50,22 +51,26 @@ export function describeLeftovers({ ingresses, services, serviceCount }: Restore
   const [ingress] = ingresses;
   if (ingress !== undefined) parts.push(`routes or certificates that the ingress on ${ingress.host} still serves, such as ${ingress.examples[0]}`);
   if (services[0] !== undefined)
-    parts.push(`${serviceCount === 1 ? "a service" : `${serviceCount} services`} with running instances, such as ${services[0].id}`);
+    parts.push(
+      `${serviceCount === 1 ? "a service or its changes" : `${serviceCount} services or their changes`}, with running instances, such as ${services[0].id}`,
+    );
   return parts.length === 0 ? undefined : `etcd has lost ${parts.join(", and ")}`;
 }
 
-/** The ingresses drop what they have kept, and the instances without a service are stopped. */
+/** The ingresses drop what they have kept, the instances without a known service are stopped, and the services replace their orphans. */
 export function acceptRestore(state: State): void {
   save(state, true);
-  for (const orphan of abandonedOrphans(state)) stopOrphan(state, orphan);
+  // The acceptance has left only those that no service replaces.
+  for (const orphan of leftovers(state)) stopOrphan(state, orphan);
+  for (const id of state.orphans.byService.keys()) if (state.services.has(id)) state.dirty.add(state.services.get(id)!);
 }
 
-function abandonedOrphans(state: State): Orphan[] {
-  return [...state.orphans.byTaskId.values()].filter((orphan) => orphan.record.isStopping !== true && isAbandoned(state, orphan));
+function leftovers(state: State): Orphan[] {
+  return [...state.orphans.byService.keys()].flatMap((id) => undecidedOrphans(state, id));
 }
 
 function save(state: State, isAccepted: boolean): void {
-  const record = { lineage: state.settings.idPrefix.slice(0, LINEAGE_LENGTH), isAccepted };
+  const record = { lineage: currentLineage(state), isAccepted };
   remember(state, record);
   state.put("", keys.restore, record);
 }

@@ -29,7 +29,7 @@ import { describeHostWait, hostNotices } from "../every-host/notices.ts";
 import { appearsUnreachable, isListed } from "../instances/listing.ts";
 import { unstableIndexes } from "../instances/stability.ts";
 import { type Finding, tryChange, tryReplacements, tryStep, tryWaiting } from "../placement/demands.ts";
-import { drainImpact, servicesOn } from "../placement/drain-impact.ts";
+import { drainImpact, orphanImpacts, servicesOn } from "../placement/drain-impact.ts";
 import { availabilityRule } from "../placement/rules.ts";
 import { keys, type RemovalRecord } from "../records.ts";
 import { blockerOf, dependenciesOf, deploymentView } from "../rollout/deployments.ts";
@@ -210,6 +210,10 @@ export class Queries {
   /** Has an id for each instance on the agent. */
   servicesOn(agentId: string): string[] {
     return servicesOn(this.#state, agentId);
+  }
+
+  orphanImpacts(agentIds: ReadonlySet<string>): DrainImpact[] {
+    return orphanImpacts(this.#state, agentIds);
   }
 
   drainImpact(id: string, agentIds: ReadonlySet<string>): DrainImpact | undefined {

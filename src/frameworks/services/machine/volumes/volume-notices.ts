@@ -4,6 +4,7 @@ import { currentVersion, type Service, type State } from "../state.ts";
 import { indexesAwaitingOwner, isImporting } from "./losses.ts";
 import { expiryOf } from "./removals.ts";
 import { unmetConstraints } from "./volume-constraints.ts";
+import { persistenceId } from "./volume-resources.ts";
 
 const MAX_KEPT_NOTICES = 10;
 
@@ -22,10 +23,14 @@ function ownerNotices(service: Service): Notice[] {
     notices.push({ code: "volume_importing", message, indexes: importing });
   }
   if (lost !== undefined) {
-    const { host, index } = service.lostVolumes.get(lost[0]!)!;
-    const message =
-      `the data of instance ${index} was lost with ${host}, so it gets no traffic. Restore a backup into it, or copy the old disk with ` +
-      `mesarch service import. To serve clients with the data that it has then, run mesarch service accept ${id} ${index}`;
+    const volume = service.lostVolumes.get(lost[0]!)!;
+    const { host, index } = volume;
+    const cause =
+      volume.isUnrecorded === true
+        ? `instance ${index} gets no traffic, because the restored backup lacks its volume ${persistenceId(volume, 0)} on ${host}. ` +
+          "Stop the earlier instance with mesarch task kill, and copy that volume with"
+        : `the data of instance ${index} was lost with ${host}, so it gets no traffic. Restore a backup into it, or copy the old disk with`;
+    const message = `${cause} mesarch service import. To serve clients with the data that it has then, run mesarch service accept ${id} ${index}`;
     notices.push({ code: "volume_lost", message, indexes: lost });
   }
   return notices;

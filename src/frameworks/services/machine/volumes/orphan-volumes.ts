@@ -1,0 +1,47 @@
+/** A restore of etcd can lose the record of a volume that an orphan still uses. Its index then gets an empty one, and is held as after a loss. */
+import { isStateful, roleOf } from "../../definitions/app.ts";
+import type { ServiceChange } from "../../views.ts";
+import { reviewInstance } from "../instances/instances.ts";
+import type { DescribedOrphan } from "../instances/orphan-state.ts";
+import { ownedOrphans, saveOrphan } from "../instances/orphans.ts";
+import { predatesRestore } from "../instances/task-ids.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
+import { recordLoss } from "./losses.ts";
+
+const MAX_WARNINGS = 50;
+
+/** Call it before the service launches instances. */
+export function holdReplacements(state: State, service: Service, orphans: readonly DescribedOrphan[]): void {
+  const { app, runVersion } = currentVersion(service);
+  if (!isStateful(app)) return;
+  const unrecorded = orphans.filter((orphan) => isNewLoss(state, service, orphan));
+  for (const orphan of unrecorded) {
+    const { volumeToken, agentId, host, index, owner } = orphan.record.launch;
+    const location = { agentId, host: state.roster.get(agentId)?.hostname ?? host, fields: {} };
+    const volume = { token: volumeToken!, serviceId: app.id, index, role: roleOf(app), owner, amounts: {}, disks: [], runVersion, isConfirmed: true };
+    recordLoss(state, service, { ...location, ...volume, isUnrecorded: true });
+    saveOrphan(state, orphan, { isLossRecorded: true });
+  }
+  if (unrecorded.length > 0) for (const instance of service.instances.values()) if (instance.phase !== "waiting") reviewInstance(state, instance);
+}
+
+export function orphanVolumeWarnings(state: State, changes: readonly ServiceChange[], creator: string | undefined): string[] {
+  const affected = changes.filter(({ id, after, owner }) => {
+    if (after === undefined || !isStateful(after)) return false;
+    const service = state.services.get(id);
+    return ownedOrphans(state, id, owner?.principal ?? creator ?? "").some((orphan) => {
+      const { index } = orphan.record.launch;
+      return index < after.instances && (isNewLoss(state, service, orphan) || service?.lostVolumes.get(index)?.isUnrecorded === true);
+    });
+  });
+  return affected
+    .slice(0, MAX_WARNINGS)
+    .map(({ id }) => `${id} gets empty volumes, because the restored backup lacks those of its running instances; see mesarch service status ${id}`);
+}
+
+function isNewLoss(state: State, service: Service | undefined, { record }: DescribedOrphan): boolean {
+  if (record.launch.volumeToken === undefined || record.isLossRecorded === true) return false;
+  const volume = service?.volumes.get(record.launch.index);
+  // A service of the backup can create a volume while the agents are still reporting. No client has used it yet.
+  return volume === undefined || (state.routing.restore === undefined && !predatesRestore(state, volume.token));
+}
