@@ -85,9 +85,9 @@ test.serial("the status names the command that replaces a destroyed volume", asy
 test.serial("wipe --keep starts empty, and switch-back returns to the old volume and keeps the new one", async (t) => {
   t.like(await service("apply", database("e", 32)), { code: 0 });
   await rowsAre("be");
-  t.regex((await service("wipe", "shop/db", "0", "--keep", "--yes")).err, /are kept .*mesarch service switch-back \/shop\/db/);
+  t.regex((await service("wipe", "shop/db", "0", "--keep", "--yes")).err, /are kept until purged; mesarch service switch-back \/shop\/db/);
   await rowsAre("e");
-  await eventually("the old volume is available", async () => (await read("removed"))[0].keptUntil !== undefined);
+  await eventually("the old volume is available", async () => (await read("removed"))[0].awaitsHost === undefined);
   t.regex((await service("switch-back", "shop/db")).err, /are kept until purged/);
   await rowsAre("bee");
   t.like(await service("purge", "shop/db", "--yes"), { code: 0 });

@@ -105,7 +105,8 @@ export class ServiceCommands {
   async wipe(services: Services, id: string, volume: VolumeView, keeps: boolean = false): Promise<void> {
     const isKept = keeps || isOutOfContact(services, id, volume);
     const sentAt = this.#now();
-    this.#release([volume], isKept ? services.queries.volumeRetentionMs : 0);
+    const retentionMs = keeps ? Number.MAX_SAFE_INTEGER : services.queries.volumeRetentionMs;
+    this.#release([volume], isKept ? retentionMs : 0);
     await services.wipe(id, volume.persistenceId, { keeps });
     if (isKept) this.#framework.observe("volumeKept", { volume: tokenOf(volume), sentAt });
   }

@@ -52,7 +52,7 @@ export function defineVolumeCommands(command: Command, io: Io): void {
     .command("wipe <id> <index>")
     .description("start one instance with empty volumes, and destroy its old ones if their host is up");
   clientCommand(wipe)
-    .option("--keep", "keep the old volumes in any case, for mesarch service switch-back")
+    .option("--keep", "keep the old volumes until purged, for mesarch service switch-back")
     .option("-y, --yes", YES_HELP)
     .action((id: string, index: string, { keep, yes }: { keep?: boolean; yes?: boolean }) =>
       withClient(wipe, io, async (client) => {
@@ -86,8 +86,8 @@ export function keptNote(removal: RemovalView): string {
   return printable(`the volumes on ${volumes[0]?.host} are kept ${keptText(removal)}; mesarch service switch-back ${id} ${version} returns to them`);
 }
 
-function keptText({ keptUntil, awaitsHost }: RemovalView): string {
-  if (awaitsHost === true) return "for their host's return";
+function keptText({ keptUntil, awaitsHost, untilPurged }: RemovalView): string {
+  if (awaitsHost === true && untilPurged !== true) return "for their host's return";
   return keptUntil === undefined ? "until purged" : `for ${age(Math.max(0, keptUntil - Date.now()))}`;
 }
 

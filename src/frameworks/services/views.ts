@@ -285,8 +285,9 @@ export interface RemovalView {
   readonly keptUntil: number | undefined;
   /** Set if the service continued, and only this index left its volumes. */
   readonly index?: number | undefined;
-  /** The retention begins when the host returns. */
+  /** The host has not offered the volumes again. The retention begins when it does, unless `untilPurged` is set. */
   readonly awaitsHost?: true | undefined;
+  readonly untilPurged?: true | undefined;
   readonly volumes: readonly VolumeView[];
 }
 

@@ -65,6 +65,39 @@ test("I65: a volume that was wiped while its host was unreachable is kept for a 
   t.deepEqual([existing(cluster), removals(cluster)], [[newer], []]);
 });
 
+test("I65: a host that is away again when the retention ends gets a new retention at its return", (t) => {
+  for (const [takesOver, overdueMs] of [[false, 0], [true, 0], [false, DAY], [true, DAY]] as const) {
+    const { cluster, old, newer } = wipedWhileUnreachable();
+    setReachable(cluster, true);
+    setReachable(cluster, false);
+    if (takesOver) cluster.takeOver();
+    cluster.run(MINUTE);
+    cluster.skip(cluster.machine.queries.removals()[0]!.keptUntil! - cluster.now + overdueMs);
+    cluster.run(1_000);
+    setReachable(cluster, true);
+    cluster.skip(DAY - 5 * MINUTE);
+    cluster.run(MINUTE);
+    t.deepEqual(existing(cluster), [old, newer].sort());
+    cluster.run(6 * MINUTE);
+    t.deepEqual([existing(cluster), removals(cluster)], [[newer], []]);
+  }
+});
+
+test("I65: a volume that the owner asked to keep stays until it is purged, whatever the retention", (t) => {
+  const cluster = new SimulatedCluster(2, { volumeRetentionMs: 0 });
+  cluster.apply(VOLUME);
+  cluster.run(MINUTE);
+  const [old] = mounted(cluster);
+  t.like(act(cluster, wipe, old, { keeps: true }), { untilPurged: true });
+  cluster.takeOver();
+  cluster.skip(3 * DAY);
+  cluster.run(MINUTE);
+  t.deepEqual(existing(cluster), [old, ...mounted(cluster)].sort());
+  t.regex(cluster.service().notices![0]!.message, /until it is purged/);
+  act(cluster, switchVolumes, removals(cluster)[0]);
+  t.deepEqual(mounted(cluster), [old]);
+});
+
 test("the status of an unreachable database names waiting first, and then a command that keeps the volume", (t) => {
   const cluster = running();
   setReachable(cluster, false);
@@ -182,13 +215,13 @@ test("in a sequential start, no new index joins a held one", (t) => {
   t.is(cluster.service().counts.ready, 2);
 });
 
-test("an import keeps the instance stopped through a takeover, until it is accepted", (t) => {
+test("an import keeps the instance stopped through a takeover, until its index is accepted", (t) => {
   const cluster = lost();
   const volumes = mounted(cluster);
   act(cluster, beginImport, volumes[0]);
   cluster.takeOver();
   cluster.run(MINUTE);
-  t.deepEqual(cluster.instances(), []);
+  t.deepEqual([act(cluster, accept, undefined), cluster.instances()], [[], []]);
   t.regex(cluster.service().health.reason, /stopped for an import/);
   act(cluster, accept, 0);
   t.deepEqual([mounted(cluster), volumeStates(cluster), cluster.service().health.state], [volumes, ["kept"], "healthy"]);

@@ -28,8 +28,7 @@ import type { Settings } from "./settings.ts";
 import { type DeadlineKey, State } from "./state.ts";
 import { reviewHealth, scheduleReview } from "./views/health-review.ts";
 import { Queries } from "./views/queries.ts";
-import { purgeRemoval } from "./volumes/removals.ts";
-import { beginRetentions } from "./volumes/set-aside.ts";
+import { beginRetentions, expireRemoval } from "./volumes/set-aside.ts";
 import { isProbeAnswer, probeAgent, probeWhileWaiting, receiveProbeAnswer } from "./volumes/volume-agents.ts";
 import { prepareVolumes } from "./volumes/volume-waits.ts";
 import { endRelease, releaseOffered } from "./volumes/volumes.ts";
@@ -58,7 +57,7 @@ const deadlineHandlers: Readonly<Record<DeadlineKey extends `${infer Kind}:${str
   orphan: killWhenDrained,
   orphanLookup: (state, taskId) => void state.orphans.lookups.push(taskId),
   release: endRelease,
-  removal: (state, key) => purgeRemoval(state, state.volumes.removals.get(key)!),
+  removal: expireRemoval,
   probe: probeWhileWaiting,
   replacements: replaceBatch,
   selection: selectHosts,

@@ -153,8 +153,10 @@ export interface RemovalRecord {
 /** See volumes/set-aside.ts. */
 export interface SetAside {
   readonly index: number;
-  /** The retention has not begun, because the host has not offered the volumes since. */
+  /** The host has not offered the volumes since the wipe, or since it was out of contact at the end of their retention. */
   readonly awaitsHost?: true | undefined;
+  /** The owner asked to keep them, so no retention begins when the host returns. */
+  readonly untilPurged?: true | undefined;
   /** The key of the removal whose volumes the index gets instead. */
   readonly successor?: string | undefined;
 }

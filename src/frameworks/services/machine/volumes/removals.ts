@@ -94,5 +94,5 @@ export function purgeRemoval(state: State, removal: Removal): void {
 export function removalView(state: State, removal: Removal): RemovalView {
   const { app, owner, version, setAside } = removal.record;
   const view = { id: app.id, owner, version, keptUntil: expiryOf(state, removal.record), volumes: volumesOf(removal) };
-  return setAside === undefined ? view : { ...view, index: setAside.index, awaitsHost: setAside.awaitsHost };
+  return setAside === undefined ? view : { ...view, index: setAside.index, awaitsHost: setAside.awaitsHost, untilPurged: setAside.untilPurged };
 }

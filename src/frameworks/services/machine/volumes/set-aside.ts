@@ -10,22 +10,25 @@ import type { RemovalRecord, SetAside, VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { recordEvent } from "../views/history.ts";
 import { forgetLoss } from "./losses.ts";
-import { keepVolume, purgeRemoval, saveRemoval } from "./removals.ts";
+import { expiryOf, keepVolume, purgeRemoval, saveRemoval } from "./removals.ts";
 import { probeAgent } from "./volume-agents.ts";
 import { offeredVolumes } from "./volume-resources.ts";
 import type { Removal } from "./volume-state.ts";
-import { detachVolume, retireVolume, saveVolume } from "./volumes.ts";
+import { beginRelease, detachVolume, endRelease, retireVolume, saveVolume } from "./volumes.ts";
+
+/** How long after the end of a retention the masters may confirm that the host is in contact. */
+const CONFIRMATION_MS = 60_000;
 
 /**
- * Takes the volumes away from an index, whose next instance gets empty ones. They are kept if the owner asks for that, or if their host
- * is out of contact: the owner then needs a running instance, and may still want the data.
+ * Takes the volumes away from an index, whose next instance gets empty ones. They are kept until a purge if the owner asks for that.
+ * They are kept for the retention if their host is out of contact: the owner then needs a running instance, and may still want the data.
  */
 export function giveUpVolume(state: State, service: Service, index: number, keeps: boolean): Removal | undefined {
   const volume = service.volumes.get(index);
   if (volume === undefined) return undefined;
   const isKept = keeps || isOutOfContact(state, service, volume);
   stopIndex(state, service, index);
-  const removal = isKept ? setAside(state, service, { index, awaitsHost: true }) : undefined;
+  const removal = isKept ? setAside(state, service, { index, awaitsHost: true, untilPurged: keeps || undefined }) : undefined;
   retireVolume(state, service, index);
   // An unreachable instance is given up once its index has no volume on its agent.
   stopIndex(state, service, index);
@@ -60,7 +63,8 @@ export function beginRetentions(state: State, offer: Offer): void {
     const { index, host, agentId } = volume;
     // The masters offer a silent host until they declare it unreachable.
     if (state.instances.silentHosts.get(agentId) !== undefined) return;
-    saveRemoval(state, { ...record, setAside: { index }, keptUntil: state.now + state.settings.volumeRetentionMs });
+    const keptUntil = record.setAside.untilPurged === true ? undefined : state.now + state.settings.volumeRetentionMs;
+    saveRemoval(state, { ...record, setAside: { ...record.setAside, awaitsHost: undefined }, keptUntil });
     const service = state.services.get(record.app.id);
     if (service?.record.owner.principal !== record.owner.principal) continue;
     recordEvent(state, service, {
@@ -68,6 +72,38 @@ export function beginRetentions(state: State, offer: Offer): void {
       message: `the earlier volume on ${host} is available; see mesarch service removed`,
       indexes: [index],
     });
+  }
+}
+
+/** The host may have left again, and a takeover forgets that. So the masters are asked before volumes that were set aside are destroyed. */
+export function expireRemoval(state: State, key: string): void {
+  const removal = state.volumes.removals.get(key)!;
+  if (removal.record.setAside === undefined) return purgeRemoval(state, removal);
+  const answerBy = removal.record.keptUntil! + CONFIRMATION_MS;
+  if (state.now >= answerBy) return awaitHostAgain(state, removal);
+  for (const { agentId } of removal.volumes.values()) probeAgent(state, agentId);
+  state.deadlines.set(`removal:${key}`, answerBy);
+}
+
+/** Call it with the masters' answer about an agent. */
+export function endRetentions(state: State, agentId: string, isRegistered: boolean): void {
+  const isInContact = isRegistered && state.instances.silentHosts.get(agentId) === undefined;
+  for (const { serviceId } of [...state.volumes.byAgent.get(agentId)]) {
+    const removal = state.volumes.removals.get(serviceId);
+    const expiry = removal?.record.setAside && expiryOf(state, removal.record);
+    if (expiry === undefined || expiry > state.now) continue;
+    if (isInContact && state.now < expiry + CONFIRMATION_MS) purgeRemoval(state, removal!);
+    else awaitHostAgain(state, removal!);
+  }
+}
+
+function awaitHostAgain(state: State, { key, record, volumes }: Removal): void {
+  state.deadlines.clear(`removal:${key}`);
+  saveRemoval(state, { ...record, setAside: { ...record.setAside!, awaitsHost: true }, keptUntil: undefined });
+  // A release keeps the offers of the host coming.
+  for (const volume of volumes.values()) {
+    endRelease(state, volume.token);
+    beginRelease(state, volume);
   }
 }
 

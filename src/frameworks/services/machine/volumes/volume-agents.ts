@@ -13,6 +13,7 @@ import { recordEvent } from "../views/history.ts";
 import { hasData } from "./lifecycle.ts";
 import { recordLoss } from "./losses.ts";
 import { purgeRemoval } from "./removals.ts";
+import { endRetentions } from "./set-aside.ts";
 import { persistenceId } from "./volume-resources.ts";
 import { detachVolume, endRelease } from "./volumes.ts";
 
@@ -56,6 +57,7 @@ export function receiveProbeAnswer(state: State, status: TaskStatus): void {
   if (status.state === TaskState.TASK_GONE_BY_OPERATOR) return forgetVolumesOn(state, agentId);
   const agent = status.state === TaskState.TASK_UNREACHABLE ? "unreachable" : status.state === TaskState.TASK_UNKNOWN ? "unknown" : undefined;
   for (const { volumeWait } of waitingOn(state, agentId)) volumeWait!.agent = agent;
+  endRetentions(state, agentId, agent === undefined);
 }
 
 /** An agent that is gone never returns, so there is nothing to destroy. Its indexes get new volumes elsewhere; see losses.ts. */

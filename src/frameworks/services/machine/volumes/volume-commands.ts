@@ -83,10 +83,14 @@ export function beginImport(state: State, id: string, volumeId: string): void {
   saveVolume(state, service, { ...volume, isImporting: true, isUnused: undefined });
 }
 
-/** Lets indexes serve clients with the data that they have now. Returns those that were waiting for this. Default: all. */
+/**
+ * Lets indexes serve clients with the data that they have now. Returns those that were waiting for this.
+ *
+ * @param index default: all but those with an import, whose files may be incomplete.
+ */
 export function accept(state: State, id: string, index: number | undefined, { author }: ChangeOptions): number[] {
   const service = liveService(state, id);
-  const candidates = index === undefined ? new Set([...service.lostVolumes.keys(), ...service.volumes.keys()]) : [index];
+  const candidates = index === undefined ? service.lostVolumes.keys().filter((each) => !isImporting(service, each)) : [index];
   const accepted = [...candidates].filter((each) => service.lostVolumes.has(each) || isImporting(service, each)).sort((a, b) => a - b);
   for (const each of accepted) {
     forgetLoss(state, service, each);

@@ -40,10 +40,10 @@ function keptNotices(state: State, { record: { id, owner } }: Service): Notice[]
   const removals = state.volumes.removalsById.get(id).values();
   const own = removals.filter(({ record }) => record.setAside !== undefined && record.owner.principal === owner.principal);
   return Array.from(own.take(MAX_KEPT_NOTICES), ({ record, volumes }): Notice => {
-    const { index, awaitsHost } = record.setAside!;
+    const { index, awaitsHost, untilPurged } = record.setAside!;
     const expiry = expiryOf(state, record);
     const until =
-      awaitsHost === true ? "for the return of that host" : `until ${expiry === undefined ? "it is purged" : new Date(expiry).toISOString()}`;
+      awaitsHost === true && untilPurged !== true ? "for the return of that host" : `until ${expiry === undefined ? "it is purged" : new Date(expiry).toISOString()}`;
     const message =
       `another volume of instance ${index} is kept on ${volumes.get(index)?.host} ${until}. ` +
       `To use it, run mesarch service switch-back ${id} ${record.version}`;
