@@ -25,9 +25,9 @@ export function defineRecoveryCommands(command: Command, io: Io): void {
   clientCommand(accept).action((id: string, index: string | undefined) =>
     withClient(accept, io, async (client) => {
       const accepted = await acceptData(client, id, index === undefined ? undefined : parseIndex(index));
-      const none = index === undefined ? `no instance of ${id} is held; to end an import, name its index` : `no instance of ${id} was waiting for that`;
-      const message =
-        accepted.length === 0 ? none : `accepted the data of ${id}, instance ${accepted.join(", ")}`;
+      const none =
+        index === undefined ? `no instance of ${id} is held; to end an import, name its index` : `no instance of ${id} was waiting for that`;
+      const message = accepted.length === 0 ? none : `accepted the data of ${id}, instance ${accepted.join(", ")}`;
       await client.done("accept", id, message);
     }),
   );

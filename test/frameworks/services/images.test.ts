@@ -1,11 +1,19 @@
 import test from "ava";
 import { imageFactsOf } from "../../../src/agent/runs/image-facts.ts";
 import { IMAGE_LABEL, labelOf, OPEN_PORTS_LABEL, REQUIRES_VOLUMES_LABEL } from "../../../src/core/model/labels.ts";
-import { restart, rollback } from "../../../src/frameworks/services/machine/commands.ts";
+import { remove, restart, rollback } from "../../../src/frameworks/services/machine/commands.ts";
 import { TaskState, TaskStatus_Reason } from "../../../src/sdk/index.ts";
 import { SimulatedCluster, type SimulatedTask } from "./driver.ts";
 
 const COMPOSE = { imageHealthCheck: true, imageVolumes: true };
+
+/** A Compose service with the named volumes `NAME:PATH`. */
+function withNamed(...mounts: string[]) {
+  const pairs = mounts.map((mount) => mount.split(":"));
+  const disks = Array.from(new Set(pairs.map(([name]) => name)), (name) => ({ containerPath: name, persistent: { size: 100 } }));
+  const volumes = [...disks, ...pairs.map(([name, path]) => ({ containerPath: path, hostPath: `${name}/data` }))];
+  return { ...COMPOSE, container: { docker: { image: "db" }, volumes } };
+}
 
 /** Its agents report the facts of `image`, unless that is undefined, as agents of 0.3.0 do. */
 class ImageCluster extends SimulatedCluster {
@@ -164,12 +172,70 @@ test("volumes that are named later are stored with the image's, and one at the s
   t.like(cluster.deploy(named).changes, [{ action: "none" }]);
 });
 
-test("a change that would leave the kept data behind is refused", (t) => {
-  const cluster = new ImageCluster({ volumes: ["/data"] });
+test("a volume that was named later cannot be renamed, dropped, or moved from or to an image's path", (t) => {
+  const cluster = new ImageCluster({ volumes: ["/data", "/cache"] });
   cluster.deploy(COMPOSE);
-  const volumes = [{ containerPath: "in-sandbox", persistent: { size: 100 } }];
-  for (const fields of [{ imageVolumes: false }, { ...COMPOSE, role: "other" }, { ...COMPOSE, container: { docker: { image: "db" }, volumes } }])
-    t.throws(() => cluster.deploy(fields), { code: "invalid", message: /keeps its image's volume \/data/ });
+  cluster.deploy(withNamed("db:/data", "logs:/logs"));
+  const [data, logs] = [cluster.storageOf("/data"), cluster.storageOf("/logs")];
+  cluster.takeOver();
+  cluster.command((state) => restart(state, "/web", {}));
+  cluster.run(15_000);
+  for (const mounts of ["db:/srv/db logs:/logs", "db2:/data logs:/logs", "db:/data logs2:/logs", "db:/data logs:/cache", "db:/data"])
+    t.throws(() => cluster.deploy(withNamed(...mounts.split(" "))), { code: "invalid", message: /would leave that data behind/ }, mounts);
+  cluster.deploy(withNamed("db:/data", "db:/backup", "logs:/var/log"));
+  t.deepEqual([cluster.storageOf("/data"), cluster.storageOf("/backup"), cluster.storageOf("/var/log")], [data, data, logs]);
+});
+
+test("an image's path inside a named volume stays mounted, unless something else is mounted there", (t) => {
+  const cluster = new ImageCluster({ volumes: ["/data"] });
+  const disposable = { ...withNamed("own:/own"), imageVolumes: false };
+  cluster.deploy(disposable);
+  cluster.deploy({ ...withNamed("own:/own"), env: { A: "1" } });
+  const [data, own] = [cluster.storageOf("/data"), cluster.storageOf("/own")];
+  t.truthy(data);
+  t.throws(() => cluster.deploy(disposable), { code: "invalid", message: /would unmount that data/ });
+  cluster.command((state) => rollback(state, "/web", undefined, {}));
+  cluster.run(15_000);
+  t.deepEqual([cluster.liveTasks()[0].env["A"], cluster.storageOf("/data")], [undefined, data]);
+  const docker = { image: "db", parameters: [{ key: "tmpfs", value: "/data" }] };
+  cluster.deploy({ ...disposable, container: { ...disposable.container, docker } });
+  t.deepEqual([cluster.storageOf("/data"), cluster.storageOf("/own")], [undefined, own]);
+});
+
+test("a service gets no volume if its current version does not ask for one, or may not", (t) => {
+  for (const [fields, options] of [[{ ...COMPOSE, imageVolumes: false }], [COMPOSE, { withoutImageVolumes: new Set(["/web"]) }]]) {
+    const cluster = new ImageCluster({ volumes: ["/data"] });
+    cluster.deploy({ ...COMPOSE, instances: 0 });
+    cluster.deploy({ ...fields, instances: 1 }, options);
+    t.deepEqual([cluster.service().status, cluster.storageOf("/data")], ["running", undefined]);
+  }
+});
+
+test("a service that has only a read-only volume gets no second one, and can be updated", (t) => {
+  const cluster = new ImageCluster({ volumes: ["/data"] });
+  const container = { docker: { image: "db" }, volumes: [{ containerPath: "own", mode: "RO", persistent: { size: 100 } }] };
+  cluster.deploy({ container });
+  for (const A of ["1", "2"]) cluster.deploy({ ...COMPOSE, container, env: { A } });
+  t.like(cluster.liveTasks(), [{ env: { A: "2" } }]);
+  t.is(cluster.service().app.container.volumes.length, 1);
+  t.regex(cluster.notice("image_volume"), /\/data is deleted.*Mount a named/);
+});
+
+test("a change that would leave the kept data behind is refused, and works after the removal that the remedy names", (t) => {
+  const container = { docker: { image: "db" }, volumes: [{ containerPath: "in-sandbox", persistent: { size: 100 } }] };
+  for (const fields of [{ imageVolumes: false }, { role: "other" }, { everyHost: true }, { container }]) {
+    for (const pauseMs of [0, 15_000]) {
+      const cluster = new ImageCluster({ volumes: ["/data"] });
+      cluster.deploy(COMPOSE);
+      const changed = { ...COMPOSE, ...fields, env: { A: "1" } };
+      const { remedy } = t.throws<any>(() => cluster.deploy(changed), { code: "invalid", message: /keeps its image's volume \/data/ });
+      t.regex(remedy, /mesarch service remove \/web, and apply/);
+      cluster.command((state) => remove(state, "/web", {}));
+      cluster.run(pauseMs);
+      cluster.deploy(changed, { force: pauseMs === 0 });
+      t.deepEqual([cluster.service().status, cluster.liveTasks()[0]?.env["A"]], ["running", "1"], `${Object.keys(fields)} ${pauseMs}`);
+    }
+  }
 });
 
 test("the image's health check decides when an instance is ready, and when it is replaced", (t) => {

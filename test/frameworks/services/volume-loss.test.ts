@@ -65,8 +65,13 @@ test("I65: a volume that was wiped while its host was unreachable is kept for a 
   t.deepEqual([existing(cluster), removals(cluster)], [[newer], []]);
 });
 
-test("I65: a host that is away again when the retention ends gets a new retention at its return", (t) => {
-  for (const [takesOver, overdueMs] of [[false, 0], [true, 0], [false, DAY], [true, DAY]] as const) {
+test("I65: the retention begins again if the host is out of contact when it ends", (t) => {
+  for (const [takesOver, overdueMs] of [
+    [false, 0],
+    [true, 0],
+    [false, DAY],
+    [true, DAY],
+  ] as const) {
     const { cluster, old, newer } = wipedWhileUnreachable();
     setReachable(cluster, true);
     setReachable(cluster, false);

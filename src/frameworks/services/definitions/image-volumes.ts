@@ -11,6 +11,9 @@ import { MOUNT_PARAMETERS, parseMountParameter } from "../../../core/model/docke
 import { type App, type Image, isStep, type PersistentVolume, persistentVolumes, type Volume } from "./app.ts";
 
 const ADDED_VOLUME = "image-volumes";
+const NAMED_DIRECTORY = `${ADDED_VOLUME}/named/`;
+/** Starts the annotation that records which named volume continues with the data of an image's path. Agents ignore it. */
+const CONTINUED_PREFIX = "mesarch.continued_volume=";
 const DEFAULT_SIZE_MIB = 1_024;
 
 /** Whether the service asks for such mounts, and nothing in its definition rules out a persistent volume. */
@@ -66,12 +69,35 @@ function storedInAddedVolume(app: App, paths: readonly string[]): App {
   const mounted = new Set(volumes.map(sourceOf));
   const movable = persistentVolumes(app).filter(({ containerPath, persistent }) => persistent.type === "root" && mounted.has(containerPath));
   const names = new Set(movable.map(({ containerPath }) => containerPath).filter((name) => name !== ADDED_VOLUME));
+  const isNamed = (volume: Volume): volume is Volume & { hostPath: string } => "hostPath" in volume && names.has(sourceOf(volume)!);
+  const continued = volumes.filter(isNamed).filter(({ containerPath }) => paths.includes(containerPath));
   const moved = volumes.flatMap((volume): Volume[] => {
     if ("persistent" in volume) return names.has(volume.containerPath) ? [] : [volume];
-    if (!("hostPath" in volume) || !names.has(sourceOf(volume)!)) return [volume];
-    return paths.includes(volume.containerPath) ? [] : [{ ...volume, hostPath: `${ADDED_VOLUME}/named/${volume.hostPath}` }];
+    if (!isNamed(volume)) return [volume];
+    if (continued.includes(volume)) return [];
+    const parent = continued.find(({ hostPath }) => `${volume.hostPath}/`.startsWith(`${hostPath}/`));
+    if (parent === undefined) return [{ ...volume, hostPath: NAMED_DIRECTORY + volume.hostPath }];
+    return [{ ...volume, hostPath: ADDED_VOLUME + directoryOf(parent.containerPath) + volume.hostPath.slice(parent.hostPath.length) }];
   });
-  return { ...app, container: { ...app.container!, volumes: moved } };
+  const docker = app.container!.docker!;
+  const notes = continued.map(({ hostPath, containerPath }) => ({ key: "annotation", value: `${CONTINUED_PREFIX}${hostPath} at ${containerPath}` }));
+  return { ...app, container: { ...app.container!, volumes: moved, docker: { ...docker, parameters: [...docker.parameters, ...notes] } } };
+}
+
+/** Describes the named volumes that are stored in the added one. A definition that lacks one of the entries leaves that data behind. */
+export function storedNamesOf({ container }: App): Set<string> {
+  const after = (prefix: string, texts: readonly string[]): string[] =>
+    texts.filter((text) => text.startsWith(prefix)).map((text) => text.slice(prefix.length));
+  const sources = container?.volumes.flatMap((volume) => ("hostPath" in volume ? [volume.hostPath] : [])) ?? [];
+  const names = after(NAMED_DIRECTORY, sources).map((path) => path.split("/", 1)[0]!);
+  return new Set([...names, ...after(CONTINUED_PREFIX, parameterValues(container?.docker?.parameters ?? [], "annotation"))]);
+}
+
+/** The paths whose data `before` keeps, and at which `after` mounts nothing. */
+export function unmountedImagePaths(before: App, { container }: App): string[] {
+  // Without an image, there are no such paths.
+  if (container?.docker === undefined) return [];
+  return [...new Set(keptImagePaths(before)).difference(mountPointsOf(container.volumes, container.docker))];
 }
 
 /** The persistent volume that the service has only for its image's paths. */

@@ -1,6 +1,6 @@
 /** Carries the mounts for an image's `VOLUME`s from one version of a service to the next. */
 import { needsRestart } from "../../definitions/difference.ts";
-import { inheritImageVolumes } from "../../definitions/image-volumes.ts";
+import { inheritImageVolumes, keptImagePaths } from "../../definitions/image-volumes.ts";
 import type { ChangeOptions } from "../../views.ts";
 import { currentVersion, isRemoving, type State } from "../state.ts";
 import type { Edit } from "./proposal.ts";
@@ -12,7 +12,9 @@ export function withInheritedMounts(state: State, edit: Edit, { withoutImageVolu
   const service = state.services.get(edit.id);
   const isEarlyRollback = edit.isRollback === true && service?.volumes.size === 0;
   if (service === undefined || isRemoving(service) || isEarlyRollback) return { ...edit, app: given };
-  const app = inheritImageVolumes(given, currentVersion(service).app);
+  const current = currentVersion(service).app;
+  const wouldUnmount = edit.isRollback === true && given.imageVolumes === false && keptImagePaths(current).length > 0;
+  const app = inheritImageVolumes(wouldUnmount ? { ...given, imageVolumes: undefined } : given, current);
   const isOtherRun = app !== given && edit.runVersion !== undefined && edit.runVersion !== "new" && needsRestart(given, app);
   return { ...edit, app, ...(isOtherRun && { runVersion: "new" }) };
 }

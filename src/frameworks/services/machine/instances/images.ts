@@ -5,15 +5,15 @@
  * and the next launch reserves a volume. No instance of the version has run by then, so the version is changed in place.
  */
 import { MesarchError, sameContent, type TaskStatus } from "../../../../sdk/index.ts";
-import type { App } from "../../definitions/app.ts";
 import { keptImagePaths, wantsImageVolumes, withImageVolumes } from "../../definitions/image-volumes.ts";
 import { limits } from "../../definitions/limits.ts";
 import { instanceImageOf, openPortsOf, withImageCheck } from "../../launch/image.ts";
 import { checkLaunchable } from "../../launch/launchable.ts";
 import { addVersion, storedBytes } from "../changes/catalog.ts";
 import { writeVersion } from "../changes/stored-versions.ts";
-import { type State, updateInstance } from "../state.ts";
+import { currentVersion, type State, updateInstance } from "../state.ts";
 import { recordEvent } from "../views/history.ts";
+import { hasSameStorage } from "../volumes/storage-changes.ts";
 import type { Instance } from "./instance-state.ts";
 import { forgetInstance } from "./instances.ts";
 
@@ -33,16 +33,18 @@ export function recordImage(state: State, instance: Instance, status: TaskStatus
 /** Whether the instance is the only one of a version that may still get mounts. */
 export function awaitsImageVolumes(instance: Instance): boolean {
   const { app, service, record } = instance;
-  if (!wantsImageVolumes(app) || service.record.indexes.length !== 1 || service.record.proven.includes(record.runVersion)) return false;
+  // The instance has the definition of its run version, and `imageVolumes` can change without a new one.
+  if (!wantsImageVolumes(app) || !wantsImageVolumes(currentVersion(service).app)) return false;
+  if (service.record.indexes.length !== 1 || service.record.proven.includes(record.runVersion)) return false;
   return service.instances.values().every((other) => other === instance || other.record.runVersion !== record.runVersion);
 }
 
 /** Call this for an instance that has ended. Returns whether it was refused for its image's volumes, and is launched again. */
 export function addImageVolumes(state: State, instance: Instance, status: TaskStatus | undefined): boolean {
-  const { app, service, record } = instance;
+  const { service, record } = instance;
   const paths = (status && instanceImageOf(status)?.volumes) ?? [];
   if (paths.length === 0 || record.startedAt !== undefined || record.stopReason !== undefined || !awaitsImageVolumes(instance)) return false;
-  const isKept = canKeep(app, paths);
+  const isKept = canKeep(instance, paths);
   // Instances use the definition of the run version, which is the oldest. With that one last, a takeover in between only repeats this.
   for (const { bytes: _bytes, ...version } of [...service.versions.values()].reverse()) {
     if (version.runVersion !== record.runVersion) continue;
@@ -58,11 +60,12 @@ export function addImageVolumes(state: State, instance: Instance, status: TaskSt
 }
 
 /** If the mounts would not change or could not work, the service runs without them, and a notice warns of that. */
-function canKeep(app: App, paths: readonly string[]): boolean {
+function canKeep({ app, service }: Instance, paths: readonly string[]): boolean {
   const changed = withImageVolumes(app, paths);
   const { volumes, docker } = changed.container!;
   const fits = volumes.length <= limits.volumes && docker!.parameters.length <= limits.entries && storedBytes(changed) <= limits.definitionBytes;
   if (!fits || keptImagePaths(changed).length === keptImagePaths(app).length) return false;
+  if (service.volumes.size > 0 && !hasSameStorage(app, changed)) return false;
   if (paths.some((path) => encodeURIComponent(path).length > MAX_NAME_LENGTH)) return false;
   try {
     checkLaunchable(changed, () => new Uint8Array(), app);

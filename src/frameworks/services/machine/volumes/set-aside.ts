@@ -10,14 +10,12 @@ import type { RemovalRecord, SetAside, VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { recordEvent } from "../views/history.ts";
 import { forgetLoss } from "./losses.ts";
-import { expiryOf, keepVolume, purgeRemoval, saveRemoval } from "./removals.ts";
+import { keepVolume, purgeRemoval, saveRemoval } from "./removals.ts";
+import { awaitHostAgain, CONFIRMATION_MS } from "./retention.ts";
 import { probeAgent } from "./volume-agents.ts";
 import { offeredVolumes } from "./volume-resources.ts";
 import type { Removal } from "./volume-state.ts";
-import { beginRelease, detachVolume, endRelease, retireVolume, saveVolume } from "./volumes.ts";
-
-/** How long after the end of a retention the masters may confirm that the host is in contact. */
-const CONFIRMATION_MS = 60_000;
+import { detachVolume, retireVolume, saveVolume } from "./volumes.ts";
 
 /**
  * Takes the volumes away from an index, whose next instance gets empty ones. They are kept until a purge if the owner asks for that.
@@ -83,28 +81,6 @@ export function expireRemoval(state: State, key: string): void {
   if (state.now >= answerBy) return awaitHostAgain(state, removal);
   for (const { agentId } of removal.volumes.values()) probeAgent(state, agentId);
   state.deadlines.set(`removal:${key}`, answerBy);
-}
-
-/** Call it with the masters' answer about an agent. */
-export function endRetentions(state: State, agentId: string, isRegistered: boolean): void {
-  const isInContact = isRegistered && state.instances.silentHosts.get(agentId) === undefined;
-  for (const { serviceId } of [...state.volumes.byAgent.get(agentId)]) {
-    const removal = state.volumes.removals.get(serviceId);
-    const expiry = removal?.record.setAside && expiryOf(state, removal.record);
-    if (expiry === undefined || expiry > state.now) continue;
-    if (isInContact && state.now < expiry + CONFIRMATION_MS) purgeRemoval(state, removal!);
-    else awaitHostAgain(state, removal!);
-  }
-}
-
-function awaitHostAgain(state: State, { key, record, volumes }: Removal): void {
-  state.deadlines.clear(`removal:${key}`);
-  saveRemoval(state, { ...record, setAside: { ...record.setAside!, awaitsHost: true }, keptUntil: undefined });
-  // A release keeps the offers of the host coming.
-  for (const volume of volumes.values()) {
-    endRelease(state, volume.token);
-    beginRelease(state, volume);
-  }
 }
 
 export function stopIndex(state: State, service: Service, index: number): void {

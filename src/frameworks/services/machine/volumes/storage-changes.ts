@@ -1,7 +1,7 @@
 /** Checks and describes what a change of definitions does to persistent volumes. */
 import { MesarchError, type Owner, sameContent } from "../../../../sdk/index.ts";
 import { type App, persistentVolumes, roleOf } from "../../definitions/app.ts";
-import { addedVolumeOf, keptImagePaths } from "../../definitions/image-volumes.ts";
+import { addedVolumeOf, keptImagePaths, storedNamesOf, unmountedImagePaths } from "../../definitions/image-volumes.ts";
 import type { ServiceChange, VolumeView } from "../../views.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { persistenceId } from "./volume-resources.ts";
@@ -11,10 +11,11 @@ import type { VolumeHolder } from "./volume-state.ts";
 export function checkStorageChange(service: Service, after: App, isRollback: boolean): void {
   if (service.volumes.size === 0) return;
   const before = currentVersion(service).app;
+  const startAgain = `To start with empty volumes, copy out the data that you need, run mesarch service remove ${after.id}, and apply the change again.`;
   if (addedVolumeOf(before) !== undefined && !hasSameStorage(before, after)) {
     const kept = `${after.id} keeps its image's volume ${keptImagePaths(before).join(", ")} in a persistent volume`;
-    throw new MesarchError("invalid", `${kept}, so it cannot change its role, get a separate volume, or give this one up`, {
-      remedy: `Copy out the data that you need, run mesarch service remove ${after.id}, and apply the change again.`,
+    throw new MesarchError("invalid", `${kept}, so it cannot change its role, run on every host, get a separate volume, or give this one up`, {
+      remedy: startAgain,
     });
   }
   if (!hasSameStorage(before, after)) {
@@ -25,6 +26,18 @@ export function checkStorageChange(service: Service, after: App, isRollback: boo
     );
   }
   if (isRollback) return;
+  const unmounted = unmountedImagePaths(before, after);
+  if (unmounted.length > 0) {
+    throw new MesarchError("invalid", `${after.id} keeps its image's volume ${unmounted.join(", ")}, and this change would unmount that data`, {
+      remedy: "Do not set imageVolumes to false, or mount something else there, such as a tmpfs.",
+    });
+  }
+  const [dropped] = storedNamesOf(before).difference(storedNamesOf(after));
+  if (dropped !== undefined) {
+    throw new MesarchError("invalid", `${after.id} has data in the volume ${dropped}, and this change would leave that data behind`, {
+      remedy: `Keep the name and the mount of that volume. ${startAgain}`,
+    });
+  }
   for (const [position, { containerPath, persistent }] of persistentVolumes(after).entries()) {
     const largest = Math.max(...service.volumes.values().map(({ disks }) => disks[position]!.size));
     if (persistent.size >= Math.min(largest, persistentVolumes(before)[position]!.persistent.size)) continue;

@@ -13,7 +13,7 @@ import { recordEvent } from "../views/history.ts";
 import { hasData } from "./lifecycle.ts";
 import { recordLoss } from "./losses.ts";
 import { purgeRemoval } from "./removals.ts";
-import { endRetentions } from "./set-aside.ts";
+import { endRetentions } from "./retention.ts";
 import { persistenceId } from "./volume-resources.ts";
 import { detachVolume, endRelease } from "./volumes.ts";
 

@@ -43,7 +43,9 @@ function keptNotices(state: State, { record: { id, owner } }: Service): Notice[]
     const { index, awaitsHost, untilPurged } = record.setAside!;
     const expiry = expiryOf(state, record);
     const until =
-      awaitsHost === true && untilPurged !== true ? "for the return of that host" : `until ${expiry === undefined ? "it is purged" : new Date(expiry).toISOString()}`;
+      awaitsHost === true && untilPurged !== true
+        ? "for the return of that host"
+        : `until ${expiry === undefined ? "it is purged" : new Date(expiry).toISOString()}`;
     const message =
       `another volume of instance ${index} is kept on ${volumes.get(index)?.host} ${until}. ` +
       `To use it, run mesarch service switch-back ${id} ${record.version}`;
