@@ -17,8 +17,10 @@ function clusterWith(actedOn: readonly (number | undefined)[]): SimCluster {
   const launchId = "1".repeat(32);
   const info = { name: "t", taskId: { value: "t" }, agentId: { value: "S1" }, resources: [] };
   const task = TaskRecord.fromPartial({ launchId, agentId: "S1", info, state: TaskState.TASK_STAGING, latestState: TaskState.TASK_STAGING });
+  const head = HeadRecord.encode(HeadRecord.fromPartial({ epoch, n: 2 })).finish();
+  cluster.server.batches.set(head, { atoms: [] });
   cluster.server.apply([
-    { key: "head", value: HeadRecord.encode(HeadRecord.fromPartial({ epoch, n: 2 })).finish() },
+    { key: "head", value: head },
     { key: `t/${launchId}`, value: TaskRecord.encode(task).finish() },
   ]);
   for (const [i, n] of actedOn.entries()) {
