@@ -41,7 +41,7 @@ test("a database on a volume has its rows after the agent and the leader were ki
       task = /^task (\S+)$/m.exec(transcript)?.[1] ?? "";
     }
   }
-  t.regex(transcript, /^notes +db +agent-1 +64MiB +root +in use$/m);
+  t.regex(transcript, /^notes +db +agent-1 +64MiB +root +in use +-$/m);
   t.true(transcript.endsWith("still here\n"));
   t.false(existsSync(data));
   t.notRegex((await cluster.command("reserve", "list")).out, /db/);

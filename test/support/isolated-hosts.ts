@@ -157,7 +157,8 @@ export class IsolatedHost {
   async sh(script: string): Promise<string> {
     const { code, out, err } = await this.run(script);
     if (code !== 0) throw new Error(`${this.name}: ${script.slice(0, 200)} exited with ${code}:\n${out}${err}`);
-    return out.trim();
+    // A command prints this note on a busy machine. It reaches the output of a script that redirects standard error.
+    return out.replace(/^waiting for a leader: .*\n/gm, "").trim();
   }
 
   async json(command: string) {
