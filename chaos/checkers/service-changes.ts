@@ -31,7 +31,8 @@ function volumes(evidence: Evidence, changes: readonly Change[]): Verdict {
     const volume = volumeOf(evidence, removal.value.writers[0]!) ?? "";
     if (!written.has(volume)) continue;
     // Restoring a service withdraws its removal, even if a restore of etcd brings the removal back.
-    const reclaimed = changes.findLast(({ value, storedAt }) => value.volumes.includes(volume) && storedAt < removal.t);
+    const decidedAt = destroyedAt(evidence, volume, removal.t);
+    const reclaimed = changes.findLast(({ value, storedAt }) => value.volumes.includes(volume) && storedAt < decidedAt);
     const requests = evidence.of("volumesReleased").filter(({ seq, value }) => value.volumes.includes(volume) && seq > (reclaimed?.seq ?? -1));
     if (requests.some(({ t, value }) => t + value.retentionMs <= removal.t)) continue;
     tally.violated(
@@ -41,6 +42,13 @@ function volumes(evidence: Evidence, changes: readonly Change[]): Verdict {
     );
   }
   return tally.verdict();
+}
+
+/** When the masters stored the last DESTROY before the files were removed. An agent that loses power removes them much later. */
+function destroyedAt(evidence: Evidence, volume: string, removedAt: number): number {
+  const isDestroy = ({ value }: EventOf<"commit">): boolean =>
+    value.rows.some((row) => row.table === "operation" && row.operation?.state === "OPERATION_PENDING" && row.operation.destroys.includes(volume));
+  return evidence.of("commit").findLast((commit) => commit.t <= removedAt && isDestroy(commit))?.t ?? removedAt;
 }
 
 /** I48. Tested: starts. Each is judged at the time of its launch, because an agent may start a task much later. */
