@@ -37,6 +37,19 @@ test("I47: restoring a service withdraws the request once the change is stored",
   accepted(t, destroyed(released(stored())), "I47");
 });
 
+test("I47: a change withdraws the request only if it is stored before the DESTROY, however late the files are removed", (t) => {
+  const changed = (history: Story): Story =>
+    history
+      .after(10)
+      .observe("serviceChange", ACTOR, { change: 1, service: "db", release: "1", volumes: ["v"] })
+      .observe("serviceChangeStored", ACTOR, { change: 1 })
+      .after(10);
+  const ordered = (history: Story): Story => history.commit({ table: "operation", id: "u1", operation: destroy });
+  const removed = (history: Story): Story => history.observe("volumeRemoved", "agent/h-s1", { writers: ["a"] });
+  accepted(t, removed(changed(ordered(released(written())))), "I47");
+  rejected(t, removed(ordered(changed(released(written())))), "I47", /without a request/);
+});
+
 test("I47: the volumes of other frameworks are ignored", (t) => {
   untested(t, destroyed(launched()), "I47");
 });
