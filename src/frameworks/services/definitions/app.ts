@@ -6,6 +6,7 @@ import type { Constraint } from "../../common/constraints.ts";
 import type { Artifact } from "../../common/task-parts.ts";
 import type { Route } from "./routes.ts";
 import type { Template } from "./templates.ts";
+import type { Durability } from "./durability.ts";
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -53,6 +54,7 @@ export interface App {
   readonly startOrder?: "SEQUENTIAL" | undefined;
   /** An instance copies its data from its peers, so it may serve clients on the replacement of a lost volume. */
   readonly refillsVolumes?: true | undefined;
+  readonly durability?: Durability | undefined;
   /** How long a new instance must stay ready before it counts in an update. */
   readonly minReadySeconds?: number | undefined;
   /** Instances prefer different zones and hosts unless this is set. The default is not stored, so older definitions stay equal. */

@@ -44,6 +44,7 @@ const FIELDS: Readonly<Record<keyof App, FieldTraits>> = {
   templates: { restarts: true, inMarathon: false },
   startOrder: { restarts: false, inMarathon: false },
   refillsVolumes: { restarts: false, inMarathon: false },
+  durability: { restarts: false, inMarathon: false },
   minReadySeconds: { restarts: false, inMarathon: false },
   spread: { restarts: false, inMarathon: false },
   priority: { restarts: true, inMarathon: false },

@@ -1,0 +1,57 @@
+/**
+ * The snapshots of volume sets on this host (section 21). It decides nothing: `src/agent/copies` does. Implemented with Btrfs in
+ * `src/agent/volumes` and, for the simulation, in memory.
+ *
+ * Every call is idempotent, and durable when it resolves. The caller makes one change to a set at a time, but `send` and `receive` may
+ * run beside other calls. Calls reject with a `MesarchError`, whose code is `exhausted` if there is no room. A set ends when its
+ * volumes are destroyed.
+ */
+import type { SetState, SnapshotId } from "../model/copy-tasks.ts";
+import type { VolumeSpec } from "../model/volume-spec.ts";
+
+/** The role of a set, and the id of its first volume. */
+export type SetKey = Pick<VolumeSpec, "role" | "id">;
+
+export interface StoredSet<State> {
+  readonly key: SetKey;
+  readonly state: State;
+  /** Only complete ones, in any order. */
+  readonly snapshots: readonly SnapshotId[];
+  readonly hasLiveFiles: boolean;
+}
+
+/** `State` is JSON, which the store keeps outside the set's file system, so that a full set can still change it. */
+export interface SnapshotStore<State extends SetState = SetState> {
+  /** Why this host cannot keep snapshots, with a remedy. Undefined if it can. */
+  obstacle(): Promise<string | undefined>;
+  /** The sets of this host. Valid after `Volumes.recover`. */
+  list(): Iterable<StoredSet<State>>;
+  /** The set to which this volume belongs. */
+  find(volume: SetKey): StoredSet<State> | undefined;
+
+  /**
+   * Makes a set of volumes that no task uses. For a writer, their files become its live files, and a failure leaves them as they were.
+   * For another role they must be empty, and the set has no live files. `onProgress` receives the bytes copied so far.
+   */
+  create(volumes: readonly VolumeSpec[], state: State, signal: AbortSignal, onProgress?: (bytes: number) => void): Promise<void>;
+  /** Turns the live files of a set that no task uses into plain volumes again, and deletes its snapshots and state. */
+  dissolve(set: SetKey, signal: AbortSignal): Promise<void>;
+  saveState(set: SetKey, state: State): Promise<void>;
+
+  /** Captures the live files of all volumes at one instant, as a power cut would leave them or newer. */
+  takeSnapshot(set: SetKey, id: SnapshotId): Promise<void>;
+  deleteSnapshot(set: SetKey, id: SnapshotId): Promise<void>;
+  /** Only while no task uses the set. Replaces the live files, if any, by those of the snapshot in one step. */
+  restore(set: SetKey, id: SnapshotId): Promise<void>;
+  /** Only while no task uses the set. Its volumes are unusable until `restore`. */
+  deleteLiveFiles(set: SetKey): Promise<void>;
+
+  /** With a parent, which the receiver must have, it yields only the difference. */
+  send(set: SetKey, id: SnapshotId, parent: SnapshotId | undefined, signal: AbortSignal): AsyncIterable<Uint8Array>;
+  /** The snapshot exists only if this resolves. A stream that ends early rejects, and leaves nothing. */
+  receive(set: SetKey, id: SnapshotId, stream: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void>;
+
+  space(set: SetKey): Promise<{ readonly freeBytes: number; readonly totalBytes: number }>;
+  /** The read-only directories of a snapshot, one for each volume. */
+  directoriesOf(set: SetKey, id: SnapshotId): readonly string[];
+}

@@ -1,0 +1,70 @@
+/** What the API shows about the standby copies of volumes, and the requests that move or recover an instance. Times are milliseconds since 1970. */
+
+export interface SnapshotView {
+  readonly id: string;
+  readonly takenAt: number;
+  readonly host: string;
+  /** `replaced`: the data that a recovery replaced. `diverged`: the newer data of a host that returned after a recovery. */
+  readonly kind: "history" | "replaced" | "diverged";
+}
+
+export interface CopyView {
+  /** Undefined while no host has been found for it. */
+  readonly host: string | undefined;
+  /** `missing`: it has no complete snapshot. `old`: the newest one is older than three intervals. */
+  readonly state: "current" | "old" | "missing";
+  /** When its newest snapshot was taken. */
+  readonly takenAt: number | undefined;
+  readonly progress?: { readonly bytes: number; readonly totalBytes?: number | undefined } | undefined;
+  /** Why it is not current, with a remedy. */
+  readonly problem?: string | undefined;
+}
+
+/** A move or a recovery. The latest one of an index stays visible after it has ended. */
+export interface TransferView {
+  readonly id: string;
+  readonly kind: "move" | "recovery";
+  /** `copying`: the instance still runs. `fencing`: the lease of the old instance is running out. */
+  readonly stage: "copying" | "fencing" | "stopping" | "starting" | "done" | "failed";
+  readonly fromHost: string;
+  readonly toHost: string | undefined;
+  readonly startedAt: number;
+  /** Of a recovery: the writes between these two times are not in the recovered data. */
+  readonly lost?: { readonly from: number; readonly until: number } | undefined;
+  /** What it waits for, or why it failed. */
+  readonly message?: string | undefined;
+}
+
+/** The volumes of one index. */
+export interface IndexCopiesView {
+  readonly index: number;
+  /** The host of the live files, and whether the cluster is in contact with it. */
+  readonly host: string;
+  readonly hostState: "up" | "silent" | "gone";
+  /** The best one first. Empty if the definition asks for none. There are two only while one replaces the other. */
+  readonly copies: readonly CopyView[];
+  /** Oldest first. Only in the response of `GET /mesarch/v1/copies/ID`. */
+  readonly snapshots?: readonly SnapshotView[] | undefined;
+  readonly transfer?: TransferView | undefined;
+}
+
+export interface MoveRequest {
+  readonly index: number;
+  /** Chosen by the client, so that a repeated request starts no second move. */
+  readonly requestId: string;
+  /** A host name or an agent id. Default: the host of the copy. */
+  readonly to?: string | undefined;
+}
+
+export interface RecoverRequest {
+  readonly index: number;
+  readonly requestId: string;
+  /** The id of a snapshot. Default: the newest of the copy. */
+  readonly from?: string | undefined;
+  /** The operator's statement, which a silent host requires. */
+  readonly isHostOff?: boolean | undefined;
+  /** The id of a new service that gets the data. The instance itself is left alone. */
+  readonly as?: string | undefined;
+  /** Changes nothing, and returns the transfer that would begin. */
+  readonly isPreview?: boolean | undefined;
+}
