@@ -3,6 +3,7 @@ import type { Health, HealthState } from "../../core/model/workload-health.ts";
 import type { Owner, Silence, TaskStateName } from "../../sdk/index.ts";
 import type { Cause } from "../common/waiting/explanation.ts";
 import type { KeptSummary } from "../routing/table.ts";
+import type { IndexBackupsView } from "./backup-views.ts";
 import type { IndexCopiesView } from "./copy-views.ts";
 import type { App, Network } from "./definitions/app.ts";
 import type { FieldChange } from "./definitions/difference.ts";
@@ -32,6 +33,8 @@ export interface ServiceView {
   readonly notices?: readonly Notice[];
   /** For each index that has volumes. Absent in the responses of releases up to 0.3.0. */
   readonly copies?: readonly IndexCopiesView[] | undefined;
+  /** For each index that has volumes. Undefined without `durability.backup`. */
+  readonly volumeBackups?: readonly IndexBackupsView[] | undefined;
   /** Undefined if it has none. */
   readonly routes?: readonly RouteView[] | undefined;
   /** Undefined if the last rollout has succeeded. */

@@ -1,0 +1,16 @@
+/** What the API shows about the backups of volumes. Times are milliseconds since 1970. */
+
+/** The backups of one index. */
+export interface IndexBackupsView {
+  readonly index: number;
+  /** `missing`: its current data has no backup. `old`: two scheduled backups in a row have not succeeded. */
+  readonly state: "current" | "old" | "missing";
+  /** When the data of the latest backup was read. */
+  readonly lastSuccessAt: number | undefined;
+  /** Set while a backup or a restore is waiting for its host or running. */
+  readonly activity?: "backup" | "restore" | undefined;
+  /** When the next attempt is due. */
+  readonly nextAt?: number | undefined;
+  /** Why the latest attempt failed, or why none can be made, with a remedy. A state of `missing` without a problem is no fault yet. */
+  readonly problem?: string | undefined;
+}
