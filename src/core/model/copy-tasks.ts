@@ -44,6 +44,8 @@ export interface WriteInstruction {
   /** The task runs only while it holds a lease of this length (21.6). */
   readonly leaseSeconds?: number | undefined;
   readonly keep: Retention;
+  /** After the comparison, the set becomes plain volumes again, and loses its snapshots and state. Not with a lease. */
+  readonly dissolve?: boolean | undefined;
 }
 
 /** The agent fetches a snapshot from the writer at each interval, for as long as the task runs (21.3). */

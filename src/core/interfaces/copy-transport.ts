@@ -1,0 +1,66 @@
+/** How one agent asks another for snapshots and renews its lease (section 21). Implemented with gRPC and, for the simulation, in memory. */
+import type { CopyProblem, SetAddress, SetState, SnapshotId } from "../model/copy-tasks.ts";
+
+/** To whom a volume belongs, according to its reservation (21.1). Absent values are empty. */
+export interface Ownership {
+  readonly role: string;
+  readonly principal: string;
+  readonly owner: string;
+}
+
+interface SourceRequest {
+  readonly source: SetAddress;
+  /** The set for which the caller asks. */
+  readonly target: SetAddress;
+  readonly ownership: Ownership;
+  readonly lineage: string;
+  /** Ignored for a seed. */
+  readonly generation: number;
+}
+
+export interface FetchRequest extends SourceRequest {
+  readonly purpose: "round" | "handover" | "seed";
+  /** The complete snapshots of the target. */
+  readonly snapshots: readonly SnapshotId[];
+  /** Only for a seed. */
+  readonly snapshot?: SnapshotId | undefined;
+}
+
+export interface FetchAnswer {
+  /** Absent if the source has no such set, or the set belongs to somebody else. */
+  readonly set?: { readonly state: SetState; readonly snapshots: readonly SnapshotId[] } | undefined;
+  /** Exactly one of `problem` and `snapshot` is set. */
+  readonly problem?: CopyProblem | undefined;
+  readonly snapshot?: SnapshotId | undefined;
+  /** The snapshot to which the data is the difference. */
+  readonly parent?: SnapshotId | undefined;
+}
+
+/** The data is empty after a problem, or if the target has the snapshot. It rejects if the transfer breaks off. */
+export type Receiver<T> = (answer: FetchAnswer, data: AsyncIterable<Uint8Array>) => Promise<T>;
+
+export interface RenewRequest extends SourceRequest {
+  readonly leaseSerial: number;
+  /** From the previous answer, or empty. */
+  readonly token: string;
+}
+
+export interface RenewAnswer {
+  /** Empty if the source has no lease that this caller may renew. */
+  readonly token: string;
+  /** When the caller should return the token. */
+  readonly againMs: number;
+}
+
+/** The answering side. The transport has already checked who calls. The signal fires when the caller is gone. */
+export interface CopySource {
+  /** Calls `receive` once, and holds the snapshot until that has settled. */
+  fetch<T>(request: FetchRequest, receive: Receiver<T>, signal: AbortSignal): Promise<T>;
+  renew(request: RenewRequest, signal: AbortSignal): Promise<RenewAnswer>;
+}
+
+/**
+ * The calling side, which reaches the `CopySource` at `request.source.address`. Calls reject with `unavailable` if that fails, and
+ * promptly when the signal fires. The caller sets the time limits.
+ */
+export type CopyTransport = CopySource;
