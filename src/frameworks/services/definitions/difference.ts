@@ -1,6 +1,7 @@
 /** Compares two definitions of a service. */
 import { sameContent } from "../../../sdk/index.ts";
 import type { App } from "./app.ts";
+import { leaseSecondsOf, needsSnapshots } from "./durability.ts";
 import { maskWithout } from "./fields.ts";
 import { writeApp } from "./write-app.ts";
 
@@ -34,9 +35,10 @@ const NO_SCHEDULER_FIELDS = maskWithout("restarts");
 
 /**
  * Whether running instances must be replaced. Of a release step, only the command counts. Release 0.3.0 translated Compose files without
- * `imageHealthCheck`, so adding that field waits for the next restart.
+ * `imageHealthCheck`, so adding that field waits for the next restart. Of `durability`, only snapshots and the lease count.
  */
 export function needsRestart(from: App, to: App): boolean {
+  if (needsSnapshots(from) !== needsSnapshots(to) || leaseSecondsOf(from) !== leaseSecondsOf(to)) return true;
   const [before, after] = [from, to].map(({ releaseStep, ...app }) => ({
     ...app,
     ...NO_SCHEDULER_FIELDS,

@@ -1,5 +1,6 @@
 /** How the volumes of a service survive the loss of a host, or of the cluster. */
 import type { Retention } from "../../../core/model/copy-tasks.ts";
+import { type App, isStateful } from "./app.ts";
 
 export interface Durability {
   /** With 1, each instance's volumes have a standby copy on another host. */
@@ -10,4 +11,19 @@ export interface Durability {
   readonly onHostLoss: "wait" | "recover";
   /** With `recover`: how long an instance runs without contact to its copy and to the framework. */
   readonly leaseSeconds: number;
+}
+
+/** Whether each instance's volumes have a standby copy. A definition may ask for one before the volume for its image has been added. */
+export function wantsCopy(app: App): boolean {
+  return app.durability?.copies === 1 && isStateful(app);
+}
+
+/** Whether the volumes are stored in an image with snapshots. Otherwise they are plain directories. */
+export function needsSnapshots(app: App): boolean {
+  return wantsCopy(app);
+}
+
+/** The length of the lease that an instance must hold, or undefined if it needs none. */
+export function leaseSecondsOf(app: App): number | undefined {
+  return wantsCopy(app) && app.durability!.onHostLoss === "recover" ? app.durability!.leaseSeconds : undefined;
 }

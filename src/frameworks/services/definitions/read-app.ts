@@ -9,6 +9,7 @@ import { readConstraints } from "../../common/read-constraints.ts";
 import { readPriority } from "../../common/read-priority.ts";
 import type { Artifact } from "../../common/task-parts.ts";
 import { readContainer } from "./read-container.ts";
+import { checkDurability, readDurability } from "./read-durability.ts";
 import { checkEveryHost, readHostUpgradeStrategy } from "./read-every-host.ts";
 import { readFiles } from "./read-files.ts";
 import { readImageUse } from "./read-image-use.ts";
@@ -86,6 +87,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     marathonVariables: fields.get("marathonVariables")?.boolean() === false ? false : undefined,
     startOrder: readStartOrder(fields.nonEmpty("startOrder"), hasVolumes),
     refillsVolumes: readRefillsVolumes(fields.get("refillsVolumes"), hasVolumes),
+    durability: readDurability(fields.get("durability")),
     minReadySeconds: fields.get("minReadySeconds")?.number(SECONDS),
     priority: readPriority(fields.nonEmpty("priority")),
     spread: fields.get("spread")?.boolean() === false ? false : undefined,
@@ -96,6 +98,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
   checkStep(fields, app);
   if (everyHost) checkEveryHost(fields, app);
   checkRoles(fields, app);
+  checkDurability(fields, app);
   if (hasVolumes && app.killSelection === "OLDEST_FIRST") {
     fields.require("killSelection").warn("has no effect: a service with persistent volumes gives up its highest indexes", "Remove it.");
   }
