@@ -20,6 +20,11 @@ export function postgresPrograms(...names: readonly string[]): string {
 const ENTRYPOINT = readFileSync(join(import.meta.dirname, "../../../examples/shop/start-postgres"), "utf8");
 
 export function pushPostgres(cluster: AppCluster, name: string): Promise<string> {
+  const { layers, config } = postgresLayers();
+  return cluster.pushImage(name, layers, config);
+}
+
+export function postgresLayers(): { layers: string[]; config: object } {
   const libraries = ["plpgsql", "dict_snowball"].map((library) => find(`${HOME}/lib/${library}.so`));
   const files = `mkdir -p usr/lib .${SHARE} .${DATA} etc usr/share/zoneinfo
     cp ${libraries.join(" ")} usr/lib
@@ -27,5 +32,5 @@ export function pushPostgres(cluster: AppCluster, name: string): Promise<string>
     printf 'root:x:0:0::/:/bin/sh\\npostgres:x:999:999::/:/bin/sh\\n' > etc/passwd
     printf 'root:x:0:\\npostgres:x:999:\\n' > etc/group`;
   const layers = [postgresPrograms("postgres", "initdb", "pg_isready"), files, fileLayer({ "/entrypoint": ENTRYPOINT })];
-  return cluster.pushImage(name, layers, { Entrypoint: ["/entrypoint"], Env: ["PATH=/usr/bin:/bin", `PGDATA=${DATA}`], StopSignal: "SIGINT" });
+  return { layers, config: { Entrypoint: ["/entrypoint"], Env: ["PATH=/usr/bin:/bin", `PGDATA=${DATA}`], StopSignal: "SIGINT" } };
 }
