@@ -97,7 +97,8 @@ function endAskedAt(evidence: Evidence, { task, launch, agent: host }: Life): nu
   const { framework = evidence.attempts(task)[0]?.value.framework, agent = host, executor } = evidence.registry.launches.get(launch) ?? {};
   const killed = evidence.kills(task).map(({ invokedAt }) => invokedAt);
   const evictedAt = Math.min(evidence.evictedAt(launch), evidence.evictedAt(executor)) - evidence.watchLagMs;
-  return Math.min(evictedAt, evidence.groupFailedAt(task), evidence.illAt(task), evidence.shutdownAt(executor), abandonedAt(evidence, framework, agent), ...killed);
+  const unfitAt = Math.min(evidence.illAt(task), evidence.overdueAt(task));
+  return Math.min(evictedAt, evidence.groupFailedAt(task), unfitAt, evidence.shutdownAt(executor), abandonedAt(evidence, framework, agent), ...killed);
 }
 
 function abandonedAt(evidence: Evidence, framework: string | undefined, agent: string): number {

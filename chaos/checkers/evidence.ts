@@ -179,6 +179,13 @@ export class Evidence {
     return this.#ill.get(task) ?? Infinity;
   }
 
+  /** When the task's maximum completion time is over at the earliest. From then on its agent may kill it. */
+  overdueAt(task: string): number {
+    const [first] = this.attempts(task);
+    const completionMs = first?.value.tasks.find((each) => each.task === task)?.completionMs;
+    return completionMs === undefined ? Infinity : first!.invokedAt + completionMs;
+  }
+
   /** When its framework first asked the executor of this launch to end, if it is one, and there it still was. */
   shutdownAt(launch: string | undefined): number {
     const versions = this.registry.executors.get(launch ?? "") ?? [];

@@ -81,12 +81,12 @@ export function mayBeOrdered(evidence: Evidence, launch: Launch, before: number)
   return mayBeKilled(evidence, launch, before) || (evidence.registry.firstEnd(launch)?.commit.t ?? Infinity) <= lag;
 }
 
-/** Its framework asked for it, its group ends, it is ill, its executor ends, it is evicted, nobody owns it any more, or its agent is gone. */
+/** Its framework asked for it, its group ends, it is ill or overdue, its executor ends, it is evicted, nobody owns it any more, or its agent is gone. */
 export function mayBeKilled(evidence: Evidence, launch: Launch, before: number): boolean {
   const { task } = launch;
   if (wasAskedFor(evidence, task, before) || isNobodys(evidence, launch, before + evidence.watchLagMs)) return true;
   if (Math.min(evidence.evictedAt(launch.launch), evidence.evictedAt(launch.executor)) <= before + evidence.watchLagMs) return true;
-  return Math.min(evidence.groupFailedAt(task), evidence.illAt(task), evidence.shutdownAt(launch.executor)) <= before;
+  return Math.min(evidence.groupFailedAt(task), evidence.illAt(task), evidence.overdueAt(task), evidence.shutdownAt(launch.executor)) <= before;
 }
 
 function isNobodys(evidence: Evidence, launch: Launch, before: number): boolean {

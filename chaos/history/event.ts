@@ -29,7 +29,8 @@ interface Calls {
     readonly framework: string;
     readonly offers: readonly string[];
     readonly agent: string;
-    readonly tasks: readonly { readonly task: string; readonly resources: Amounts }[];
+    /** `completionMs` is the task's `max_completion_time`. */
+    readonly tasks: readonly { readonly task: string; readonly resources: Amounts; readonly completionMs?: number }[];
   };
   readonly kill: { readonly framework: string; readonly task: string; readonly graceMs: number };
   /** Of an executor, and with it all that runs in it. */

@@ -99,7 +99,15 @@ export class ResourceCommands {
     const machines = [{ hostname: host }];
     const setDown = (down: boolean): Promise<void> => this.#send("setDown", { host, down }, { $case: "setMachinesDown", value: { machines, down } });
     const windows = [{ machineIds: machines, unavailability: { start: { nanoseconds: 1n } } }];
-    this.#undo.set(`machine/${host}`, () => setDown(false));
+    this.#undo.set(`machine/${host}`, async () => {
+      await setDown(false);
+      // That is refused for a machine that is not down, for example after a restore, and its window has no end.
+      await this.#send(
+        "schedule",
+        { host },
+        { $case: "updateMaintenanceSchedule", value: { schedule: { windows: [] }, merge: true, remove: machines } },
+      );
+    });
     await this.#send("schedule", { host }, { $case: "updateMaintenanceSchedule", value: { schedule: { windows }, merge: true, remove: [] } });
     await this.#wait(POLL_MS);
     if (target < 50) await setDown(true);

@@ -31,6 +31,7 @@ interface LaunchOptions {
   readonly agent?: string;
   readonly offer?: string;
   readonly resources?: Amounts;
+  readonly completionMs?: number;
 }
 
 interface TaskFacts {
@@ -103,9 +104,9 @@ export class Story {
     return this.#write({ kind: "unknown", ...this.#open });
   }
 
-  launch(task: string, { framework = "f1", agent = "s1", offer = `o-${task}`, resources = SMALL }: LaunchOptions = {}): this {
+  launch(task: string, { framework = "f1", agent = "s1", offer = `o-${task}`, resources = SMALL, completionMs }: LaunchOptions = {}): this {
     this.#facts(task, { framework, agent, resources });
-    return this.call("launch", `framework/${framework}`, { framework, offers: [offer], agent, tasks: [{ task, resources }] });
+    return this.call("launch", `framework/${framework}`, { framework, offers: [offer], agent, tasks: [{ task, resources, ...(completionMs && { completionMs }) }] });
   }
 
   /** By its own framework, unless said otherwise. */

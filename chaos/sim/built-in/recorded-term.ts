@@ -1,4 +1,5 @@
 /** Records the calls and events of a term's session, so that the checkers of the core judge services and cron like any framework. */
+import { exactMillisecondsOf } from "../../../src/core/model/duration.ts";
 import { isTerminal, type Offer_Operation, type SchedulerEvent, type SchedulerSession, type Term } from "../../../src/sdk/index.ts";
 import type { CallName, CallValue, EventOf, ObservationName, Unrecorded } from "../../history/event.ts";
 import type { Recorder } from "../../history/recorder.ts";
@@ -67,7 +68,11 @@ class SessionRecorder {
     const infos = operations.flatMap(({ launch }) => launch?.taskInfos ?? []);
     const common = { framework, offers: [offer], agent: infos[0]?.agentId?.value ?? "" };
     if (infos.length === 0) return this.#call("operate", { ...common, operations: [] }, send);
-    const tasks = infos.map(({ taskId, resources }) => ({ task: taskId?.value ?? "", resources: amountsOf(resources) }));
+    const tasks = infos.map(({ taskId, resources, maxCompletionTime }) => ({
+      task: taskId?.value ?? "",
+      resources: amountsOf(resources),
+      ...(maxCompletionTime && { completionMs: exactMillisecondsOf(maxCompletionTime) }),
+    }));
     reached("beforeLaunch");
     await this.#call("launch", { ...common, tasks }, send);
     reached("afterLaunch");

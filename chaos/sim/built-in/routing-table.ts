@@ -5,10 +5,15 @@ import { feedPage } from "../../../src/frameworks/services/machine/routing/feed-
 import type { Services } from "../../../src/frameworks/services/services.ts";
 
 export class RoutingTableCopy {
-  /** Every difference that was seen between the copy and discovery. */
-  readonly errors = new Set<string>();
+  readonly #differences = new Set<string>();
+  readonly #withoutAddress = new Set<string>();
   readonly #services = new Map<string, RoutedService | undefined>();
   #position: FeedPosition | undefined;
+
+  /** Every difference that was seen between the copy and discovery, and the services that still lack an instance's address. */
+  get errors(): string[] {
+    return [...this.#differences, ...Array.from(this.#withoutAddress, (id) => `${id} has a ready instance without an address`)];
+  }
 
   compare(services: Services, id: string): void {
     this.#update(services);
@@ -16,9 +21,14 @@ export class RoutingTableCopy {
     const view = queries.service(id);
     const isRouted = view?.app.routes !== undefined && view.status !== "removing";
     const orphans = queries.orphans(id).filter(({ isReady }) => isReady);
-    const expected = isRouted ? [...queries.readyInstances(id)!, ...orphans].map(({ ports }) => ports[0]?.hostPort) : undefined;
+    const ready = isRouted ? [...queries.readyInstances(id)!, ...orphans] : [];
+    // Simulated agents advertise names. So after a restore, an address is unknown until its agent can store another update.
+    const located = ready.filter(({ addresses }) => addresses.length > 0);
+    if (located.length < ready.length) this.#withoutAddress.add(id);
+    else this.#withoutAddress.delete(id);
+    const expected = isRouted ? located.map(({ ports }) => ports[0]?.hostPort) : undefined;
     const actual = this.#services.get(id)?.pools[0]?.backends.map(({ port }) => port);
-    if (actual?.join() !== expected?.join()) this.errors.add(`${id} was routed to the ports ${actual?.join()} instead of ${expected?.join()}`);
+    if (actual?.join() !== expected?.join()) this.#differences.add(`${id} was routed to the ports ${actual?.join()} instead of ${expected?.join()}`);
   }
 
   #update({ routing }: Services): void {

@@ -163,3 +163,11 @@ test("I13: a master with two candidate keys is found", (t) => {
   accepted(t, key("m2.def.1").phase("final"), "I13");
   accepted(t, key("m1.abc.2").observe("candidates", "registry", { added: [], removed: ["cand/m1.abc.1"] }).phase("final"), "I13");
 });
+
+test("I11 and I35: an agent may kill a task after its maximum completion time, but not before", (t) => {
+  const killedAfter = (ms: number): Story => calm().running("t1", { completionMs: 5_000 }).beats("t1", ms).ordered("kill", "t1").signal("t1").exits("t1", 143);
+  rejected(t, killedAfter(4_000), "I11", /ordered to kill t1, and nobody had asked for it/);
+  rejected(t, killedAfter(4_000), "I35", /t1 got TERM, and nobody had asked for it/);
+  accepted(t, killedAfter(5_000), "I11");
+  accepted(t, killedAfter(5_000), "I35");
+});

@@ -46,6 +46,16 @@ test.serial("I29: an instance that started after a backup is routed after its re
   t.deepEqual((await judge(planOfSeed(940000047))).flaws, []);
 });
 
+for (const [seed, situation] of [
+  [501011, "a restore brings back a maintenance window of a machine that is not down"],
+  [501195, "a release step exceeds its time limit while its agent is frozen"],
+  [501315, "an agent with a full disk cannot report an orphan's address"],
+]) {
+  test.serial(`a seed passes in which ${situation}`, async (t) => {
+    t.deepEqual((await judge(planOfSeed(seed))).flaws, []);
+  });
+}
+
 test.serial("a seed with services and cron gives the same history twice", async (t) => {
   const run = async () => (await judge(planOfSeed(SEEDS[0], "builtIn"))).digest;
   t.is(await run(), digests.get(SEEDS[0]) ?? (await run()));
