@@ -45,6 +45,8 @@ export interface IndexCopiesView {
   readonly copies: readonly CopyView[];
   /** Oldest first. Only in the response of `GET /mesarch/v1/copies/ID`. */
   readonly snapshots?: readonly SnapshotView[] | undefined;
+  /** The hosts that keep the data of an instance that a recovery replaced, until it is purged. */
+  readonly divergedOn?: readonly string[] | undefined;
   readonly transfer?: TransferView | undefined;
 }
 

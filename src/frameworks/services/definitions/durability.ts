@@ -2,6 +2,8 @@
 import type { Retention } from "../../../core/model/copy-tasks.ts";
 import { type App, isStateful } from "./app.ts";
 
+export const DEFAULT_LEASE_SECONDS = 60;
+
 export interface Durability {
   /** With 1, each instance's volumes have a standby copy on another host. */
   readonly copies: 0 | 1;

@@ -1,10 +1,8 @@
 /** Reads `durability`, and checks that the service's volumes can have snapshots. */
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { type App, isStateful, persistentVolumes } from "./app.ts";
-import { type Durability, needsSnapshots } from "./durability.ts";
+import { DEFAULT_LEASE_SECONDS, type Durability, needsSnapshots } from "./durability.ts";
 import { wantsImageVolumes } from "./image-volumes.ts";
-
-const DEFAULT_LEASE_SECONDS = 60;
 
 export function readDurability(field: Field | undefined): Durability | undefined {
   if (field === undefined) return undefined;
