@@ -234,6 +234,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "agent/containers/monitor/spawner",
       "agent/containers/inner-processes",
       "agent/containers/disk/disk-use",
+      "agent/volumes/btrfs",
       "agent/fetcher/user-shell",
       "agent/health-checks/namespace-connector",
       "api/host/drill-process",

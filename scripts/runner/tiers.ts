@@ -10,6 +10,7 @@ const NEED_TOOLS: Readonly<Record<string, readonly string[]>> = {
     "agent/health-checks/namespace-connector",
     "agent/images/",
     "agent/networks/",
+    "agent/volumes/btrfs",
     "api/http/agent-server",
     "api/http/silent-peers",
     "cli/completion/shells",

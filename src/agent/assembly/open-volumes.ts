@@ -3,6 +3,7 @@ import { SPARE_BYTES } from "../containers/disk/open-disk-limits.ts";
 import { HostVolumes } from "../volumes/host-volumes.ts";
 import { HostTaskVolumes } from "../volumes/task-volumes.ts";
 import type { Checkpoint } from "../../core/interfaces/checkpoint.ts";
+import type { SnapshotStore } from "../../core/interfaces/snapshot-store.ts";
 import type { AgentPorts } from "../agent.ts";
 import type { Assembly } from "./assembly.ts";
 import type { TaskHost } from "./open-task-host.ts";
@@ -11,7 +12,7 @@ export async function openVolumes(
   { options, paths, scope, clock, log, agent }: Assembly,
   { processes, runtime }: TaskHost,
   { records }: Checkpoint,
-): Promise<Pick<AgentPorts, "volumes" | "taskVolumes">> {
+): Promise<Pick<AgentPorts, "volumes" | "taskVolumes"> & { readonly snapshots: SnapshotStore }> {
   const { disk, diskLimits: limits } = options;
   const onProblem = (error: unknown): void => log.warn("a persistent volume needs attention", { error });
   // Volumes are recovered while the agent is starting.
@@ -27,5 +28,5 @@ export async function openVolumes(
     onProblem,
   });
   scope.defer(() => taskVolumes[Symbol.dispose]());
-  return { volumes, taskVolumes };
+  return { volumes, taskVolumes, snapshots: volumes.snapshots };
 }

@@ -19,11 +19,15 @@ export class NoSpaceError extends MesarchError {
 
 /** Rejects with a `NoSpaceError` if the directory's file system is almost full, or would be after writing `bytes`. */
 export async function checkFreeSpace(directory: string, bytes = 0): Promise<void> {
-  const { bavail, blocks, bsize } = await statfs(directory);
-  const missingBytes = bytes + Math.min(RESERVED_BYTES, RESERVED_FRACTION * blocks * bsize) - bavail * bsize;
+  const missingBytes = bytes - usableBytes(await statfs(directory));
   if (missingBytes <= 0) return;
   const why = bytes === 0 ? "is almost full" : `has no room for ${Math.ceil(bytes / 1024 ** 2)} MiB more`;
   throw new NoSpaceError(`the disk of ${directory} ${why}`, missingBytes);
+}
+
+/** Returns the free bytes beyond the reserve, which is negative if the file system is almost full. */
+export function usableBytes({ bavail, blocks, bsize }: StatsFs): number {
+  return bavail * bsize - Math.min(RESERVED_BYTES, RESERVED_FRACTION * blocks * bsize);
 }
 
 /** Returns the free fraction of blocks or of inodes, whichever is lower. Inodes count only where their number is fixed. */

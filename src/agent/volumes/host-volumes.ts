@@ -9,15 +9,18 @@ import { join } from "node:path";
 import type { Volumes } from "../../core/interfaces/volumes.ts";
 import { volumeKey, type VolumeSpec } from "../../core/model/volume-spec.ts";
 import { KeyedQueue } from "../../util/async/keyed-queue.ts";
-import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import type { DiskLimitsChoice } from "../containers/disk/open-disk-limits.ts";
 import { type AccessRequest, grantAccess, revokeAccess } from "./access.ts";
+import { failure, occupied } from "./failures.ts";
+import { HostSnapshots } from "./host-snapshots.ts";
 import { createImage, imageOf, mountImage, removeImage, resizeImage } from "./images.ts";
 import { makeVolumeDirectory, moveNamedVolumeAside, type VolumePaths, volumePaths } from "./layout.ts";
 import { type QuotaOptions, VolumeQuotas } from "./quotas.ts";
 import { type VolumeRecord, VolumeRecords } from "./records.ts";
 import { emptyDirectory, emptyTrash, isEmpty, moveToTrash } from "./removal.ts";
+import type { VolumeSet } from "./volume-set.ts";
 
 export interface HostVolumesOptions {
   readonly workDirectory: string;
@@ -36,6 +39,7 @@ export interface HostVolumesOptions {
 const RECOVERY_CONCURRENCY = 8;
 
 export class HostVolumes implements Volumes {
+  readonly snapshots: HostSnapshots;
   readonly #options: HostVolumesOptions;
   readonly #records: VolumeRecords;
   readonly #quotas: VolumeQuotas;
@@ -47,35 +51,50 @@ export class HostVolumes implements Volumes {
     this.#options = options;
     this.#records = new VolumeRecords(options.workDirectory);
     this.#quotas = new VolumeQuotas({ ...options.quotaTools, onProblem: options.limits === "auto" ? options.onProblem : () => {} });
+    this.snapshots = new HostSnapshots({
+      ...options,
+      records: this.#records,
+      quotas: this.#quotas,
+      withVolumes: (volumes, work) => {
+        const pathsOf = (volume: VolumeSpec): VolumePaths => volumePaths(options.workDirectory, volume);
+        const names = volumes.map((volume) => pathsOf(volume).name);
+        return this.#withAll(names.toSorted(), () => work((volume) => this.#provideWithSize(volume, pathsOf(volume), undefined)));
+      },
+    });
   }
 
   /** Creates nothing until the first volume. Rejects with a system error. */
   static async open(options: HostVolumesOptions): Promise<HostVolumes> {
     await moveNamedVolumeAside(options.workDirectory);
-    return new HostVolumes(options);
+    const volumes = new HostVolumes(options);
+    await volumes.snapshots.load();
+    return volumes;
   }
 
   async recover(volumes: readonly VolumeSpec[]): Promise<void> {
     const left = volumes.values();
     const worker = async (): Promise<void> => {
-      for (const volume of left) await this.#inTurn(volume, "recovered", (paths) => this.#provide(volume, paths)).catch(this.#options.onProblem);
+      for (const volume of left)
+        await this.#inTurn(volume, "recovered", (paths, set) => this.#provide(volume, paths, set)).catch(this.#options.onProblem);
     };
     await Promise.all(Array.from({ length: RECOVERY_CONCURRENCY }, worker));
   }
 
   async create(volume: VolumeSpec): Promise<void> {
-    await this.#inTurn(volume, "created", (paths) => this.#provideWithSize(volume, paths));
+    await this.#inTurn(volume, "created", (paths, set) => this.#provideWithSize(volume, paths, set));
   }
 
   async resize(volume: VolumeSpec): Promise<void> {
-    await this.#inTurn(volume, "resized", (paths) => this.#provideWithSize(volume, paths));
+    await this.#inTurn(volume, "resized", (paths, set) => this.#provideWithSize(volume, paths, set));
   }
 
   /** Completes the volume if necessary, lets the user in, and returns its directory. */
   use(volume: VolumeSpec, request: AccessRequest): Promise<string> {
-    return this.#inTurn(volume, "used", async (paths) => {
-      const record = await this.#provideWithSize(volume, paths);
-      const access = await grantAccess(paths.directory, record.access, request);
+    return this.#inTurn(volume, "used", async (paths, set) => {
+      // A volume of a set has one holder at a time, so no task uses it when the next one comes.
+      const isIdle = set !== undefined && (await this.#records.read(paths.name))?.access?.holder !== request.holder;
+      const record = await this.#provideWithSize(volume, paths, set, isIdle);
+      const access = await (set?.grantAccess(volume, record.access, request) ?? grantAccess(paths.directory, record.access, request));
       if (access !== record.access) await this.#records.write(paths.name, { ...record, access });
       return paths.directory;
     });
@@ -87,11 +106,12 @@ export class HostVolumes implements Volumes {
 
   /** Like `pathOf`, but undefined unless the directory is known to hold this volume. */
   directoryOf(volume: VolumeSpec): string | undefined {
-    return this.#usable.has(volumeKey(volume)) ? this.pathOf(volume) : undefined;
+    const isShown = this.#usable.has(volumeKey(volume)) && (this.snapshots.setOf(volume)?.shows(volume) ?? true);
+    return isShown ? this.pathOf(volume) : undefined;
   }
 
   destroy(volume: VolumeSpec): Promise<void> {
-    return this.#inTurn(volume, "destroyed", async (paths) => {
+    return this.#inTurn(volume, "destroyed", async (paths, set) => {
       const record = await this.#records.read(paths.name);
       // Without a record, whatever is in the volume's place is other data.
       if (!this.#isRecordOf(volume, record)) return;
@@ -101,6 +121,7 @@ export class HostVolumes implements Volumes {
         await revokeAccess(paths.directory, record.access);
         await emptyDirectory(paths.directory);
       } else if (existsSync(paths.state)) {
+        await set?.remove(volume);
         await removeImage(paths);
         await moveToTrash(paths);
         await emptyTrash(paths);
@@ -110,32 +131,37 @@ export class HostVolumes implements Volumes {
     });
   }
 
-  async #provideWithSize(volume: VolumeSpec, paths: VolumePaths): Promise<VolumeRecord> {
-    const record = await this.#provide(volume, paths);
+  async #provideWithSize(volume: VolumeSpec, paths: VolumePaths, set: VolumeSet | undefined, isIdle = false): Promise<VolumeRecord> {
+    const record = await this.#provide(volume, paths, set, isIdle);
     if (record.bytes === volume.bytes) return record;
-    const limited = record.hasImage ? resizeImage(paths, volume.bytes + this.#options.spareBytes) : this.#setQuota(volume, paths);
+    const limited =
+      set?.resize(volume) ?? (record.hasImage ? resizeImage(paths, volume.bytes + this.#options.spareBytes) : this.#setQuota(volume, paths));
     // A failed shrink is not tried again, because that is safe only before the next task starts. The new size is still measured.
     await limited.catch((error: unknown) => {
       if (volume.bytes > record.bytes) throw error;
       this.#options.onProblem(failure(volume, "given its smaller hard limit", error));
     });
-    if (record.hasImage) await mountImage(paths);
+    if (record.hasImage && set === undefined) await mountImage(paths);
     const resized = { ...record, bytes: volume.bytes };
     await this.#records.write(paths.name, resized);
     return resized;
   }
 
   /** Makes the volume usable, with whatever size it has. */
-  async #provide(volume: VolumeSpec, paths: VolumePaths): Promise<VolumeRecord> {
+  async #provide(volume: VolumeSpec, paths: VolumePaths, set: VolumeSet | undefined, isIdle = false): Promise<VolumeRecord> {
     try {
       await this.#provideDisk(volume, paths.base);
       const found = await this.#records.read(paths.name);
       const begun = this.#isRecordOf(volume, found) ? found : await this.#begin(volume, paths, found);
       const record = begun.isComplete ? begun : await this.#complete(volume, paths, begun);
-      if (!existsSync(paths.directory)) {
+      if (set !== undefined) {
+        await set.settle();
+        await set.open(isIdle);
+      } else if (record.set !== undefined) {
+        throw new MesarchError("unavailable", `the record of its set ${record.set} is missing`, { remedy: "Restore it, or destroy the volume." });
+      } else if (!existsSync(paths.directory)) {
         throw new MesarchError("unavailable", `its directory ${paths.directory} is missing`, { remedy: "Restore it, or destroy the volume." });
-      }
-      if (record.hasImage) await mountImage(paths);
+      } else if (record.hasImage) await mountImage(paths);
       this.#usable.add(volumeKey(volume));
       return record;
     } catch (error) {
@@ -157,6 +183,8 @@ export class HostVolumes implements Volumes {
     const isMount = disk.type === "MOUNT";
     if (isMount) await rmdir(join(directory, "lost+found")).catch(() => {});
     if (!isMount && existsSync(imageOf(paths))) throw occupied(imageOf(paths));
+    const setImage = this.snapshots.imageNamed(other?.set);
+    if (setImage !== undefined) throw occupied(setImage);
     if (existsSync(directory)) {
       if (!(await isEmpty(directory))) throw occupied(directory);
       await revokeAccess(directory, other?.access);
@@ -183,22 +211,14 @@ export class HostVolumes implements Volumes {
     if (disk.type !== "MOUNT") await this.#quotas.limit(paths, bytes + this.#options.spareBytes, this.#options.limits === "auto");
   }
 
-  #inTurn<T>(volume: VolumeSpec, action: string, work: (paths: VolumePaths) => Promise<T>): Promise<T> {
+  #inTurn<T>(volume: VolumeSpec, action: string, work: (paths: VolumePaths, set: VolumeSet | undefined) => Promise<T>): Promise<T> {
     const paths = volumePaths(this.#options.workDirectory, volume);
-    return this.#queue.run(paths.name, () => work(paths)).catch((error: unknown) => Promise.reject(failure(volume, action, error)));
+    return this.#queue
+      .run(paths.name, () => this.snapshots.withSetOf(volume, (set) => work(paths, set?.has(volume) ? set : undefined)))
+      .catch((error: unknown) => Promise.reject(failure(volume, action, error)));
   }
-}
 
-function occupied(path: string): MesarchError {
-  return new MesarchError("conflict", `${path} holds data that is not this volume's`, { remedy: "An operator must move or remove that data." });
-}
-
-export function failure({ role, id }: VolumeSpec, action: string, cause: unknown): MesarchError {
-  const { code, message, remedy } = toMesarchError(cause);
-  const isFull = ["ENOSPC", "EDQUOT"].includes((cause as NodeJS.ErrnoException).code ?? "");
-  const text = `the volume ${JSON.stringify(id)} of role ${JSON.stringify(role)} cannot be ${action}: ${message}`;
-  return new MesarchError(isFull ? "exhausted" : code === "internal" ? "unavailable" : code, text, {
-    cause,
-    ...(remedy !== undefined && { remedy }),
-  });
+  #withAll([name, ...others]: readonly string[], work: () => Promise<void>): Promise<void> {
+    return name === undefined ? work() : this.#queue.run(name, () => this.#withAll(others, work));
+  }
 }

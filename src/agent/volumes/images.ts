@@ -14,6 +14,11 @@ export function imageOf({ state, name }: VolumePaths): string {
   return join(state, `${name}.img`);
 }
 
+/** Where the image is while its volume belongs to a set, so that no release mounts it. */
+export function hiddenImageOf(paths: VolumePaths): string {
+  return `${imageOf(paths)}.hidden`;
+}
+
 export async function createImage(paths: VolumePaths, bytes: number): Promise<void> {
   await withNewImage(paths, bytes, async () => {});
 }
@@ -36,10 +41,14 @@ export async function resizeImage(paths: VolumePaths, bytes: number): Promise<vo
   await runDiskScript(GROW, { image, bytes: String(size) }).catch(() => copyToNewImage(paths, bytes));
 }
 
+export async function unmountImage(paths: VolumePaths): Promise<void> {
+  const { directory } = paths;
+  if (await isMounted(imageOf(paths), directory)) await runDiskScript('umount -l "$directory"', { directory });
+}
+
 export async function removeImage(paths: VolumePaths): Promise<void> {
-  const [image, { directory }] = [imageOf(paths), paths];
-  if (await isMounted(image, directory)) await runDiskScript('umount -l "$directory"', { directory });
-  await rm(image, { force: true });
+  await unmountImage(paths);
+  await rm(imageOf(paths), { force: true });
 }
 
 /** resize2fs(8) could change an unmounted file system in place, but a crash meanwhile can destroy it. */
@@ -59,7 +68,7 @@ async function copyToNewImage(paths: VolumePaths, bytes: number): Promise<void> 
 }
 
 /** Makes an image, lets `fill` write to its root, and puts it in the place of the volume's image by one rename. */
-async function withNewImage(paths: VolumePaths, bytes: number, fill: (root: string) => Promise<void>): Promise<void> {
+export async function withNewImage(paths: VolumePaths, bytes: number, fill: (root: string) => Promise<void>, target = imageOf(paths)): Promise<void> {
   const [image, size] = [trashPath(paths), sizeFor(bytes)];
   const root = `${image}.mount`;
   try {
@@ -73,7 +82,7 @@ async function withNewImage(paths: VolumePaths, bytes: number, fill: (root: stri
     await runDiskScript('sync -f "$root"; umount "$root"', { root });
     await using file = await open(image, "r");
     await file.sync();
-    await rename(image, imageOf(paths));
+    await rename(image, target);
     await syncDirectory(paths.state);
   } finally {
     await emptyTrash(paths);

@@ -6,10 +6,12 @@
  *     └── .state                         mode 700
  *         ├── <name>.img                 the volume's own file system, if it has one
  *         ├── <name>.link                a path to the volume without spaces, for the quota tools
+ *         ├── set-<random>.btrfs         the file system of a volume set, mounted on set-<random>: see set-image.ts
  *         ├── quotas/<name>              the project of its quota, if it has one
  *         └── trash-<name>-<random>      data that is being removed, or an image that is being made
  *     <work dir>/volume-records
  *     ├── <name>.json                    the record of a volume on any disk
+ *     ├── set-<random>.json              the record of a volume set
  *     └── disk-<hash>                    where the file system of a PATH or MOUNT disk is mounted
  *
  * The volume of a MOUNT disk is the root of that disk. Records are beside the journal, so they are there when a disk is not.

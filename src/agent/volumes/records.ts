@@ -1,7 +1,9 @@
 /** Records of the storage of volumes. The journal decides which volumes exist; a record proves that one was made. */
 import { existsSync } from "node:fs";
-import { readFile, realpath, rm } from "node:fs/promises";
+import { readdir, readFile, realpath, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import type { SetState } from "../../core/model/copy-tasks.ts";
+import type { VolumeSpec } from "../../core/model/volume-spec.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { mountPoints } from "../../util/files/remove-tree.ts";
@@ -23,6 +25,19 @@ export interface VolumeRecord {
   readonly hasImage: boolean;
   /** Absent until a task has used the volume. */
   readonly access?: Access | undefined;
+  /** The name of the set whose image has the data. `hasImage` is true then. */
+  readonly set?: string | undefined;
+}
+
+export interface SetRecord {
+  readonly journal: string;
+  /** Random, so that no later set meets what this one left behind. */
+  readonly name: string;
+  /** `plain`: the volumes' own files count. `converted`: the image counts, and plain files may be left. `ready`: none are left. */
+  readonly phase: "plain" | "converted" | "ready";
+  /** As they were when the set was created. The image is on the disk of the first. */
+  readonly volumes: readonly VolumeSpec[];
+  readonly state: SetState;
 }
 
 export class VolumeRecords {
@@ -44,6 +59,24 @@ export class VolumeRecords {
   async remove(name: string): Promise<void> {
     await rm(this.#path(name), { force: true });
     await syncDirectory(this.#directory);
+  }
+
+  async setNames(): Promise<string[]> {
+    const files = existsSync(this.#directory) ? await readdir(this.#directory) : [];
+    return files.flatMap((file) => /^set-([\da-f-]+)\.json$/.exec(file)?.[1] ?? []);
+  }
+
+  async readSet(name: string): Promise<SetRecord | undefined> {
+    const text = await readIfPresent(this.#path(`set-${name}`));
+    return text === undefined ? undefined : (JSON.parse(text) as SetRecord);
+  }
+
+  async writeSet(record: SetRecord): Promise<void> {
+    await this.#writeLine(this.#path(`set-${record.name}`), JSON.stringify(record));
+  }
+
+  async removeSet(name: string): Promise<void> {
+    await this.remove(`set-${name}`);
   }
 
   /**
