@@ -5,6 +5,9 @@ import { belongings } from "./belongings.ts";
 import { bounds } from "./bounds.ts";
 import { core } from "./core.ts";
 import { convergence } from "./convergence.ts";
+import { copyAvailability } from "./copies/availability.ts";
+import { copyKeeping } from "./copies/keeping.ts";
+import { copySuccession } from "./copies/succession.ts";
 import { coverage } from "./coverage.ts";
 import { cron } from "./cron.ts";
 import { disturbance } from "./disturbance.ts";
@@ -81,6 +84,9 @@ const CHECKERS: readonly Checker[] = [
   services,
   serviceChanges,
   serviceData,
+  copySuccession,
+  copyKeeping,
+  copyAvailability,
   releaseSteps,
   everyHost,
   routes,

@@ -1,5 +1,6 @@
 /** I65: the data of a service is neither deleted nor replaced without its owner's request. I47 covers the volumes that were never set aside. */
 import type { EventOf } from "../history/event.ts";
+import { Writers } from "./copies/writers.ts";
 import type { Evidence } from "./evidence.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 import { volumeOf } from "./volumes.ts";
@@ -10,9 +11,11 @@ type Served = EventOf<"volumeServed">;
 export function serviceData(evidence: Evidence): readonly Verdict[] {
   const tally = new Tally("I65");
   for (const kept of evidence.of("volumeKept")) checkKept(tally, evidence, kept);
+  // The volumes of one family have the same data, which I69 checks.
+  const writers = new Writers(evidence);
   for (const uses of Map.groupBy(evidence.of("volumeServed"), ({ value }) => `${value.service} ${value.index}`).values()) {
-    const firstUses = Array.from(Map.groupBy(uses, ({ value }) => value.volume).values(), ([first]) => first!);
-    for (const [position, next] of firstUses.slice(1).entries()) checkSuccession(tally, evidence, firstUses[position]!, next);
+    const firstUses = Array.from(Map.groupBy(uses, ({ value }) => writers.familyOf(value.volume)).values(), ([first]) => first!);
+    for (const [position, next] of firstUses.slice(1).entries()) checkSuccession(tally, evidence, writers, firstUses[position]!, next);
   }
   return [tally.verdict()];
 }
@@ -28,13 +31,14 @@ function checkKept(tally: Tally, evidence: Evidence, kept: EventOf<"volumeKept">
   tally.violated(`volume ${volume} was destroyed, although it had to be kept`, kept, removal);
 }
 
-function checkSuccession(tally: Tally, evidence: Evidence, earlier: Served, next: Served): void {
+function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, earlier: Served, next: Served): void {
   const { service, index, volume } = next.value;
   const isBetween = ({ seq }: { readonly seq: number }): boolean => earlier.seq < seq && seq < next.seq;
   // A restore of etcd is the operator's request to return to the volumes that the backup knows.
   if (evidence.of("restored").some(isBetween)) return;
   tally.tested();
-  const isGivenUp = evidence.of("volumesReleased").some(({ seq, value }) => seq < next.seq && value.volumes.includes(earlier.value.volume));
+  const isEarlier = (released: string): boolean => writers.familyOf(released) === writers.familyOf(earlier.value.volume);
+  const isGivenUp = evidence.of("volumesReleased").some(({ seq, value }) => seq < next.seq && value.volumes.some(isEarlier));
   const acceptances = evidence.of("volumeAccepted").filter(({ value }) => value.service === service && (value.index ?? index) === index);
   if (isGivenUp || acceptances.some(isBetween)) return;
   tally.violated(

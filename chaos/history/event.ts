@@ -9,6 +9,7 @@
  */
 import type { TaskStateName } from "../../src/sdk/index.ts";
 import type { OperationState } from "../../src/wire/gen/mesos/v1/mesos.ts";
+import type { CopyObservations } from "./copy-events.ts";
 import type { FrameworkObservations } from "./framework-events.ts";
 import type { HostObservations } from "./host-events.ts";
 import type { RouteObservations } from "./route-events.ts";
@@ -60,7 +61,7 @@ interface Calls {
 export type CallName = keyof Calls;
 export type CallValue<K extends CallName> = Calls[K];
 
-interface Observations extends FrameworkObservations, HostObservations, RouteObservations {
+interface Observations extends CopyObservations, FrameworkObservations, HostObservations, RouteObservations {
   /** A framework's stream: what it was told. */
   readonly subscribed: { readonly framework: string };
   readonly disconnected: { readonly framework: string };

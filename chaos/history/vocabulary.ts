@@ -109,6 +109,15 @@ const observations: Readonly<Record<ObservationName, true>> = {
   ingressTable: true,
   ingressDrained: true,
   serviceKill: true,
+  copyTask: true,
+  writerStart: true,
+  writerEnd: true,
+  setChanged: true,
+  leaseExpired: true,
+  recoveryRequested: true,
+  transferShown: true,
+  copiesWanted: true,
+  copyExpected: true,
 };
 
 const outcomes: Readonly<Record<Outcome, true>> = { invoke: true, ok: true, fail: true, unknown: true };

@@ -1,0 +1,105 @@
+/** I71 and I72: replaced data is neither started nor sent, and neither a write nor the last copy is deleted, without a request. */
+import type { Data } from "../../history/copy-events.ts";
+import type { EventOf } from "../../history/event.ts";
+import type { Evidence } from "../evidence.ts";
+import { Tally, type Verdict } from "../verdict.ts";
+import { leftBy, Writers } from "./writers.ts";
+
+/** From the decision to delete a snapshot to its end, on a slow disk. */
+const DELETION_MS = 2_000;
+
+type Change = EventOf<"setChanged">;
+
+export function copyKeeping(evidence: Evidence): readonly Verdict[] {
+  const writers = new Writers(evidence);
+  return [replacedData(evidence, writers), deletions(evidence, writers)];
+}
+
+/** Tested: starts that left writes behind. */
+function replacedData(evidence: Evidence, writers: Writers): Verdict {
+  const tally = new Tally("I71");
+  const requests = evidence.of("recoveryRequested");
+  const sends = evidence.of("setChanged").filter(({ value }) => value.change === "send");
+  for (const writer of writers.all) {
+    const { start, previous } = writer;
+    const { task, service, index, volume, found } = start.value;
+    const isRequested = requests.some(
+      ({ t, value }) =>
+        t <= start.t && (value.as === service || (value.service === service && value.index === index && value.snapshot !== undefined)),
+    );
+    const [foreign] = writers.gaps(found, previous === undefined ? {} : leftBy(previous, start.t));
+    if (foreign !== undefined && !isRequested) tally.violated(`${task} started on replaced or foreign writes of ${foreign.task}`, start);
+
+    const lost = writers.lostBy(writer);
+    if (lost.length === 0) continue;
+    tally.tested();
+    const next = writers.all.find(
+      (other) => other.previous === writer && writers.gaps(other.start.value.found, leftBy(writer, other.start.t)).length > 0,
+    );
+    for (const send of sends) {
+      const { data = {}, snapshot } = send.value;
+      if (send.t <= start.t || send.t >= (next?.start.t ?? Infinity) || writers.familyOf(send.value.volume) !== writers.familyOf(volume)) continue;
+      const isReplaced = lost.some((gap) => (data[gap.task] ?? -1) > (found[gap.task] ?? -1));
+      if (isReplaced && !requests.some(({ t, value }) => t <= send.t && value.snapshot === snapshot)) {
+        tally.violated(`snapshot ${snapshot} was sent, although ${task} had replaced its data`, start, send);
+      }
+    }
+  }
+  return tally.verdict();
+}
+
+/** Tested: deletions of snapshots, live files and sets. */
+function deletions(evidence: Evidence, writers: Writers): Verdict {
+  const tally = new Tally("I72");
+  const sets = new Map<string, Change>();
+  const holds = new Map<string, Data>();
+  for (const event of evidence.events) {
+    if (event.op === "writerEnd") {
+      const writer = writers.of(event.value.task)!;
+      const { volume } = writer.start.value;
+      holds.set(volume, { ...holds.get(volume), [event.value.task]: event.t });
+    }
+    if (event.op !== "setChanged") continue;
+    const { volume, change, state } = event.value;
+    const [before, held] = [sets.get(volume), holds.get(volume) ?? {}];
+    sets.set(volume, event);
+    holds.set(volume, event.value.holds);
+    if (!["deleteSnapshot", "deleteLiveFiles", "restore", "dissolve", "destroy"].includes(change)) continue;
+    tally.tested();
+    const family = [...holds.keys()].filter((other) => writers.familyOf(other) === writers.familyOf(volume));
+    const isNowhere = ({ task, last }: { readonly task: string; readonly last: number }): boolean =>
+      family.every((other) => (holds.get(other)![task] ?? -1) < last);
+    const lost = writers.gaps(held, event.value.holds).find(isNowhere);
+    const isCopy = (other: string): boolean => sets.get(other)?.value.state?.role === "copy" && sets.get(other)!.value.snapshots > 0;
+    const wasLastCopy = state?.role === "copy" && before?.value.state?.role === "copy" && before.value.snapshots > 0 && !family.some(isCopy);
+    if ((lost === undefined && !wasLastCopy) || (change === "destroy" && isReleased(evidence, writers, event))) continue;
+    if (lost !== undefined && !mayDropReplaced(evidence, writers, event)) {
+      tally.violated(`${change} on volume ${volume} removed the last writes of ${lost.task}, without a request`, before, event);
+    } else if (wasLastCopy && !isUnwanted(evidence, writers, event)) {
+      tally.violated(`${change} on volume ${volume} removed the last copy of its data, without a request`, before, event);
+    }
+  }
+  return tally.verdict();
+}
+
+/** What a user has replaced by an older snapshot goes when the set is full, or no longer has snapshots. Diverged data never does. */
+function mayDropReplaced(evidence: Evidence, writers: Writers, event: Change): boolean {
+  const { host, change, state } = event.value;
+  const isFull = change === "deleteSnapshot" && evidence.faults.hit([`snapshots/${host}`], event.t - DELETION_MS, event.t);
+  return state?.role !== "sealed" && (isFull || (change === "dissolve" && isUnwanted(evidence, writers, event)));
+}
+
+/** A request for the live volumes also covers their copies, but not the data that a recovery has set aside. */
+function isReleased(evidence: Evidence, writers: Writers, { t, value }: Change): boolean {
+  const lastWriter = writers.all.findLast(({ start }) => start.t <= t && writers.familyOf(start.value.volume) === writers.familyOf(value.volume));
+  const names = value.state?.role === "copy" ? [value.volume, lastWriter?.start.value.volume] : [value.volume];
+  return evidence.of("volumesReleased").some((request) => request.t <= t && request.value.volumes.some((volume) => names.includes(volume)));
+}
+
+/** Whether the service has had a definition without copies since the set was created. */
+function isUnwanted(evidence: Evidence, writers: Writers, { t, value }: Change): boolean {
+  const service = writers.all.find(({ start }) => writers.familyOf(start.value.volume) === writers.familyOf(value.volume))?.start.value.service;
+  const createdAt = evidence.of("setChanged").find((change) => change.value.volume === value.volume)!.t;
+  const wishes = evidence.of("copiesWanted").filter((wish) => wish.value.service === service && wish.t <= t);
+  return wishes.some((wish, position) => !wish.value.isWanted && (wishes[position + 1]?.t ?? Infinity) >= createdAt);
+}

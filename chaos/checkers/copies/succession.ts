@@ -1,0 +1,92 @@
+/** I67 to I70: data has one writer at a time, and each writer finds all earlier writes except those that a recovery has stated as lost. */
+import type { EventOf } from "../../history/event.ts";
+import type { Evidence } from "../evidence.ts";
+import { Tally, type Verdict } from "../verdict.ts";
+import { type Writer, Writers } from "./writers.ts";
+
+/** The product's times are whole milliseconds. */
+const ROUNDING_MS = 2;
+
+export function copySuccession(evidence: Evidence): readonly Verdict[] {
+  const writers = new Writers(evidence);
+  return [oneWriter(writers), generations(evidence, writers), ...losses(evidence, writers)];
+}
+
+/** Tested: starts that follow another. */
+function oneWriter(writers: Writers): Verdict {
+  const tally = new Tally("I67");
+  for (const { start, previous } of writers.all) {
+    const { task, state } = start.value;
+    if (state !== undefined && state.role !== "writer") tally.violated(`${task} started on a set that is ${state.role}`, start);
+    if (previous !== undefined) tally.tested();
+    for (let other = previous; other !== undefined; other = other.previous) {
+      if (other.endedAt > start.t) tally.violated(`${task} started while ${other.start.value.task} wrote to the same data`, other.start, start);
+    }
+  }
+  return tally.verdict();
+}
+
+/** Tested: changes of a set's generation, and starts on another set. */
+function generations(evidence: Evidence, writers: Writers): Verdict {
+  const tally = new Tally("I68");
+  for (const [volume, changes] of Map.groupBy(evidence.of("setChanged"), ({ value }) => value.volume)) {
+    for (const [position, change] of changes.slice(1).entries()) {
+      const earlier = changes[position]!;
+      const [before, after] = [earlier.value.state, change.value.state];
+      if (before === undefined || after === undefined || earlier.value.change === "dissolve") continue;
+      if (after.lineage !== before.lineage) tally.violated(`volume ${volume} has changed its lineage`, earlier, change);
+      if (after.generation !== before.generation) tally.tested();
+      if (after.generation < before.generation) tally.violated(`the generation of volume ${volume} has fallen`, earlier, change);
+    }
+  }
+  for (const { start, previous } of writers.all) {
+    const { task, volume, state } = start.value;
+    const before = previous?.start.value;
+    if (before?.state === undefined || before.volume === volume) continue;
+    tally.tested();
+    if ((state?.generation ?? 0) <= before.state.generation) {
+      tally.violated(`${task} started on another set than ${before.task}, without a higher generation`, previous!.start, start);
+    }
+  }
+  return tally.verdict();
+}
+
+/** I69. Tested: starts that follow another. I70. Tested: starts that lost writes. */
+function losses(evidence: Evidence, writers: Writers): Verdict[] {
+  const silent = new Tally("I69");
+  const stated = new Tally("I70");
+  for (const writer of writers.all) {
+    const { start, previous } = writer;
+    if (previous === undefined) continue;
+    silent.tested();
+    const gaps = writers.lostBy(writer);
+    if (gaps.length === 0) continue;
+    const [first, last] = [Math.min(...gaps.map((gap) => gap.first)), Math.max(...gaps.map((gap) => gap.last))];
+    const what = `${start.value.task} did not find the writes from ${Math.round(first)} to ${Math.round(last)} ms`;
+    const recoveries = recoveriesBefore(evidence, writer);
+    if (recoveries.length === 0) {
+      silent.violated(`${what}, and no recovery was announced`, previous.start, start);
+      continue;
+    }
+    // A snapshot is dated by the clock of its host.
+    if (evidence.faults.all.some(({ name, from }) => name === "jumpWallClock" && from < start.t)) continue;
+    stated.tested();
+    const from = Math.min(...recoveries.map(({ value }) => value.lost?.from ?? Infinity));
+    const until = Math.max(...recoveries.map(({ value }) => value.lost?.until ?? -Infinity));
+    if (first < from - ROUNDING_MS || last > until + ROUNDING_MS) {
+      stated.violated(`${what}, but its recovery stated ${Math.round(from)} to ${Math.round(until)} ms`, previous.start, ...recoveries, start);
+    }
+  }
+  return [silent.verdict(), stated.verdict()];
+}
+
+/** The last statement of each recovery that had not yet started an instance when the previous writer started. */
+function recoveriesBefore(evidence: Evidence, { start, previous }: Writer): EventOf<"transferShown">[] {
+  const { service, index } = start.value;
+  const shown = evidence.of("transferShown").filter(({ value }) => value.service === service && value.index === index && value.kind === "recovery");
+  return [...Map.groupBy(shown, ({ value }) => value.id).values()].flatMap((stages) => {
+    const launchedAt = stages.find(({ value }) => value.stage === "starting")?.t ?? Infinity;
+    const isUsed = launchedAt < previous!.start.t && stages.every(({ t, value }) => t < previous!.start.t || value.stage === "done");
+    return isUsed ? [] : (stages.findLast(({ t, value }) => t <= start.t && value.lost !== undefined) ?? []);
+  });
+}

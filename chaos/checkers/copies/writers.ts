@@ -1,0 +1,70 @@
+/** The instances that wrote to volumes with copies, and the data that each of them should have found. */
+import { type Data, WRITE_MS } from "../../history/copy-events.ts";
+import type { EventOf } from "../../history/event.ts";
+import type { Evidence } from "../evidence.ts";
+
+export interface Writer {
+  readonly start: EventOf<"writerStart">;
+  /** Infinity if it still ran at the end. */
+  readonly endedAt: number;
+  /** The writer that started before it on the same data. */
+  readonly previous: Writer | undefined;
+}
+
+/** The writes of one task that some data lacks. */
+export interface Gap {
+  readonly task: string;
+  readonly first: number;
+  readonly last: number;
+}
+
+export class Writers {
+  readonly all: Writer[] = [];
+  /** A forest over the names of volumes and lineages. */
+  readonly #parents = new Map<string, string>();
+  readonly #byTask = new Map<string, Writer>();
+
+  constructor(evidence: Evidence) {
+    for (const { value } of [...evidence.of("writerStart"), ...evidence.of("setChanged")]) {
+      if (value.state !== undefined) this.#parents.set(this.familyOf(value.volume), this.familyOf(`lineage ${value.state.lineage}`));
+    }
+    const ends = new Map(evidence.of("writerEnd").map(({ t, value }) => [value.task, t]));
+    const latest = new Map<string, Writer>();
+    for (const start of evidence.of("writerStart")) {
+      const family = this.familyOf(start.value.volume);
+      const writer = { start, endedAt: ends.get(start.value.task) ?? Infinity, previous: latest.get(family) };
+      latest.set(family, writer);
+      this.#byTask.set(start.value.task, writer);
+      this.all.push(writer);
+    }
+  }
+
+  /** Volumes have the same family if they have ever had the same lineage, so a conversion and its reversal keep it. */
+  familyOf(volume: string): string {
+    const parent = this.#parents.get(volume) ?? volume;
+    return parent === volume ? volume : this.familyOf(parent);
+  }
+
+  of(task: string): Writer | undefined {
+    return this.#byTask.get(task);
+  }
+
+  /** The writes of its predecessors that a writer did not find. */
+  lostBy({ start, previous }: Writer): Gap[] {
+    return previous === undefined ? [] : this.gaps(leftBy(previous, start.t), start.value.found);
+  }
+
+  /** The writes that `expected` has and `actual` lacks. */
+  gaps(expected: Data, actual: Data): Gap[] {
+    return Object.entries(expected).flatMap(([task, last]) => {
+      const kept = actual[task];
+      if (kept !== undefined && kept >= last) return [];
+      return [{ task, first: Math.min(last, kept === undefined ? (this.of(task)?.start.t ?? last) : kept + WRITE_MS), last }];
+    });
+  }
+}
+
+/** The live files as a writer has left them, or as they are at the given time. */
+export function leftBy({ start, endedAt }: Writer, time: number): Data {
+  return { ...start.value.found, [start.value.task]: Math.min(endedAt, time) };
+}

@@ -1,0 +1,141 @@
+import test from "ava";
+import type { CopyObservations, Data } from "../../../chaos/history/copy-events.ts";
+import type { SetRole, SetState } from "../../../src/core/model/copy-tasks.ts";
+import { calm, type Story } from "../history-builder.ts";
+import { accepted, exempt, rejected } from "../verdicts.ts";
+
+const FRAMEWORK = "framework/services";
+const INDEX = { service: "db", index: 0 };
+const KEEP = { hourly: 0, daily: 0 };
+
+const stateOf = (role: SetRole, generation: number, lineage = "L"): SetState => ({ lineage, generation, role });
+
+/** Each host has one volume, which has the host's name. */
+function starts(history: Story, task: string, host: string, generation: number, found: Data = {}, role: SetRole = "writer"): Story {
+  return history.observe("writerStart", `agent/${host}`, { task, ...INDEX, host, volume: host, state: stateOf(role, generation), found });
+}
+
+function changed(history: Story, host: string, change: CopyObservations["setChanged"]["change"], state: SetState, holds: Data): Story {
+  const snapshots = Object.keys(holds).length;
+  return history.observe("setChanged", `agent/${host}`, { host, volume: host, change, state, snapshot: "1-1", data: holds, snapshots, holds });
+}
+
+/** Task `a` has written on `h-s1` until `all.a`. The copy on `h-s2` has its writes until `copied.a`. */
+function written(): { history: Story; copied: Data; all: Data } {
+  const history = starts(calm().joins("s2"), "a", "h-s1", 1).after(1_000);
+  const copied = { a: history.now };
+  changed(history, "h-s2", "receive", stateOf("copy", 1), copied).after(2_000).observe("writerEnd", "agent/h-s1", { task: "a" });
+  return { history, copied, all: { a: history.events.at(-1)!.t } };
+}
+
+function shown(history: Story, kind: "move" | "recovery", stage: string, from: number, until: number): Story {
+  return history.observe("transferShown", FRAMEWORK, { ...INDEX, id: "r", kind, stage, lost: { from, until } });
+}
+
+/** Task `b` has started on the copy, and `h-s1` has the diverged data. */
+function recovered(): ReturnType<typeof written> {
+  const { history, copied, all } = written();
+  history.observe("recoveryRequested", FRAMEWORK, INDEX);
+  starts(shown(history, "recovery", "starting", copied["a"]!, all["a"]!), "b", "h-s2", 2, copied);
+  changed(history, "h-s2", "saveState", stateOf("writer", 2), copied);
+  return { history: changed(history, "h-s1", "saveState", stateOf("sealed", 1), all), copied, all };
+}
+
+test("I67: an instance starts only on a writer, and only after its predecessor has ended", (t) => {
+  const { history, all } = written();
+  accepted(t, starts(history, "b", "h-s2", 2, all), "I67");
+  rejected(t, starts(history, "c", "h-s1", 3, all), "I67", /c started while b wrote/);
+  rejected(t, starts(calm(), "a", "h-s1", 1, {}, "sealed"), "I67", /set that is sealed/);
+});
+
+test("I68: a set keeps its lineage and its generation, and another set needs a higher one", (t) => {
+  const { all, copied } = written();
+  accepted(t, starts(written().history, "b", "h-s2", 2, all), "I68");
+  rejected(t, starts(written().history, "b", "h-s2", 1, all), "I68", /without a higher generation/);
+  rejected(t, changed(written().history, "h-s2", "saveState", stateOf("copy", 0), copied), "I68", /has fallen/);
+  rejected(t, changed(written().history, "h-s2", "receive", stateOf("copy", 1, "other"), copied), "I68", /changed its lineage/);
+});
+
+test("I69: only a recovery loses writes, and only once", (t) => {
+  const { all, copied } = written();
+  accepted(t, starts(written().history, "b", "h-s2", 2, all), "I69");
+  accepted(t, recovered().history, "I69");
+  rejected(t, starts(shown(written().history, "move", "starting", 0, Infinity), "b", "h-s2", 2, copied), "I69", /no recovery was announced/);
+  rejected(t, starts(recovered().history.observe("writerEnd", "agent/h-s2", { task: "b" }), "c", "h-s2", 2, copied), "I69", /c did not find/);
+});
+
+test("I70: the lost writes lie within the stated interval, unless a clock has jumped", (t) => {
+  const { all, copied } = written();
+  const stating = (from: number, until: number, history = written().history): Story =>
+    starts(shown(history.observe("recoveryRequested", FRAMEWORK, INDEX), "recovery", "starting", from, until), "b", "h-s2", 2, copied);
+  accepted(t, stating(copied["a"]! + 200, all["a"]!), "I70");
+  rejected(t, stating(copied["a"]! + 300, all["a"]!), "I70", /but its recovery stated/);
+  rejected(t, stating(copied["a"]!, all["a"]! - 10), "I70", /but its recovery stated/);
+  exempt(t, stating(3_600_000, 3_600_000, written().history.fault("jumpWallClock", "agent/h-s1")), "I70");
+});
+
+test("I71: diverged data is sent or started only on a request for its snapshot", (t) => {
+  const { all, copied } = written();
+  const sends = (history: Story): Story => changed(history, "h-s1", "send", stateOf("sealed", 1), all);
+  accepted(t, changed(recovered().history, "h-s2", "send", stateOf("writer", 2), copied), "I71");
+  accepted(t, sends(recovered().history.observe("recoveryRequested", FRAMEWORK, { ...INDEX, snapshot: "1-1", as: "staging" })), "I71");
+  rejected(t, sends(recovered().history), "I71", /was sent, although b had replaced/);
+  rejected(t, starts(recovered().history, "c", "h-s1", 3, all), "I71", /c started on replaced or foreign writes of a/);
+});
+
+test("I72: diverged data is destroyed only on a request for its own volume", (t) => {
+  const destroys = (history: Story): Story => changed(history, "h-s1", "destroy", stateOf("sealed", 1), {});
+  const released = (volume: string): Story => recovered().history.observe("volumesReleased", FRAMEWORK, { volumes: [volume], retentionMs: 0 });
+  accepted(t, destroys(released("h-s1")), "I72");
+  rejected(t, destroys(released("h-s2")), "I72", /removed the last writes of a/);
+  const full = recovered().history.fault("fullSnapshots", "snapshots/h-s1");
+  rejected(t, changed(full, "h-s1", "deleteSnapshot", stateOf("sealed", 1), {}), "I72", /removed the last writes of a/);
+});
+
+test("I72: the last copy goes only with its writer's volume, or when it is no longer wanted", (t) => {
+  const { copied } = written();
+  const destroys = (history: Story): Story => changed(history, "h-s2", "destroy", stateOf("copy", 1), {});
+  accepted(t, destroys(changed(written().history, "h-s3", "receive", stateOf("copy", 1), copied)), "I72");
+  accepted(t, destroys(written().history.observe("volumesReleased", FRAMEWORK, { volumes: ["h-s1"], retentionMs: 0 })), "I72");
+  accepted(t, destroys(written().history.observe("copiesWanted", FRAMEWORK, { service: "db", isWanted: false })), "I72");
+  rejected(t, destroys(written().history), "I72", /removed the last copy/);
+  const full = written().history.fault("fullSnapshots", "snapshots/h-s2");
+  rejected(t, changed(full, "h-s2", "deleteSnapshot", stateOf("copy", 1), {}), "I72", /removed the last copy/);
+});
+
+test("I73: a lease outlasts the loss of the masters or of the copy, but not of both", (t) => {
+  const set = { lineage: "L", generation: 1, keep: KEEP };
+  const source = { agentId: "s1", address: "h-s1:6051", volumeId: "v" };
+  const expires = (...targets: string[]): Story => {
+    const history = calm().joins("s2").running("f", { agent: "s2" });
+    history.observe("copyTask", "agent/h-s2", {
+      task: "f",
+      host: "h-s2",
+      instruction: { ...set, action: "follow", source, everySeconds: 1, leaseSerial: 1 },
+    });
+    history.observe("copyTask", "agent/h-s1", { task: "a", host: "h-s1", instruction: { ...set, action: "write", leaseSeconds: 10 } });
+    starts(history, "a", "h-s1", 1).fault("some", ...targets);
+    return history.beats("f", 10_000).observe("leaseExpired", "agent/h-s1", { task: "a", host: "h-s1" });
+  };
+  rejected(t, expires("master/m1"), "I73", /its copy could renew it/);
+  rejected(t, expires("host/h-s2"), "I73", /the framework could renew it/);
+  rejected(t, expires("h-s1>h-s2"), "I73", /the framework could renew it/);
+  accepted(t, expires("master/m1", "host/h-s2"), "I73");
+  accepted(t, expires("master/m1", "h-s1>h-s2"), "I73");
+  exempt(t, expires("agent/h-s1"), "I73");
+  exempt(t, expires("h-s1>m1"), "I73");
+});
+
+test("I74: another host has lately received the instance's data", (t) => {
+  const expects = (history: Story, maxAgeMs: number, task = "a"): Story => history.observe("copyExpected", FRAMEWORK, { task, maxAgeMs });
+  accepted(t, expects(written().history, 3_000), "I74");
+  rejected(t, expects(written().history, 1_000), "I74", /no other host has received the data of a/);
+  rejected(t, expects(recovered().history, 3_000, "b"), "I74", /the data of b/);
+});
+
+test("I65: an index may get traffic on another volume with the same lineage", (t) => {
+  const { history } = recovered();
+  for (const volume of ["h-s1", "h-s2"]) history.observe("volumeServed", FRAMEWORK, { ...INDEX, volume });
+  exempt(t, history, "I65");
+  rejected(t, history.observe("volumeServed", FRAMEWORK, { ...INDEX, volume: "empty" }), "I65", /on volume empty in place of h-s1/);
+});
