@@ -324,3 +324,43 @@ tests:
             exp_annotations:
               summary: No active framework reports the health of jobs
               runbook_url: docs/troubleshooting.md#unhealthy-workloads
+
+  - name: copies and backups of volumes
+    interval: 1m
+    input_series:
+      # The first copy of /new takes three minutes. The copy of /db is missing, and then old.
+      - series: mesarch_service_volume_warnings{job="mesarch", service="/new", reason="copy_missing"}
+        values: 1x3 0x20
+      - series: mesarch_service_volume_warnings{job="mesarch", service="/db", reason="copy_missing"}
+        values: 1x3 0x20
+      - series: mesarch_service_volume_warnings{job="mesarch", service="/db", reason="copy_old"}
+        values: 0x3 1x20
+      - series: mesarch_service_volume_warnings{job="mesarch", service="/db", reason="backup_failed"}
+        values: 1x24
+      - series: mesarch_service_volume_warnings{job="mesarch", service="/db", reason="diverged"}
+        values: 0x9 1x14
+    alert_rule_test:
+      - { eval_time: 4m, alertname: MesarchVolumeCopyLate }
+      - eval_time: 6m
+        alertname: MesarchVolumeCopyLate
+        exp_alerts:
+          - exp_labels: { job: mesarch, service: /db, severity: warning }
+            exp_annotations:
+              summary: The standby copy of /db is missing or old
+              runbook_url: docs/copies.md#monitoring
+      - { eval_time: 14m, alertname: MesarchVolumeBackupLate }
+      - eval_time: 16m
+        alertname: MesarchVolumeBackupLate
+        exp_alerts:
+          - exp_labels: { job: mesarch, service: /db, severity: warning }
+            exp_annotations:
+              summary: The backup of the volumes of /db is missing, old or failing
+              runbook_url: docs/copies.md#monitoring
+      - { eval_time: 9m, alertname: MesarchVolumeDiverged }
+      - eval_time: 11m
+        alertname: MesarchVolumeDiverged
+        exp_alerts:
+          - exp_labels: { job: mesarch, service: /db, severity: warning }
+            exp_annotations:
+              summary: Writes that the recovery of /db lacks are kept until they are purged
+              runbook_url: docs/copies.md#monitoring

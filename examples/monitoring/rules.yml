@@ -140,6 +140,26 @@ groups:
         annotations:
           summary: "The latest rollout of {{ $labels.service }} has failed"
           runbook_url: docs/troubleshooting.md#unhealthy-workloads
+      - alert: MesarchVolumeCopyLate
+        expr: sum by (job, service) (max by (job, service, reason) (mesarch_service_volume_warnings{reason=~"copy_missing|copy_old"})) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The standby copy of {{ $labels.service }} is missing or old"
+          runbook_url: docs/copies.md#monitoring
+      - alert: MesarchVolumeBackupLate
+        expr: sum by (job, service) (max by (job, service, reason) (mesarch_service_volume_warnings{reason=~"backup_failed|backup_old"})) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backup of the volumes of {{ $labels.service }} is missing, old or failing"
+          runbook_url: docs/copies.md#monitoring
+      - alert: MesarchVolumeDiverged
+        expr: max by (job, service) (mesarch_service_volume_warnings{reason="diverged"}) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Writes that the recovery of {{ $labels.service }} lacks are kept until they are purged"
+          runbook_url: docs/copies.md#monitoring
       - alert: MesarchJobFailing
         expr: max by (job, cron_job) (mesarch_job_health{state=~"down|failing"})
         labels: { severity: warning }

@@ -1,10 +1,12 @@
 /** Reads the health of the caller's services and jobs from their frameworks, and shows it. */
+import type { ProtectionReport } from "../core/model/volume-protection.ts";
 import { byUrgency, HEALTH_STATES, type HealthReport, isUnhealthy, unhealthyCount, type WorkloadHealth } from "../core/model/workload-health.ts";
 import { toMesarchError } from "../util/base/errors.ts";
 import { printable } from "../util/base/printable.ts";
 import type { Client } from "./client.ts";
 import { frameworkApi } from "./framework-api.ts";
 import type { Colors } from "./output/color.ts";
+import { describeSaves, subjectOf, summarizeProtection } from "./output/protection.ts";
 import { lastOutput, outputLines } from "./task/last-output.ts";
 
 type Reading = HealthReport | { readonly error: string };
@@ -60,8 +62,12 @@ export function leftByRestore({ services }: Workloads): string | undefined {
   return services === undefined || "error" in services ? undefined : services.leftByRestore;
 }
 
+export function protectionIn({ services }: Workloads): ProtectionReport | undefined {
+  return services === undefined || "error" in services ? undefined : services.volumes;
+}
+
 export function needsAttention({ services, jobs }: Workloads): boolean {
-  if (leftByRestore({ services }) !== undefined) return true;
+  if (leftByRestore({ services }) !== undefined || (protectionIn({ services })?.withWarnings ?? 0) > 0) return true;
   return [services, jobs].some((reading) => reading !== undefined && ("error" in reading || unhealthyCount(reading) > 0));
 }
 
@@ -71,8 +77,20 @@ export function workloadLines({ services, jobs, output }: Workloads, colors: Col
   return [
     ...restore,
     ...linesOf("Services", services, colors, "`mesarch service status ID`", output),
+    ...volumeLines(protectionIn({ services }), colors),
     ...linesOf("Jobs", jobs, colors, "`mesarch cron history NAME`", output),
   ];
+}
+
+function volumeLines(report: ProtectionReport | undefined, colors: Colors): Line[] {
+  if (report === undefined || report.total === 0) return [];
+  const lines = report.listed.flatMap((volumes): Line[] => [
+    ["", printable(`${subjectOf(volumes)}: ${describeSaves(volumes, Date.now())}`)],
+    ...volumes.warnings.map(({ message }): Line => ["  warning", colors.yellow(printable(message))]),
+  ]);
+  const omitted = report.watched - report.listed.length;
+  if (omitted > 0) lines.push(["", `and ${omitted} more; \`mesarch service copies ID\` has the details`]);
+  return [["Volumes", summarizeProtection(report)], ...lines];
 }
 
 function linesOf(label: string, reading: Reading | undefined, colors: Colors, command: string, output: Workloads["output"]): Line[] {

@@ -52,7 +52,7 @@ step("the first master and one that joined save backups that only they can read,
   for (const host of [h1, h2]) {
     t.is(await eventually("a backup", () => host.sh(`stat -c '%a %U' ${BACKUPS} ${BACKUPS}/auto.*`)), "700 mesarch-master\n600 mesarch-master");
   }
-  await untilStatus(0, /^Backups +h1 \w+ ago, h2 \w+ ago; no copy command$/m);
+  await untilStatus(0, /^Backups +of etcd: h1 \w+ ago, h2 \w+ ago; no copy command$/m);
 });
 
 step("one command turns backups on for a master of an earlier release, and the status reports a standby's failing copy", async (t) => {

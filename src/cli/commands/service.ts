@@ -22,6 +22,8 @@ import { defineAcceptRestore } from "../services/accept-restore.ts";
 import type { PreparedFiles } from "../services/apply-files.ts";
 import { noteWaits, failureOutput } from "../services/causes.ts";
 import { chooseInstance } from "../services/choose-instance.ts";
+import { defineCopyCommands } from "../services/copies.ts";
+import { noteCopies, noteUncopied, requireCopySupport } from "../services/copy-advice.ts";
 import { defineEventsCommand } from "../services/events.ts";
 import { type FileFlags, withFileOptions } from "../services/file-options.ts";
 import { chosenStreams, printServiceLogs } from "../services/logs.ts";
@@ -169,6 +171,7 @@ export const define: Define = (command, io) => {
   );
   defineVolumeCommands(command, io);
   defineRecoveryCommands(command, io);
+  defineCopyCommands(command, io);
   defineRouteCommands(command, io);
   defineAcceptRestore(command, io);
 
@@ -187,11 +190,8 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
         io,
         async (client, { wait: waitMs }) => {
           const flags = command.opts<{ dryRun?: boolean; detach?: boolean; yes?: boolean }>();
-          const { path, query, source, mayRemove, dryRunBody, storeSecrets, printedWarnings, httpPorts, ...rest } = await request(
-            command.args,
-            flags,
-            client,
-          );
+          const { path, query, source, mayRemove, dryRunBody, storeSecrets, printedWarnings, httpPorts, isCompose, needsDurability, ...rest } =
+            await request(command.args, flags, client);
           const api = frameworkApi(client, "services");
           const send = async (dryRun: boolean): Promise<ChangeReport> => {
             const parameters = new URLSearchParams({ ...query, force: "true", dryRun: String(dryRun), requestId: randomUUID() });
@@ -202,6 +202,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             });
             return reply.body as ChangeReport;
           };
+          if (needsDurability === true) requireCopySupport(await send(true));
           if (mayRemove === true && flags.yes !== true && flags.dryRun !== true && isInteractive(io)) await confirmRemoval(io, await send(true));
           if (storeSecrets !== undefined && flags.dryRun !== true) await send(true).then(storeSecrets);
           const report = await send(flags.dryRun === true);
@@ -209,11 +210,15 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           for (const warning of report.warnings.slice(printedWarnings)) client.note(`warning: ${warning}`);
           if (isForPeople(client)) io.stdout.write(changesText(report));
           else await client.document({ kind: "ServiceChange", ...report });
+          if (source !== undefined) noteUncopied(client, report.uncopied ?? [], isCompose === true);
           if (flags.dryRun !== true && flags.detach === true) await noteWaits(client, report);
           if (flags.dryRun === true || flags.detach === true) return noteRoutes(client, report, httpPorts);
           using stop = stopSignal(io);
           const isScaling = query?.["instances"] !== undefined;
-          await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note, operator: client.operator, isScaling });
+          const done: ServiceView[] = [];
+          const onDone = (view: ServiceView): void => void done.push(view);
+          await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note, operator: client.operator, isScaling, onDone });
+          if (source !== undefined) await noteCopies(client, report, done, { isCompose: isCompose === true, signal: stop.signal });
           await noteRoutes(client, report, httpPorts);
         },
         rolloutOptions,

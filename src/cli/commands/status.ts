@@ -19,7 +19,7 @@ const LAST_KNOWN_MS = 5_000;
 export const define: Define = (command, io) => {
   clientCommand(command, clientOptions)
     .option("--stale", "let any master answer, possibly with stale data")
-    .option("--workloads", "also exit with 5 if a service or job is unhealthy, or its health is unknown")
+    .option("--workloads", "also exit with 5 if a service or job is unhealthy, its health is unknown, or a volume has a warning")
     .addHelpText("after", "\nThe exit code is 5 when the cluster has warnings, and 2 when it has no leader. Without a leader, the answer of each\nmaster is shown and, if a master can be reached, the last known state. With --stale, no leader is one of the warnings.")
     .action((options: { stale?: boolean; workloads?: boolean }) =>
       withClient(command, io, async (client) => {
@@ -102,7 +102,7 @@ export function screen(status: Status, pc: Colors, workloads: Workloads = {}): s
 }
 
 function backupLines(backups: Status["backups"]): [string, string][] {
-  return backups === undefined ? [] : [["Backups", printable(describeBackups(backups.masters, Date.now()))]];
+  return backups === undefined ? [] : [["Backups", `of etcd: ${printable(describeBackups(backups.masters, Date.now()))}`]];
 }
 
 function silenceLines(count: number = 0): [string, string][] {

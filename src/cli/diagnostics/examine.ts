@@ -7,7 +7,7 @@ import { list, type Values } from "../config/declare.ts";
 import type { MasterConfig } from "../config/master-options.ts";
 import { etcdAccess } from "../daemons/etcd-access.ts";
 import { hostPaths } from "../host/layout.ts";
-import { leftByRestore, readWorkloads, RESTORE_REMEDY } from "../workload-health.ts";
+import { leftByRestore, protectionIn, readWorkloads, RESTORE_REMEDY } from "../workload-health.ts";
 import { examineAccess } from "./access-checks.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import { type ClusterFacts, readClusterFacts } from "./cluster-facts.ts";
@@ -21,6 +21,7 @@ import { type LocalDaemons, localOptions, readLocalDaemons } from "./local-daemo
 import { checkServiceNames } from "./name-checks.ts";
 import { checkTenantIsolation } from "./tenant-checks.ts";
 import { examineNetwork } from "./network-checks.ts";
+import { checkVolumes } from "./volume-checks.ts";
 
 /** Where `mesarch setup` keeps etcd's data. */
 const ETCD_DIRECTORY = "/var/lib/mesarch/etcd";
@@ -53,7 +54,8 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   const isolation = checkTenantIsolation(await readDaemonFlags(client.operator, facts, daemons));
   const network = await examineNetwork(client.operator, facts);
   const access = await examineAccess(client.operator, facts);
-  const left = facts && leftByRestore(await readWorkloads(client));
+  const workloads = facts === undefined ? {} : await readWorkloads(client);
+  const left = leftByRestore(workloads);
   const restore = left === undefined ? [] : [warning("restore", left, RESTORE_REMEDY)];
   const firewall = [...(await checkFirewall(daemons.agent, hostPaths("/"))), ...(await checkConnectionTracking())];
   const now = Date.now();
@@ -67,6 +69,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
         ...access,
         ...isolation,
         ...restore,
+        ...checkVolumes(protectionIn(workloads), now),
       ],
     },
     daemons,

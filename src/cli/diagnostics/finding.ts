@@ -21,6 +21,7 @@ export type Check =
   | "etcd-upgrade"
   | "backups"
   | "restore"
+  | "volumes"
   | "cluster"
   | "masters"
   | "agents"

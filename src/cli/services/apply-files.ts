@@ -20,6 +20,10 @@ export interface PreparedFiles {
   readonly dryRunBody?: Uint8Array;
   /** Call this when a dry run has succeeded, and before the change. */
   readonly storeSecrets?: () => Promise<void>;
+  /** Set for a Compose project. */
+  readonly isCompose?: boolean;
+  /** A framework that does not know `durability` must not get this request. */
+  readonly needsDurability?: boolean;
   readonly httpPorts?: Translation["httpPorts"];
   /** This many of the framework's first warnings have been printed already, with positions in the file instead of the generated body. */
   readonly printedWarnings?: number | undefined;
@@ -29,7 +33,7 @@ export async function prepareFiles(client: Client, paths: readonly string[], fla
   const files = await readDefinitionFiles(paths, flags, client.io);
   if (files.kind === "compose") return prepareCompose(client, files);
   printNotes(client.io, files);
-  return { body: files.original ?? encode(files.document), printedWarnings: files.readerWarnings };
+  return { body: files.original ?? encode(files.document), printedWarnings: files.readerWarnings, needsDurability: hasDurability(files.document) };
 }
 
 export async function convertFiles(io: Io, paths: readonly string[], flags: FileFlags & { readonly output: string }): Promise<void> {
@@ -55,7 +59,8 @@ async function prepareCompose(client: Client, { translate }: ComposeFiles): Prom
   const { secrets, httpPorts } = translation;
   const group = withSecretsDigests(translation);
   printNotes(client.io, translation);
-  if (secrets.size === 0) return { body: encode(group), httpPorts };
+  const common = { body: encode(group), httpPorts, isCompose: true, needsDurability: hasDurability(group) };
+  if (secrets.size === 0) return common;
   const stored = new Set((await call(client, { path: `${API}/secrets` })) as string[]);
   const storeSecrets = async (): Promise<void> => {
     for (const [name, body] of secrets) {
@@ -64,7 +69,7 @@ async function prepareCompose(client: Client, { translate }: ComposeFiles): Prom
     }
   };
   const missing = new Set(secrets.keys()).difference(stored);
-  return { body: encode(group), dryRunBody: encode(withoutSecrets(group, missing)), storeSecrets, httpPorts };
+  return { ...common, dryRunBody: encode(withoutSecrets(group, missing)), storeSecrets };
 }
 
 /** The framework refuses a service whose secret is not stored yet, so a dry run has a placeholder for each use of one. */
@@ -81,6 +86,14 @@ function withoutSecrets(group: Translation["group"], missing: ReadonlySet<string
     };
   });
   return { ...group, apps };
+}
+
+/** `copies: 0` alone asks for nothing, so an earlier release may ignore it. */
+function hasDurability(document: unknown): boolean {
+  if (Array.isArray(document)) return document.some(hasDurability);
+  const { durability, app, apps, groups } = (document ?? {}) as Record<string, unknown>;
+  if (durability !== undefined && durability !== null && JSON.stringify(durability) !== '{"copies":0}') return true;
+  return [app, apps, groups].some((part) => part !== undefined && hasDurability(part));
 }
 
 function printNotes(io: Io, { warnings, notes = [] }: { readonly warnings: readonly string[]; readonly notes?: readonly string[] }): void {

@@ -20,6 +20,8 @@ export interface RolloutOptions {
   readonly operator: Pick<OperatorClient, "logs">;
   /** The command asks for a number of instances of whichever version works. Default false. */
   readonly isScaling?: boolean;
+  /** Receives each service when its rollout has succeeded. */
+  readonly onDone?: (view: ServiceView) => void;
 }
 
 const POLL_MS = 200;
@@ -53,6 +55,7 @@ export async function followRollout(api: ApiClient, { changes, steps = [] }: Cha
         await watch.showProgress(views.get(id));
         if (!watch.isDone(views.get(id))) continue;
         watches.delete(id);
+        if (views.has(id)) options.onDone?.(views.get(id)!);
         unmet ??= unmetConstraint(changes, views.get(id));
       }
       throwIfFailed(

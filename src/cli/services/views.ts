@@ -4,9 +4,13 @@ import { printable } from "../../util/base/printable.ts";
 import { SECRETS_DIGEST } from "../compose/secrets-digest.ts";
 import { withRemedy } from "../../frameworks/common/waiting/explanation.ts";
 import type { ChangeReport, ServiceDetails } from "../../frameworks/services/api/native.ts";
+import type { TransferView } from "../../frameworks/services/copy-views.ts";
 import type { Failure, InstanceView, Notice, ServiceView, Waiting } from "../../frameworks/services/views.ts";
+import { describeSaves } from "../output/protection.ts";
 import { age, type Column, type Kind, table } from "../output/render.ts";
 import { releaseLines } from "./release.ts";
+
+const MAX_VOLUME_LINES = 10;
 
 export const services: Kind<ServiceView> = {
   name: "Service",
@@ -44,10 +48,43 @@ export function statusText(service: ServiceDetails, output: readonly string[] = 
     `versions: ${versions.slice(0, 5).join(", ")}${versions.length > 5 ? ", …" : ""}`,
     ...releaseLines(service),
     ...problemsOf(service),
+    ...transferLines(service),
+    ...protectionLines(service),
     ...output,
     ...routes.flatMap(({ url, problem }) => (problem === undefined ? [] : [`warning (${url}): ${problem.message}`])),
   ];
   return `${lines.map((line) => printable(line)).join("\n")}\n${instances.length === 0 ? "" : `\n${table(instanceColumns, instances)}`}`;
+}
+
+/** Instances with warnings come first, because the list is cut off. */
+export function protectionLines({ id, protection = [] }: ServiceDetails): string[] {
+  if (protection.length === 0) return [];
+  if (protection.every(({ copy, backup, warnings }) => (copy ?? backup ?? warnings[0]) === undefined)) return ["volumes: no copy, no backup"];
+  const shown = protection.toSorted((a, b) => b.warnings.length - a.warnings.length).slice(0, MAX_VOLUME_LINES);
+  const lines = shown.flatMap((volumes) => [
+    `volumes${which([volumes.index])}: ${describeSaves(volumes, Date.now())}`,
+    ...volumes.warnings.map(({ message }) => `warning${which([volumes.index])}: ${message}`),
+  ]);
+  return shown.length < protection.length ? [...lines, `mesarch service copies ${id} lists the volumes of all instances`] : lines;
+}
+
+function transferLines({ copies = [] }: ServiceView): string[] {
+  const shown = copies.filter(({ transfer }) => transfer !== undefined && transfer.stage !== "done").slice(0, MAX_VOLUME_LINES);
+  return shown.map(
+    ({ index, transfer }) => `${transfer!.kind}${which([index])}, begun ${age(Date.now() - transfer!.startedAt)} ago: ${stageText(transfer!)}`,
+  );
+}
+
+export function stageText({ stage, fromHost, toHost = "another host", message }: TransferView): string {
+  const texts: Record<TransferView["stage"], string> = {
+    copying: `copying the data to ${toHost}`,
+    fencing: `waiting for the lease on ${fromHost} to expire`,
+    stopping: `stopping the instance on ${fromHost}`,
+    starting: `starting the instance on ${toHost}`,
+    done: `starting the instance on ${toHost}`,
+    failed: "failed",
+  };
+  return message === undefined ? texts[stage] : `${texts[stage]}: ${message}`;
 }
 
 export function progressOf({ status, counts, app, desired }: ServiceView): string {

@@ -1,4 +1,5 @@
 /** The health of a service or job. services/health.ts and cron/health.ts compute it, and everything else only displays it. */
+import type { ProtectionReport } from "./volume-protection.ts";
 
 /** Most urgent first. */
 export const HEALTH_STATES = ["down", "failing", "degraded", "waiting", "deploying", "removing", "healthy", "suspended"] as const;
@@ -26,6 +27,8 @@ export interface HealthReport {
   readonly workloads: readonly WorkloadHealth[];
   /** Set while routes or instances from before a restore of etcd wait for an admin's decision. */
   readonly leftByRestore?: string | undefined;
+  /** Only the services framework has this, and not in releases up to 0.3.0. */
+  readonly volumes?: ProtectionReport | undefined;
 }
 
 /** A lower rank is more urgent. */

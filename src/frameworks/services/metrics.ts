@@ -1,11 +1,36 @@
-import { measureWorkloads, type Sample } from "../common/workload-metrics.ts";
+import { type LastSave, PROTECTION_WARNINGS, type VolumeProtection } from "../../core/model/volume-protection.ts";
+import { MAX_MEASURED, measureWorkloads, type Sample } from "../common/workload-metrics.ts";
 import type { Queries } from "./machine/views/queries.ts";
+import { isWatched, protectionOf } from "./protection.ts";
 import type { ServiceView } from "./views.ts";
 
-export function measureServices(queries: Queries): Promise<Sample[]> {
-  const ids = queries.serviceIds().values();
-  const views = ids.map((id) => queries.service(id)).filter((view) => view !== undefined);
-  return measureWorkloads("service", views, samplesOf);
+/** The series of volumes have their own limit, because a healthy service can lack its copy. Services with warnings come first. */
+export async function measureServices(queries: Queries): Promise<Sample[]> {
+  const [urgent, others]: [Sample[][], Sample[][]] = [[], []];
+  function* views(): Generator<ServiceView> {
+    for (const id of queries.serviceIds()) {
+      const view = queries.service(id);
+      if (view === undefined) continue;
+      const watched = protectionOf(view).filter(isWatched);
+      const list = watched.some(({ warnings }) => warnings.length > 0) ? urgent : others;
+      if (watched.length > 0 && list.length < MAX_MEASURED) list.push(volumeSamples(id, watched));
+      yield view;
+    }
+  }
+  const samples = await measureWorkloads("service", views(), samplesOf);
+  return [...samples, ...[...urgent, ...others].slice(0, MAX_MEASURED).flat()];
+}
+
+function volumeSamples(service: string, watched: readonly VolumeProtection[]): Sample[] {
+  const oldest = (metric: Sample[0], saves: readonly LastSave[]): Sample[] =>
+    saves.length === 0 ? [] : [[metric, saves.reduce((least, { takenAt = 0 }) => Math.min(least, takenAt), Infinity) / 1_000, { service }]];
+  const codes = watched.flatMap(({ warnings }) => warnings.map(({ code }) => code));
+  const [copies, backups] = [watched.flatMap(({ copy }) => copy ?? []), watched.flatMap(({ backup }) => backup ?? [])];
+  return [
+    ...oldest("serviceLastCopy", copies),
+    ...oldest("serviceLastBackup", backups),
+    ...PROTECTION_WARNINGS.map((reason): Sample => ["serviceVolumeWarnings", codes.filter((code) => code === reason).length, { service, reason }]),
+  ];
 }
 
 function samplesOf({ id: service, health, counts, desired, restarts, rollout }: ServiceView): Sample[] {

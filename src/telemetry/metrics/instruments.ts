@@ -203,6 +203,12 @@ export const frameworkMetrics = Object.freeze({
     "mesarch.service.rollout", "{service}", "1 for the state of the latest rollout: `blocked`, `step`, `rolling`, `done`, `failed`, `rolling_back` or `rolled_back`",
     { service: [], state: [] },
   ),
+  serviceLastCopy: gauge("mesarch.service.last_copy.timestamp", "s", "Time of the data in the least recent standby copy, since 1970; 0 if an instance has none", { service: [] }),
+  serviceLastBackup: gauge("mesarch.service.last_backup.timestamp", "s", "The same for the backups of its volumes", { service: [] }),
+  serviceVolumeWarnings: gauge(
+    "mesarch.service.volume.warnings", "{instance}", "Instances with the warning `copy_missing`, `copy_old`, `backup_failed`, `backup_old` or `diverged`",
+    { service: [], reason: [] },
+  ),
   jobHealth: gauge("mesarch.job.health", "{job}", "1 for the job's health state", { cron_job: [], state: [] }),
   jobLastSuccess: gauge("mesarch.job.last_success.timestamp", "s", "End of the last successful run, since 1970; 0 if there was none", { cron_job: [] }),
   jobLastDuration: gauge("mesarch.job.last_success.duration", "s", "Duration of the last successful run", { cron_job: [] }),

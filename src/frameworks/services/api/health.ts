@@ -4,6 +4,7 @@ import type { User } from "../../../sdk/index.ts";
 import { reportedOf, surveyHealth } from "../../common/health-survey.ts";
 import { json, type Routes } from "../../common/routes.ts";
 import { describeLeftovers, restoreView } from "../machine/routing/restores.ts";
+import { surveyProtection } from "../protection.ts";
 import type { ServiceView } from "../views.ts";
 import { type ApiContext, visibleService, visibleServices } from "./access.ts";
 import { explainServices } from "./explain.ts";
@@ -20,7 +21,8 @@ export const healthRoutes: Routes<ApiContext> = {
     }));
     const left = describeLeftovers(context.services.routing.machine.read(restoreView));
     const leftByRestore = left !== undefined && (await maySeeAll(user)) ? left : undefined;
-    return json({ counts: survey.counts, workloads, leftByRestore } satisfies HealthReport);
+    const volumes = await surveyProtection(survey.workloads);
+    return json({ counts: survey.counts, workloads, leftByRestore, volumes } satisfies HealthReport);
   },
   "GET /mesarch/v1/events/*": async (context, { user }, name) => {
     const { id } = await visibleService(context, user, name);

@@ -1,13 +1,17 @@
 /** The endpoints of `mesarch service`, for what Marathon's API cannot express: reasons, differences, owners and secrets. */
+import type { VolumeProtection } from "../../../core/model/volume-protection.ts";
 import { type ApiRequest, type ApiResponse, MesarchError, type User } from "../../../sdk/index.ts";
 import { describeProblem } from "../../common/documents/document.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
 import type { Steps } from "../../common/steps.ts";
 import { inTurns } from "../../common/turns.ts";
+import { type CopyRecommendation, copyRecommendation } from "../definitions/durability.ts";
 import { resolveId } from "../definitions/ids.ts";
+import { protectionOf } from "../protection.ts";
 import type { Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, RouteView, ServiceChange, ServiceView } from "../views.ts";
 import { type ApiContext, applyAs, changeAs, notFound, type Visible, visibleService, visibleServices } from "./access.ts";
+import { conversionWarnings, droppedCopyWarnings, singleHostWarnings } from "./copy-advice.ts";
 import { drainImpactResponse } from "./drain-impact.ts";
 import { explainServices, forecast, lateReplacementWarnings, unopenedPortWarnings } from "./explain.ts";
 import { readBody } from "./read-body.ts";
@@ -20,6 +24,8 @@ export interface ServiceDetails extends ServiceView {
   readonly instances: readonly InstanceView[];
   /** Newest first, without earlier scalings. */
   readonly versions: readonly string[];
+  /** Absent in the responses of releases up to 0.3.0. */
+  readonly protection?: readonly VolumeProtection[];
 }
 
 export interface ChangeReport {
@@ -33,6 +39,8 @@ export interface ChangeReport {
   readonly warnings: readonly string[];
   /** The routes of the listed services. Absent for a dry run, and if there are none. */
   readonly routes?: readonly RouteView[];
+  /** The listed services for which a copy is recommended. Absent in the responses of releases up to 0.3.0, which have no copies. */
+  readonly uncopied?: readonly CopyRecommendation[];
 }
 
 export const nativeRoutes: Routes<ApiContext> = {
@@ -48,6 +56,7 @@ export const nativeRoutes: Routes<ApiContext> = {
     return report(context, request, result, [
       ...definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
       ...lateReplacementWarnings(result.changes),
+      ...droppedCopyWarnings(definitions.apps, result.changes),
     ]);
   },
   "DELETE /mesarch/v1/services/*": command((services, id, options) => services.remove(id, options)),
@@ -103,7 +112,7 @@ export async function serviceDetails(context: ApiContext, user: User, name: stri
   if (view === undefined) throw notFound(visible.id);
   // An owner waits for the checks of a held instance before restoring a backup into it, so here it is ready when it passes them.
   const instances = queries.instances(view.id).map((each) => (each.hold === "ready" ? { ...each, isReady: true } : each));
-  const details = { ...view, instances, versions: queries.definitionVersions(view.id) };
+  const details = { ...view, instances, versions: queries.definitionVersions(view.id), protection: protectionOf(view) };
   return (await explainServices(context, user, [details]))[0]!;
 }
 
@@ -139,6 +148,7 @@ async function report(context: ApiContext, request: ApiRequest, result: ChangeRe
   const { services } = context;
   const { deploymentId, version, changes, warnings } = result;
   const waits = flag(request, "dryRun") ? await forecast(context, request.user, changes) : [];
+  const copyWarnings = [...conversionWarnings(changes), ...(await singleHostWarnings(context, changes))];
   const listed = changes.map(({ id, action, differences, volumes }) => ({ id, action, differences, volumes }));
   const steps = changes.flatMap(({ id, runsStep }) => (runsStep === true ? [id] : []));
   const { volumeRetentionMs } = services.queries;
@@ -149,7 +159,8 @@ async function report(context: ApiContext, request: ApiRequest, result: ChangeRe
     changes: listed,
     ...(steps.length > 0 && { steps }),
     volumeRetentionMs,
-    warnings: [...earlier, ...warnings, ...unopenedPortWarnings(changes), ...waits],
+    warnings: [...earlier, ...warnings, ...unopenedPortWarnings(changes), ...copyWarnings, ...waits],
+    uncopied: changes.flatMap(({ after }) => (after && copyRecommendation(after)) ?? []),
     ...(routes.length > 0 && { routes }),
   } satisfies ChangeReport);
 }

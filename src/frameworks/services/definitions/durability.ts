@@ -1,6 +1,6 @@
 /** How the volumes of a service survive the loss of a host, or of the cluster. */
 import type { Retention } from "../../../core/model/copy-tasks.ts";
-import { type App, isStateful } from "./app.ts";
+import { type App, isStateful, persistentVolumes } from "./app.ts";
 
 export const DEFAULT_LEASE_SECONDS = 60;
 
@@ -28,4 +28,18 @@ export function needsSnapshots(app: App): boolean {
 /** The length of the lease that an instance must hold, or undefined if it needs none. */
 export function leaseSecondsOf(app: App): number | undefined {
   return wantsCopy(app) && app.durability!.onHostLoss === "recover" ? app.durability!.leaseSeconds : undefined;
+}
+
+export interface CopyRecommendation {
+  readonly id: string;
+  /** The MiB of one instance's volumes. */
+  readonly size: number;
+}
+
+/** Any `durability`, even `copies: 0`, is the owner's decision, and ends the recommendation. */
+export function copyRecommendation(app: App): CopyRecommendation | undefined {
+  const volumes = persistentVolumes(app).map(({ persistent }) => persistent);
+  const canBeCopied = volumes.length > 0 && volumes.every(({ type }) => type !== "mount" && type === volumes[0]!.type);
+  if (!canBeCopied || app.durability !== undefined || app.refillsVolumes === true) return undefined;
+  return { id: app.id, size: volumes.reduce((sum, { size }) => sum + size, 0) };
 }

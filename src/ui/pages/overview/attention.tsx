@@ -50,6 +50,8 @@ export function Attention(): JSX.Element {
     const total = Object.values(report.counts).reduce((sum, count) => sum + count, 0);
     return total === 0 ? [] : [formatCount(total, noun)];
   });
+  const atRisk =
+    sources[0]!.report.volumes?.listed.filter(({ warnings }) => warnings.length > 0) ?? [];
   const isKnown = sources.every(({ isLoading, error }) => !isLoading && error === undefined);
   return (
     <>
@@ -64,7 +66,17 @@ export function Attention(): JSX.Element {
           ),
       )}
       {affected.length > 0 && <Unhealthy sources={affected} />}
-      {affected.length === 0 && isKnown && totals.length > 0 && (
+      {atRisk.length > 0 && (
+        <Notice tone="warn" title="Volumes need attention">
+          {atRisk.map(({ service, index, warnings }) => (
+            <p key={`${service} ${index}`}>
+              <a href={links.service(service)}>{service}</a>, instance {index}:{" "}
+              {warnings[0]!.message}
+            </p>
+          ))}
+        </Notice>
+      )}
+      {affected.length === 0 && atRisk.length === 0 && isKnown && totals.length > 0 && (
         <Notice tone="good" title={`No problems in ${totals.join(" and ")}`} />
       )}
     </>

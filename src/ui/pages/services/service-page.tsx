@@ -17,6 +17,7 @@ import { ServiceEvents } from "./service-events.tsx";
 import { ServiceLogs } from "./service-logs.tsx";
 import { Problems } from "./service-problems.tsx";
 import { ServiceRoutes } from "./service-routes.tsx";
+import { ServiceVolumes } from "./service-volumes.tsx";
 import { Versions } from "./versions.tsx";
 import "./services.css";
 
@@ -90,6 +91,7 @@ function Details({ service }: Props): JSX.Element {
         </Stat>
       </div>
       {service.routes && <ServiceRoutes routes={service.routes} />}
+      <ServiceVolumes service={service} />
       {status === "deploying" && desired > 0 && <Rollout service={service} />}
       <Tabs tabs={TABS} />
       {tab === "instances" && <Instances service={service} />}

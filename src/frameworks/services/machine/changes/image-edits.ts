@@ -8,7 +8,7 @@ import type { Edit } from "./proposal.ts";
 /** A rollback to a version without the mounts keeps them too, unless no volume exists yet. It then needs a run version of its own. */
 export function withInheritedMounts(state: State, edit: Edit, { withoutImageVolumes }: ChangeOptions): Edit {
   if (edit.app === undefined) return edit;
-  const given = withoutImageVolumes?.has(edit.id) === true ? { ...edit.app, imageVolumes: undefined } : edit.app;
+  const given = withoutImageVolumes?.has(edit.id) === true ? { ...edit.app, imageVolumes: undefined, durability: undefined } : edit.app;
   const service = state.services.get(edit.id);
   const isEarlyRollback = edit.isRollback === true && service?.volumes.size === 0;
   if (service === undefined || isRemoving(service) || isEarlyRollback) return { ...edit, app: given };

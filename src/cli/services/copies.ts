@@ -1,0 +1,94 @@
+/** The commands for the standby copies of volumes: copies, move and recover. */
+import type { Command } from "commander";
+import type { IndexCopiesView } from "../../frameworks/services/copy-views.ts";
+import { printable } from "../../util/base/printable.ts";
+import { type Client, clientCommand, withClient } from "../client.ts";
+import { duration } from "../config/declare.ts";
+import type { Io } from "../io.ts";
+import { age, type Kind } from "../output/render.ts";
+import { recover, type RecoverFlags } from "./recover.ts";
+import { call, pathOf } from "./requests.ts";
+import { chooseVolumes, copiesDetails, followTransfer, isActive, startTransfer, type TransferOptions } from "./transfers.ts";
+import { protectionLines } from "./views.ts";
+
+interface Row {
+  readonly index: number;
+  /** `live`: the instance's files. `copy`: the standby copy, with the time of its newest snapshot. The others are snapshots. */
+  readonly type: "live" | "copy" | "snapshot" | "replaced" | "diverged";
+  readonly host: string | undefined;
+  readonly state?: string;
+  readonly takenAt?: number | undefined;
+  readonly id?: string;
+}
+
+const rows: Kind<Row> = {
+  name: "VolumeCopy",
+  columns: [
+    { header: "INSTANCE", value: ({ index }) => index, align: "right" },
+    { header: "TYPE", value: ({ type }) => type },
+    { header: "HOST", value: ({ host }) => host },
+    { header: "STATE", value: ({ state }) => state },
+    { header: "AGE", value: ({ takenAt }) => (takenAt === undefined ? undefined : age(Date.now() - takenAt)) },
+    { header: "TAKEN", value: ({ takenAt }) => (takenAt === undefined ? undefined : new Date(takenAt).toISOString()) },
+    { header: "ID", value: ({ id }) => id },
+  ],
+};
+
+const waitOptions = { wait: duration({ doc: "Maximum time to wait for the instance; the transfer continues afterwards", default: "1h", min: 1 }) };
+const DETACH_HELP = "return when the request is stored";
+
+export function defineCopyCommands(command: Command, io: Io): void {
+  const copies = command.command("copies <id>").description("list the copies and snapshots of a service's volumes, with their hosts and ages");
+  clientCommand(copies).action((id: string) => withClient(copies, io, (client) => listCopies(client, id)));
+
+  const moving = command.command("move <id> [index]").description("move an instance and its volumes to another host, without losing a write");
+  clientCommand(moving, undefined, waitOptions)
+    .option("--to <host>", "a host name or an agent id; default: the host of the copy")
+    .option("-d, --detach", DETACH_HELP)
+    .action((id: string, index: string | undefined, { to, detach }: { to?: string; detach?: boolean }) =>
+      withClient(moving, io, (client, { wait: waitMs }) => move(client, id, index, to, { waitMs, detach }), waitOptions),
+    );
+
+  const recovering = command.command("recover <id> [index]").description("continue an instance from its copy or from an earlier snapshot");
+  clientCommand(recovering, undefined, waitOptions)
+    .option("--from <snapshot>", "a snapshot's id, latest, a time such as 2027-01-31T09:00Z, or an age such as 2h")
+    .option("--as <new-id>", "start a new service with the data, and leave the instance alone")
+    .option("--host-is-off", "state that the instance's silent host is off or cut off from all clients")
+    .option("--dry-run", "show what would be lost, and change nothing")
+    .option("-y, --yes", "confirm; required without a terminal")
+    .option("-d, --detach", DETACH_HELP)
+    .action((id: string, index: string | undefined, flags: RecoverFlags) =>
+      withClient(recovering, io, (client, { wait: waitMs }) => recover(client, id, index, { ...flags, waitMs }), waitOptions),
+    );
+}
+
+async function listCopies(client: Client, name: string): Promise<void> {
+  const service = await copiesDetails(client, name);
+  const indexes = (await call(client, { path: pathOf("copies", name) })) as IndexCopiesView[];
+  await client.list(rows, indexes.flatMap(rowsOf));
+  if (indexes.length === 0) client.note(`${service.id} has no volumes`);
+  else if (service.app.durability === undefined) client.note("To get a copy, add durability: { copies: 1 } to its definition. See docs/copies.md.");
+  for (const line of protectionLines(service)) if (line.startsWith("warning")) client.note(printable(line));
+}
+
+function rowsOf({ index, host, hostState, copies, snapshots = [] }: IndexCopiesView): Row[] {
+  return [
+    { index, type: "live", host, state: hostState === "up" ? "up" : `host ${hostState}` },
+    ...copies.map(({ host, state, takenAt }): Row => ({ index, type: "copy", host, state, takenAt })),
+    ...snapshots.toReversed().map(({ kind, ...snapshot }): Row => ({ index, type: kind === "history" ? "snapshot" : kind, ...snapshot })),
+  ];
+}
+
+/** A repeated command follows the move that is in progress, and one whose instance has arrived changes nothing. */
+async function move(client: Client, name: string, given: string | undefined, to: string | undefined, options: TransferOptions): Promise<void> {
+  const service = await copiesDetails(client, name);
+  const { index, host, transfer } = chooseVolumes(service, given);
+  const { id } = service;
+  if (transfer?.kind === "move" && isActive(transfer) && (to === undefined || to === transfer.toHost)) {
+    return followTransfer(client, { id, index, transfer }, options);
+  }
+  const isThere = to === host || service.instances.some((instance) => instance.index === index && instance.agentId === to);
+  if (to !== undefined && isThere && !isActive(transfer))
+    return client.done("move", id, printable(`instance ${index} of ${id} is on ${host} already`));
+  await followTransfer(client, { id, index, transfer: await startTransfer(client, "move", id, { index, to }) }, options);
+}

@@ -1,0 +1,164 @@
+/** The commands for copies of volumes, against a framework whose responses the test chooses. */
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "ava";
+import { chooseSnapshot } from "../../src/cli/services/recover.ts";
+import { protectionOf } from "../../src/frameworks/services/protection.ts";
+import { FrameworkAddress, Status } from "../../src/wire/gen/mesarch/v1/operator.ts";
+import { app } from "../frameworks/services/definitions.ts";
+import { runCliInProcess, runCliOnTerminal } from "../support/cli-in-process.ts";
+import { FakeMaster } from "../support/fake-master.ts";
+
+const DEFINITION = {
+  id: "db",
+  cmd: "serve",
+  container: { volumes: [{ containerPath: "data", persistent: { size: 100 } }] },
+  durability: { copies: 1 },
+};
+const TAKEN = Date.parse("2026-01-01T10:00:00Z");
+const MOVE = { id: "t1", kind: "move", stage: "copying", fromHost: "h1", toHost: "h2", startedAt: Date.now() };
+const RECOVERY = { ...MOVE, kind: "recovery", stage: "starting", lost: { from: TAKEN, until: TAKEN + 42_000 } };
+
+function service(volumes: object = {}, isReady: boolean = true) {
+  const copies = [{ index: 0, host: "h1", hostState: "up", copies: [{ host: "h2", state: "current", takenAt: TAKEN }], ...volumes }];
+  const view = { id: "/db", app: app(DEFINITION), desired: 1, waiting: [], instances: [{ index: 0, isReady }], copies };
+  return { ...view, protection: protectionOf(view) };
+}
+
+/** Each request for the service gets the next of `views`, and then the last one. `changes` has the requests that are no dry run. */
+async function start(t, views: readonly object[], respond: (url: URL) => unknown = () => undefined) {
+  const changes: URL[] = [];
+  let position = 0;
+  const server = createServer((request, response) => {
+    const url = new URL(request.url, "http://localhost");
+    if (request.method !== "GET" && url.searchParams.get("dryRun") !== "true") changes.push(url);
+    const body = url.pathname === "/mesarch/v1/services/db" ? views[Math.min(position++, views.length - 1)] : respond(url);
+    response.writeHead(body?.code === "unavailable" ? 503 : body?.code ? 409 : 200, { connection: "close" }).end(JSON.stringify(body));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const master = await FakeMaster.start("m1");
+  t.teardown(() => Promise.all([server.close(), master[Symbol.asyncDispose]()]));
+  master.lead(5);
+  const address = FrameworkAddress.fromPartial({ url: `http://127.0.0.1:${server.address().port}`, isConnected: true });
+  master.onOperator = () =>
+    master.operatorRequests.at(-1).call.$case === "getStatus"
+      ? { $case: "status", value: Status.fromPartial({ leader: "m1", leaderAddress: master.address }) }
+      : { $case: "frameworkAddress", value: address };
+  return {
+    changes,
+    run: (...args: string[]) => runCliInProcess([master.address], "service", ...args),
+    answer: (text: string, ...args: string[]) => runCliOnTerminal([master.address], text, "service", ...args),
+  };
+}
+
+function fileWith(t, name: string, content: object): string {
+  const directory = mkdtempSync(join(tmpdir(), "mesarch-copies-"));
+  t.teardown(() => rmSync(directory, { recursive: true }));
+  writeFileSync(join(directory, name), JSON.stringify(content));
+  return join(directory, name);
+}
+
+test("a move is followed through a takeover until its instance is ready, and reports the downtime", async (t) => {
+  const at = (stage: string, isReady: boolean) => service({ transfer: { ...MOVE, stage } }, isReady);
+  const views = [service(), at("copying", true), { code: "unavailable" }, at("stopping", false), at("done", false), at("done", true)];
+  const { run, changes } = await start(t, views, () => MOVE);
+  const { code, out, err } = await run("move", "db");
+  t.is(code, 0, err);
+  t.regex(err, /copying the data to h2\n.*stopping the instance on h1\n.*starting the instance on h2\n/);
+  t.regex(out, /^instance 0 of \/db is on h2; no write was lost, and it was down for at most \w+\n$/);
+  t.is(changes.length, 1);
+});
+
+test("a repeated move follows the one in progress, and one that has arrived changes nothing", async (t) => {
+  const { run, changes } = await start(t, [service({ transfer: MOVE }), service({ host: "h2", transfer: { ...MOVE, stage: "done" } })]);
+  t.like(JSON.parse((await run("move", "db", "-o", "json")).out), { kind: "ServiceTransfer", index: 0, transfer: { stage: "done" } });
+  t.like(JSON.parse((await run("move", "db", "--to", "h2", "-o", "json")).out), { message: "instance 0 of /db is on h2 already" });
+  t.deepEqual(changes, []);
+});
+
+test("a failed move fails the command with its cause", async (t) => {
+  const { run } = await start(t, [service(), service({ transfer: { ...MOVE, stage: "failed", message: "h2 is full" } })], () => MOVE);
+  const { code, err } = await run("move", "db");
+  t.is(code, 1);
+  t.regex(err, /the move of \/db failed: h2 is full/);
+});
+
+test("recover shows the loss, and acts only with the statement and a confirmation", async (t) => {
+  const silent = service({ hostState: "silent" }, false);
+  const views = [silent, silent, silent, silent, silent, service({ host: "h2", transfer: { ...RECOVERY, stage: "done" } })];
+  const respond = ({ searchParams }: URL) => (searchParams.has("hostIsOff") ? RECOVERY : { code: "conflict", message: "h1 may still run" });
+  const { run, answer, changes } = await start(t, views, respond);
+  t.regex((await run("recover", "db", "--yes")).err, /following 42s[^]*h1 may still run/);
+  t.regex((await run("recover", "db", "--host-is-off")).err, /following 42s[^]*add --yes/);
+  t.regex((await answer("n\n", "recover", "db", "--host-is-off")).err, /following 42s[^]*\[y\/N\][^]*nothing was changed/);
+  t.regex((await run("recover", "db", "--dry-run")).out, /would continue on h2 with the data of 2026-01-01T10:00:00/);
+  t.deepEqual(changes, []);
+  const { code, out } = await answer("y\n", "recover", "db", "--host-is-off");
+  t.is(code, 0);
+  t.regex(out, /is on h2, with the data of 2026-01-01T10:00:00.000Z; the writes of the following 42s are lost/);
+  t.regex((await run("recover", "db", "--yes")).out, /^already recovered/);
+  t.is(changes.length, 1);
+});
+
+test("recover leaves an instance alone whose host is up, unless it names a snapshot", async (t) => {
+  const { run, changes } = await start(t, [service()]);
+  const { code, err } = await run("recover", "db", "--yes");
+  t.is(code, 1);
+  t.regex(err, /on h1, which is up[^]*service move \/db 0[^]*--from/);
+  t.deepEqual(changes, []);
+});
+
+test("--from selects by id, time or age, and a time never selects diverged data", (t) => {
+  const snapshots = ["history", "history", "diverged"].map((kind, hour) => {
+    const takenAt = TAKEN + hour * 3_600_000;
+    return { id: `7-${takenAt}`, takenAt, host: "h2", kind };
+  });
+  const chosen = (from: string) => snapshots.indexOf(chooseSnapshot(snapshots, from, TAKEN + 3 * 3_600_000));
+  const given = ["latest", "1min", "150min", "2026-01-01T10:59Z", "2026-01-01T11:00Z", snapshots[2].id, "4h", "7-100000"];
+  t.deepEqual(given.map(chosen), [1, 1, 0, 0, 1, 2, -1, -1]);
+  for (const from of ["", "yesterday", "2026-01-02T00:00Z"]) t.throws(() => chosen(from), { message: /^--from / });
+});
+
+test("the index is required if several instances have volumes", async (t) => {
+  const one = service();
+  const { run } = await start(t, [{ ...one, copies: [...one.copies, { ...one.copies[0], index: 1 }] }]);
+  t.is((await run("move", "db")).code, 64);
+  t.is((await run("move", "db", "2")).code, 3);
+});
+
+test("copies lists each copy and snapshot, and warns of an old copy", async (t) => {
+  const view = service({ copies: [{ host: "h2", state: "old", takenAt: TAKEN, problem: "h2 is full" }] });
+  const snapshots = [{ id: `7-${TAKEN}`, takenAt: TAKEN, host: "h2", kind: "history" }];
+  const { run } = await start(t, [view], () => [{ ...view.copies[0], snapshots }]);
+  const { out, err } = await run("copies", "db");
+  t.regex(out, /0 +live +h1 +up.*\n +0 +copy +h2 +old +\w+ +2026-01-01T10.*\n +0 +snapshot +h2 .*7-\d+\n/);
+  t.regex(err, /its copy is old: h2 is full/);
+});
+
+test("a framework of release 0.3.0 gets no definition that asks for a copy", async (t) => {
+  const { run, changes } = await start(t, [{ ...service(), protection: undefined }], () => ({ changes: [], warnings: [] }));
+  const compose = { name: "shop", services: { db: { image: "postgres", "x-mesarch": { durability: { copies: 1 } } } } };
+  for (const args of [
+    ["apply", fileWith(t, "db.json", DEFINITION)],
+    ["apply", fileWith(t, "compose.yaml", compose)],
+    ["move", "db"],
+  ]) {
+    const { code, err } = await run(...args);
+    t.is(code, 4);
+    t.regex(err, /earlier release/);
+  }
+  t.deepEqual(changes, []);
+  t.is((await run("apply", "--detach", fileWith(t, "db.json", { ...DEFINITION, durability: { copies: 0 } }))).code, 0);
+});
+
+test("apply recommends a copy with the line for its kind of file", async (t) => {
+  const { run } = await start(t, [], () => ({ changes: [], warnings: [], uncopied: [{ id: "/db", size: 384 }] }));
+  const plain = await run("apply", "--dry-run", fileWith(t, "db.json", { ...DEFINITION, durability: undefined }));
+  t.is(plain.code, 0);
+  t.regex(plain.err, /\/db: its volumes have no copy.* 1GiB .*\n.*definition: durability: \{ copies: 1 \}\n/);
+  const compose = await run("apply", "--dry-run", fileWith(t, "compose.yaml", { name: "shop", services: { db: { image: "postgres" } } }));
+  t.regex(compose.err, /service: x-mesarch: \{ durability: \{ copies: 1 \} \}\n/);
+});
