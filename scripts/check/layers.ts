@@ -77,6 +77,7 @@ export const layers: readonly Layer[] = [
   { path: "core/views", imports: [...PURE, "core/authorization", "core/registry"] },
   ...MASTER_FOLDERS.map((path, index) => ({ path, imports: [...MASTER_MACHINE, ...MASTER_FOLDERS.slice(0, index)], types: ["core/interfaces"] })),
   { path: "core/master", imports: [...MASTER_MACHINE, ...MASTER_FOLDERS], types: ["core/interfaces"] },
+  { path: "core/copies", imports: PURE, types: ["core/interfaces"] },
   { path: "core/agent", imports: MACHINE, types: ["core/interfaces"] },
 
   { path: "util/net", imports: ["util/base", "util/async", "core/model"] },
@@ -124,7 +125,7 @@ export const layers: readonly Layer[] = [
   { path: "agent/dns", imports: [...AGENT_ADAPTER, "agent/networks"] },
   { path: "agent/health-checks", imports: AGENT_ADAPTER },
   { path: "agent/daemon-ports", imports: [...AGENT_ADAPTER, "agent/containers", "agent/health-checks"] },
-  { path: "agent", imports: [...SHELL, ...MACHINE, "core/agent", "api", "agent/util"] },
+  { path: "agent", imports: [...SHELL, ...MACHINE, "core/agent", "core/copies", "api", "agent/util"] },
   {
     path: "agent/assembly",
     imports: [...ADAPTER, ...SERVERS, "core/agent", "core/authorization", "core/validation", "agent", "agent/util", ...AGENT_ADAPTERS],

@@ -26,6 +26,7 @@ import { limits } from "../core/model/limits.ts";
 import type { Checkpoint, Storage } from "../core/interfaces/checkpoint.ts";
 import type { Checks } from "../core/interfaces/checks.ts";
 import type { Containers, RunState, RunUsage } from "../core/interfaces/containers.ts";
+import type { CopySource } from "../core/interfaces/copy-transport.ts";
 import type { Fetcher } from "../core/interfaces/fetcher.ts";
 import type { KnownMasters, MasterDialer } from "../core/interfaces/master-links.ts";
 import type { Sandboxes } from "../core/interfaces/sandboxes.ts";
@@ -35,6 +36,7 @@ import type { AgentMessage } from "../wire/gen/mesarch/v1/agents.ts";
 import type { TaskAccepted } from "../wire/gen/mesarch/v1/checkpoint.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import { runLogFields } from "./reporting/run-log-fields.ts";
+import { Copies, type CopyPorts } from "./copies/copies.ts";
 import { Durability } from "./durability.ts";
 import { MasterLinks } from "./links.ts";
 import { MesosReport, type AgentProcessInfo } from "./reporting/mesos-report.ts";
@@ -67,6 +69,8 @@ export interface AgentPorts {
   readonly volumes?: Volumes | undefined;
   /** Default: tasks do not see their persistent volumes. */
   readonly taskVolumes?: TaskVolumes | undefined;
+  /** Default: copy instructions are not carried out. */
+  readonly copies?: CopyPorts | undefined;
   readonly dialer: MasterDialer;
   /** Default: the agent takes no part in the cluster network. */
   readonly network?: NetworkMember | undefined;
@@ -124,6 +128,7 @@ export class Agent implements Component {
   readonly #runner: TaskRunner;
   readonly #provisioner: Provisioner;
   readonly #links: MasterLinks;
+  readonly #copies: Copies | undefined;
   #left: AgentLeft | undefined;
 
   /** `masters`: host:port of each. Rejects when the runs of earlier processes cannot be looked at. */
@@ -161,12 +166,17 @@ export class Agent implements Component {
     this.#provisioner = ports.provisioner ?? new Provisioner({ isolation: new Set() });
     const onProblem = (runId: string, what: string, error: unknown): void =>
       telemetry.log.warn(`cannot ${what} a run`, { ...runLogFields(this.state, runId), error });
+    const kill = (runId: string): void => this.#runner.kill(runId, 0);
+    const { signal } = this.#scope;
+    const copies = ports.copies && new Copies({ ...ports.copies, state: this.state, clock, random, log: telemetry.log, signal, deliver, kill });
+    this.#copies = copies;
     this.launchVolumes =
       ports.taskVolumes &&
       new LaunchVolumes({
         state: this.state,
         volumes: ports.taskVolumes,
         containers,
+        requireUsable: copies && ((volumes) => copies.requireUsable(volumes)),
         sandbox: (runId) => ports.sandboxes.path(runId),
         send: (output) => this.executors.say(output),
         deliver,
@@ -179,10 +189,11 @@ export class Agent implements Component {
       provisioner: this.#provisioner,
       protectPorts: (runId) => ports.protectPorts?.(this.state, runId),
       limitDisk: ports.sandboxes.limit && ((runId) => this.#limitDisk(runId)),
+      prepareCopies: copies && ((preparation, cancelled) => copies.prepare(preparation, cancelled)),
       clock,
       random,
-      deliver,
-      signal: this.#scope.signal,
+      deliver: (input) => (copies !== undefined && input.kind === "runChanged" ? copies.runChanged(input) : deliver(input)),
+      signal,
       onProblem,
     });
     const submit = (input: Input): boolean => this.#mailbox.push(input);
@@ -198,6 +209,11 @@ export class Agent implements Component {
   /** For views and tests; never changed from outside. */
   get state(): Readonly<AgentState> {
     return this.#machine.state;
+  }
+
+  /** Answers the requests of other agents for snapshots. */
+  get copies(): CopySource | undefined {
+    return this.#copies?.source;
   }
 
   /** Resolves when it has ended; rejects when it failed. Its tasks go on either way, unless it is gone. */
@@ -254,7 +270,9 @@ export class Agent implements Component {
     this.#scope.defer(() => this.#runner.idle());
     this.#scope.run(() => this.#durability.run());
     this.#scope.defer(() => this.#durability.close());
+    this.#scope.defer(() => this.#copies?.stop());
     await this.#findNetworks();
+    if (this.#copies !== undefined) await this.#copies.recover(runs, (input) => this.#step(input));
     this.#step({ kind: "started", runs, evicted: this.#ports.evicted });
     const isLiving = (runId: string): boolean => livingIn(this.state.runs.get(runId)).length > 0;
     const runIds = [...this.state.runs.keys()];
@@ -359,6 +377,7 @@ export class Agent implements Component {
     }
     for (const { task } of step.ended) if (!hasProcess(task.run)) onRun?.(task.run.id, endWithoutProcess(task)!);
     for (const { task } of step.ended) this.launchVolumes?.taskEnded(task);
+    this.#copies?.stepped(step);
     this.#durability.push(step);
     this.#timer.armAt(this.#machine.nextDeadline());
   }
@@ -414,6 +433,8 @@ export class Agent implements Component {
         return this.executors.say(output);
       case "changeVolumes":
         return void this.#changeVolumes(output).catch(() => {});
+      case "acknowledged":
+        return this.#copies?.acknowledged(output.runId, output.seq);
       case "alarm":
         return this.#alarm(output);
       case "leave":
@@ -436,6 +457,7 @@ export class Agent implements Component {
     const more = { ...telemetryEnvironment(task, agentId, this.#exporter), ...address, ...gpus, ...ofExecutor, ...this.#proofOf(runId, task) };
     const sharedGroup = sharedGroupOf(this.state.tasks.get(task.launchId));
     const spec = { ...runSpecOf(task, sandbox, agentId, context, more), ...(sharedGroup !== undefined && { sharedGroup }) };
+    this.#copies?.starting(runId);
     this.#runner.start(runId, spec, this.#wishOf(task), isOfExecutor && introduceTo ? () => introduceTo(sandbox) : undefined);
   }
 

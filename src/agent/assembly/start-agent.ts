@@ -27,6 +27,7 @@ import { AgentReference } from "./agent-reference.ts";
 import { type AgentOptions, compileAgentOptions, type CompiledAgentOptions } from "./agent-start-options.ts";
 import type { Assembly } from "./assembly.ts";
 import { withHostAccess } from "./host-access.ts";
+import { openCopies } from "./open-copies.ts";
 import { openFirewall } from "./open-firewall.ts";
 import { openPrivatePorts } from "./open-private-ports.ts";
 import { openForwarder, withForwarder } from "./open-forwarder.ts";
@@ -100,7 +101,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const host = await openTaskHost(assembly, deps.containers);
   const firewall = openFirewall(assembly);
   const portGuard = await openPortGuard(assembly, host, firewall);
-  const volumes = await openVolumes(assembly, host, checkpoint);
+  const { snapshots, ...volumes } = await openVolumes(assembly, host, checkpoint);
   const forwarder = await openForwarder(assembly);
   reference.forwarder = forwarder;
   const privatePorts = await openPrivatePorts(assembly, firewall);
@@ -156,6 +157,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     provisioner,
     sandboxes: collector,
     ...volumes,
+    copies: openCopies(assembly, snapshots),
     dialer,
     knownMasters,
     network: network.member,

@@ -4,6 +4,8 @@ import type { Output } from "../../core/agent/output.ts";
 import { type AgentState, type AgentTask, type ConnectionId, isMember, livingIn, type Run } from "../../core/agent/state.ts";
 import type { Containers } from "../../core/interfaces/containers.ts";
 import type { RunningRun, RunVolumes, TaskVolumes } from "../../core/interfaces/task-volumes.ts";
+import { instructionOf } from "../../core/model/copy-labels.ts";
+import type { CopyInstruction } from "../../core/model/copy-tasks.ts";
 import { volumeKey, type VolumeMount, volumeMountsOf, type VolumeSpec } from "../../core/model/volume-spec.ts";
 import { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -15,14 +17,29 @@ export interface LaunchVolumesOptions {
   readonly state: Readonly<AgentState>;
   readonly volumes: TaskVolumes;
   readonly containers: Pick<Containers, "killForDisk">;
+  /** Rejects if a volume is a copy, or sealed (21.2). */
+  readonly requireUsable?: ((volumes: readonly VolumeSpec[]) => Promise<void>) | undefined;
   readonly sandbox: (runId: string) => string;
   readonly send: (output: StreamOutput) => void;
   readonly deliver: (input: Input) => void;
   readonly onProblem: (runId: string, what: string, error: unknown) => void;
 }
 
-export function mountsOf(task: AgentTask): VolumeMount[] {
+/** The volumes among the task's resources. */
+export function heldMountsOf(task: AgentTask): VolumeMount[] {
   return task.resources.hasTraits ? volumeMountsOf(task.accepted.task?.resources ?? []) : [];
+}
+
+/** The volumes that the task sees. One that fetches or seals snapshots only holds its volumes (21.9). */
+export function mountsOf(task: AgentTask): VolumeMount[] {
+  const held = heldMountsOf(task);
+  return held.length === 0 || (instructionIn(task)?.action ?? "write") === "write" ? held : [];
+}
+
+/** Returns undefined if the task has no copy instruction. */
+export function instructionIn({ accepted, host }: AgentTask): CopyInstruction | undefined {
+  const instruction = host === undefined ? instructionOf(accepted.task) : undefined;
+  return instruction?.ok === true ? instruction.value : undefined;
 }
 
 /** Returns undefined if the launch has no volumes within reach. The tasks of a custom executor get theirs when they are delivered. */
@@ -36,7 +53,7 @@ export function runVolumesOf(task: AgentTask, sandbox: (runId: string) => string
 
 /** Only a mount can be read-only, and only a container has mounts of its own. */
 export function needsContainerForVolumes(run: Run): boolean {
-  return livingIn(run).some((task) => mountsOf(task).some(({ isReadOnly }) => isReadOnly));
+  return livingIn(run).some((task) => instructionIn(task)?.action === "read" || mountsOf(task).some(({ isReadOnly }) => isReadOnly));
 }
 
 export class LaunchVolumes {
@@ -101,6 +118,7 @@ export class LaunchVolumes {
     const { volumes, deliver } = this.#options;
     const { run } = tasks[0]!;
     const attachAll = async (): Promise<void> => {
+      await this.#options.requireUsable?.(tasks.flatMap(mountsOf).map(({ volume }) => volume));
       // A volume of a task that has ended may be destroyed by now, and must not be created again.
       for (const task of tasks) for (const mount of mountsOf(task)) if (!task.ended) await volumes.attach(this.#running(run), mount);
     };

@@ -16,6 +16,7 @@ import { toStatus } from "./status.ts";
 import { consumerOf } from "../../core/model/consumer.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
 import type { TaskOperations } from "../../core/interfaces/task-operations.ts";
+import { type CopyServiceOptions, serveCopies } from "./copy-service.ts";
 import { serveHealth } from "./health-service.ts";
 
 export interface AgentDoorOptions {
@@ -26,6 +27,8 @@ export interface AgentDoorOptions {
   readonly logs: TaskLogs;
   /** If absent, files and signals are not served. */
   readonly tasks?: TaskOperations;
+  /** If absent, other agents get no snapshots. */
+  readonly copies?: CopyServiceOptions;
   /** If absent, the server has no probes. */
   readonly readiness?: () => Readiness;
   /** Absent: everybody may do everything. */
@@ -73,6 +76,7 @@ export async function openAgentDoor(options: AgentDoorOptions): Promise<AgentDoo
   const address = hostPort(options.host ?? "0.0.0.0", options.port);
   const { port, close } = await openServer(address, options.security, (server) => {
     server.addService(AgentOperatorServiceService, implementation as AgentOperatorServiceServer);
+    if (options.copies !== undefined) serveCopies(server, options.copies, clock);
     if (readiness !== undefined) serveHealth(server, readiness, clock);
   });
   return { port, [Symbol.asyncDispose]: async () => close() };

@@ -9,13 +9,14 @@ import type { Launch } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 import { taskSupportError } from "../validation/task-support.ts";
+import { instructionError } from "./copy-label.ts";
 import type { AgentState } from "./state.ts";
 import { type Verdict, dropped, invalid } from "./statuses.ts";
 
 /** Why this launch is refused; undefined if it is taken. */
 export function refusalOf(state: AgentState, { task }: Launch): Verdict | undefined {
   if (task === undefined) return invalid("The launch request contains no task");
-  const missing = taskSupportError(task, (state.settings.info.port ?? 0) !== 0);
+  const missing = taskSupportError(task, (state.settings.info.port ?? 0) !== 0) ?? instructionError(task);
   if (missing !== undefined) return invalid(missing);
   const wanted = resourcesOf(task);
   if (!wanted.ok) return invalid(`Its resources are invalid: ${wanted.error}`);

@@ -4,6 +4,7 @@
  */
 import { sameContent } from "../../util/base/same-content.ts";
 import type { ListeningSocket, ProbeResult } from "../interfaces/checks.ts";
+import { COPY_LABEL } from "../model/copy-tasks.ts";
 import type { ImageFacts } from "../model/image-facts.ts";
 import { IMAGE_LABEL, labelOf, LOOPBACK_ONLY_LABEL, START_INTERVAL_LABEL } from "../model/labels.ts";
 import { type CheckStatusInfo, type Label, TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -72,7 +73,7 @@ export function repeatStatuses(state: AgentState, step: Step): void {
     const last = latestUpdate(task)?.status;
     // The status decides, because an agent that has just restarted may not have resumed the checks yet.
     if (last?.state !== TaskState.TASK_RUNNING || task.accepted.task?.command === undefined) continue;
-    if (last.healthy === undefined && last.checkStatus === undefined && !needsAddress(task)) continue;
+    if (last.healthy === undefined && last.checkStatus === undefined && !needsAddress(task) && labelOf(last, COPY_LABEL) === undefined) continue;
     report(state, step, task, { reason: Reason.REASON_TASK_CHECK_STATUS_UPDATED });
   }
 }

@@ -3,6 +3,7 @@ import type { AssertAssignable, WithoutFunctions } from "../../util/base/plain-d
 import type { Storage } from "../interfaces/checkpoint.ts";
 import type { ListeningSocket, ProbeResult } from "../interfaces/checks.ts";
 import type { RunState } from "../interfaces/containers.ts";
+import type { CopyReport } from "../model/copy-tasks.ts";
 import type { ImageFacts } from "../model/image-facts.ts";
 import type { Call } from "../../wire/gen/mesos/v1/executor/executor.ts";
 import type { NetworkInfo } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -23,6 +24,8 @@ export type Input =
   | { readonly kind: "networksJoined"; readonly runId: string; readonly networks: readonly NetworkInfo[] }
   /** The run of a service's instance has its image, and is about to be started or is found again. */
   | { readonly kind: "imageRead"; readonly runId: string; readonly facts: ImageFacts }
+  /** The report of a task with a copy instruction. `send`: whether it causes an update of its own, or waits for the next one (21.9). */
+  | { readonly kind: "copyReported"; readonly runId: string; readonly report: CopyReport; readonly send: "never" | "ifChanged" | "always" }
   /** Something in the run listens on ports of the host that its tasks do not hold, for which it is to end. */
   | { readonly kind: "portsTaken"; readonly runId: string; readonly ports: readonly number[] }
   | DaemonPortTaken

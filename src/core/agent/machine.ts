@@ -9,6 +9,7 @@ import { Resources } from "../model/resources/resources.ts";
 import type { JournalRecord } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { Deadlines } from "../deadlines.ts";
 import { checkDue, handleCheckResult, handleImageFacts, handleScanResult, scanDue } from "./checks.ts";
+import { copyReported } from "./copy-reports.ts";
 import { attachFailed, completeResizes, propagateTerminations, executorDue } from "./executor/members.ts";
 import { deferBehindReplay } from "./executor/replay.ts";
 import { handleExecutorCall, closed, replayDue, subscribed } from "./executor/session.ts";
@@ -39,6 +40,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   runChanged: (state, step, input) => runChanged(state, step, input.runId, input.state),
   networksJoined: (state, _, { runId, networks }) => void Object.assign(state.runs.get(runId) ?? {}, { networks }),
   imageRead: (state, step, { runId, facts }) => handleImageFacts(state, step, runId, facts),
+  copyReported,
   portsTaken: (state, step, { runId, ports }) => portsTaken(state, step, runId, ports),
   daemonPortTaken,
   spawned: (state, step, { runId }) => spawned(state, step, runId),

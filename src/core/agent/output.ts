@@ -36,6 +36,8 @@ export type Output =
   | { readonly kind: "collect"; readonly runId: string; readonly last?: TaskAccepted }
   /** Makes the changes of the operation with this uuid on disk; answered by the input `volumesChanged`. */
   | ({ readonly kind: "changeVolumes"; readonly uuid: string } & VolumeChanges)
+  /** The framework has received this update of a task with a copy instruction, which renews its lease (21.6). */
+  | { readonly kind: "acknowledged"; readonly runId: string; readonly seq: number }
   /** Something an operator must know; logged once per cause. */
   | { readonly kind: "alarm"; readonly cause: string; readonly message: string; readonly traceparent?: string }
   /** The agent's process has to end. It touches no task any more. */
@@ -44,7 +46,11 @@ export type Output =
 /** True for words that rest on nothing durable. */
 export function isUnfenced(output: Output): boolean {
   return (
-    output.kind === "alarm" || output.kind === "check" || output.kind === "scan" || (output.kind === "say" && output.message.body?.$case === "pong")
+    output.kind === "alarm" ||
+    output.kind === "check" ||
+    output.kind === "scan" ||
+    output.kind === "acknowledged" ||
+    (output.kind === "say" && output.message.body?.$case === "pong")
   );
 }
 

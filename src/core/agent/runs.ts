@@ -6,7 +6,7 @@ import { graceOf, orderKill } from "./launches.ts";
 import { recoverDefault } from "./executor/members.ts";
 import { awaitSubscriptionIfNeeded } from "./executor/session.ts";
 import { actOnKill, armStart, cancel, deciding } from "./run-control.ts";
-import { type AgentState, type AgentTask, type Run, hasProcess, isMember, latestUpdate, livingIn } from "./state.ts";
+import { type AgentState, type AgentTask, type Run, hasProcess, isMember, isUnannounced, livingIn } from "./state.ts";
 import { forget, makeUpdate } from "./status-stream.ts";
 import { completionMsOf, HOST_RESTARTED, RUNNING, type Verdict, endOf, monitorFailureOf, notStarted } from "./statuses.ts";
 import type { Step } from "./step.ts";
@@ -118,7 +118,7 @@ function observe(state: AgentState, step: Step, run: Run, is: RunState): void {
   const ends = living.map((task) => ({ task, end: endOf(task, is, state.settings.bootId) }));
   for (const { task, end } of ends) {
     // Ended before anyone saw it run: frameworks still want to hear that it did.
-    if (is.kind === "exited" && !isMember(task) && latestUpdate(task) === undefined) makeUpdate(state, step, task, RUNNING(undefined));
+    if (is.kind === "exited" && !isMember(task) && isUnannounced(task)) makeUpdate(state, step, task, RUNNING(undefined));
     if (end === undefined) continue;
     if (is.kind === "cancelled" && task.withdrawn) {
       forget(state, step, task);
@@ -134,7 +134,7 @@ function running(state: AgentState, step: Step, run: Run, living: readonly Agent
   if (before === "running") return;
   run.phase = "running";
   state.deadlines.clear(`run/${run.id}`);
-  for (const task of living) if (latestUpdate(task) === undefined) makeUpdate(state, step, task, RUNNING(pid));
+  for (const task of living) if (isUnannounced(task)) makeUpdate(state, step, task, RUNNING(pid));
   for (const task of living) beginChecks(state, step, task, startedAt);
   for (const task of living) reportAddress(state, step, task);
   armCompletion(state, step, run, living, startedAt);

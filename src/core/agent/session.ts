@@ -15,7 +15,8 @@ import { reportPreemption } from "./preemption.ts";
 import { epochId, greetingOf, isOlder, reportOf } from "./report.ts";
 import { killAll } from "./runs.ts";
 import type { AgentState, Leader } from "./state.ts";
-import { acknowledge, sayHeads } from "./status-stream.ts";
+import { acknowledgeAndReport } from "./copy-reports.ts";
+import { sayHeads } from "./status-stream.ts";
 import type { Step } from "./step.ts";
 
 type Body = NonNullable<MasterMessage["body"]>;
@@ -34,7 +35,7 @@ const orders: { readonly [C in Order["$case"]]: Obey<C> } = {
   refusal,
   launch,
   kill,
-  acknowledge,
+  acknowledge: acknowledgeAndReport,
   settle,
   operation: receiveOperation,
   network: (_state, step, update, { link, session }) => step.output({ kind: "network", link, session, update }),

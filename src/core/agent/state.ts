@@ -1,9 +1,16 @@
 /** What an agent knows. The durable part is a fold of its journal; the rest is learned anew by each process. */
+import type { CopyReport } from "../model/copy-tasks.ts";
 import type { ImageFacts } from "../model/image-facts.ts";
 import type { Epoch } from "../../util/base/epoch.ts";
 import type { Random } from "../../util/base/random.ts";
 import type { RecentFrameworks } from "../model/recent-frameworks.ts";
-import { ExecutorInfo_Type as ExecutorType, type FrameworkInfo, type NetworkInfo, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
+import {
+  ExecutorInfo_Type as ExecutorType,
+  type FrameworkInfo,
+  type NetworkInfo,
+  TaskState,
+  type TaskStatus,
+} from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Digest } from "../model/digest.ts";
 import type { Resources } from "../model/resources/resources.ts";
 import type { Storage } from "../interfaces/checkpoint.ts";
@@ -56,6 +63,8 @@ export interface Run {
   networks: readonly NetworkInfo[] | undefined;
   /** Waits here for the task's first status. From then on the status has the facts, so the journal stores them. */
   image?: ImageFacts;
+  /** The latest report of a task with a copy instruction. Each new status has it. */
+  copyReport?: CopyReport;
 }
 
 /** The part of an executor's SUBSCRIBE that did not fit into its first step. */
@@ -192,6 +201,11 @@ export interface AgentState {
 /** The newest state of a task that the agent knows, as a number of mesos.v1.TaskState. */
 export function latestUpdate(task: AgentTask): UpdateMade | undefined {
   return task.updates.at(-1) ?? task.acknowledged;
+}
+
+/** Whether the task has no status yet, or only those that it sent while its volumes were being prepared (21.9). */
+export function isUnannounced(task: AgentTask): boolean {
+  return (latestUpdate(task)?.status?.state ?? TaskState.TASK_STARTING) === TaskState.TASK_STARTING;
 }
 
 export function idOf(task: AgentTask): string {

@@ -8,6 +8,7 @@ import type { Acknowledge } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { UpdateMade } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { TaskState, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import { supersededBy } from "./backlog.ts";
+import { withCopyReport } from "./copy-label.ts";
 import { hasNetworks } from "./networks.ts";
 import { type AgentState, type AgentTask, idOf, latestUpdate } from "./state.ts";
 import { type Verdict, statusOf } from "./statuses.ts";
@@ -24,8 +25,9 @@ export function makeUpdate(state: AgentState, step: Step, task: AgentTask, verdi
 }
 
 /** The same of a whole status, which has a uuid of its own. */
-export function addUpdate(state: AgentState, step: Step, task: AgentTask, status: TaskStatus): void {
+export function addUpdate(state: AgentState, step: Step, task: AgentTask, given: TaskStatus): void {
   if (task.ended) return;
+  const status = withCopyReport(task, given);
   const launchId = idOf(task);
   const seq = (latestUpdate(task)?.seq ?? 0) + 1;
   step.journal({ $case: "update", value: { launchId, seq, status, replaces: supersededBy(status, task.updates) } });

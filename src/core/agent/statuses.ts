@@ -13,7 +13,7 @@ import {
   Value_Type as ValueType,
 } from "../../wire/gen/mesos/v1/mesos.ts";
 import { addressOf } from "./networks.ts";
-import { type AgentState, type AgentTask, isMember, latestUpdate } from "./state.ts";
+import { type AgentState, type AgentTask, isMember, isUnannounced, latestUpdate } from "./state.ts";
 
 const MEBIBYTE = 1024 * 1024;
 
@@ -51,7 +51,7 @@ export function statusOf(state: AgentState, task: AgentTask, verdict: Verdict, w
   const agentId = state.identity.agentId || accepted.task?.agentId?.value;
   const taskId = accepted.task?.taskId;
   const labels = verdict.exitStatus === undefined ? [] : [exitLabel(verdict.exitStatus)];
-  if (last === undefined && task.run.image !== undefined) labels.push({ key: IMAGE_LABEL, value: JSON.stringify(task.run.image) });
+  if (isUnannounced(task) && task.run.image !== undefined) labels.push({ key: IMAGE_LABEL, value: JSON.stringify(task.run.image) });
   return {
     taskId,
     state: verdict.state,
@@ -226,6 +226,8 @@ function exitOf(task: AgentTask, run: Exited): Verdict {
     const message = `Killed, because ${task.killReason}. ${text}`;
     return { ...common, state: TaskState.TASK_FAILED, reason: Reason.REASON_CONTAINER_LIMITATION, message, takenPorts: task.takenPorts };
   }
+  const { problem } = task.run.copyReport ?? {};
+  if (problem?.code === "expired" && task.killGraceMs === undefined) return { ...failed, message: `Killed, because ${problem.message}` };
   // A kill that nobody ordered was ours, at the end of the completion time.
   if (killed && task.killGraceMs === undefined && completionMsOf(task) !== undefined) {
     return {

@@ -24,6 +24,10 @@ export interface FetchRequest extends SourceRequest {
   readonly snapshots: readonly SnapshotId[];
   /** Only for a seed. */
   readonly snapshot?: SnapshotId | undefined;
+  /** Only for a round of a task that renews the lease. */
+  readonly leaseSerial?: number | undefined;
+  /** The target could not apply the last difference. */
+  readonly needsAll?: boolean | undefined;
 }
 
 export interface FetchAnswer {
@@ -36,7 +40,10 @@ export interface FetchAnswer {
   readonly parent?: SnapshotId | undefined;
 }
 
-/** The data is empty after a problem, or if the target has the snapshot. It rejects if the transfer breaks off. */
+/**
+ * The data is empty after a problem, or if the target has the snapshot. It rejects if the transfer breaks off.
+ * While the transfer waits for its turn, empty chunks show that the source is alive.
+ */
 export type Receiver<T> = (answer: FetchAnswer, data: AsyncIterable<Uint8Array>) => Promise<T>;
 
 export interface RenewRequest extends SourceRequest {

@@ -1,6 +1,6 @@
 /**
  * Kills a run when its lease ends (21.6), whether or not the agent is running. Implemented with a process for each lease and, for the
- * simulation, in memory. A lease outlives the agent's process, and ends with the host's boot.
+ * simulation, in memory. A lease outlives the agent's process, and is forgotten with its run or the host's boot.
  */
 
 export interface LeaseWatchdog {
@@ -12,6 +12,4 @@ export interface LeaseWatchdog {
   renew(runId: string, until: number): Promise<boolean>;
   /** When the lease ends or has ended. Undefined if the run has none. */
   endOf(runId: string): Promise<number | undefined>;
-  /** Called when the run has ended and its last status is stored. Idempotent. */
-  release(runId: string): Promise<void>;
 }

@@ -1,6 +1,6 @@
 /** Reads the instruction of a task and the report of a status (section 21). Both are foreign input, so everything is checked and bounded. */
 import { accept, type Checked, refuse } from "./checked.ts";
-import { COPY_LABEL, type CopyInstruction, type CopyReport, type SetState, type SnapshotId } from "./copy-tasks.ts";
+import { COPY_LABEL, type CopyInstruction, type CopyReport, type SnapshotId } from "./copy-tasks.ts";
 import { parseHostPort } from "./host-port.ts";
 import { idError } from "./ids.ts";
 import { jsonLabelOf } from "./image-facts.ts";
@@ -80,6 +80,11 @@ const ACTIONS: Readonly<Record<CopyInstruction["action"], Check>> = {
 
 const INSTRUCTION = fields({ action: oneOf(...Object.keys(ACTIONS)), lineage: id, generation: count });
 
+const problem = fields({
+  code: oneOf("unsupported", "outdated", "expired", "unreachable", "full", "failed"),
+  message: text((value) => value.length <= COPY_LIMITS.messageLength),
+});
+
 const REPORT = fields({
   address,
   state: optional(state),
@@ -89,21 +94,40 @@ const REPORT = fields({
   snapshot: optional(snapshot),
   leaseSeconds: optional(seconds),
   progress: optional(fields({ bytes: count, totalBytes: optional(count) })),
-  problem: optional(
-    fields({
-      code: oneOf("unsupported", "outdated", "expired", "unreachable", "full", "failed"),
-      message: text((value) => value.length <= COPY_LIMITS.messageLength),
-    }),
-  ),
+  problem: optional(problem),
 });
+
+const shortText = text((value) => value.length <= 1024);
+const request = {
+  source,
+  target: source,
+  ownership: fields({ role: shortText, principal: shortText, owner: shortText }),
+  lineage: id,
+  generation: count,
+};
+
+/** The messages between agents. Each check returns the path of an invalid field, or undefined. */
+export const COPY_MESSAGES: Readonly<Record<"fetchRequest" | "fetchAnswer" | "renewRequest" | "renewAnswer", Check>> = {
+  fetchRequest: fields({
+    ...request,
+    purpose: oneOf("round", "handover", "seed"),
+    snapshots,
+    snapshot: optional(snapshot),
+    leaseSerial: optional(count),
+  }),
+  fetchAnswer: fields({
+    set: optional(fields({ state, snapshots })),
+    problem: optional(problem),
+    snapshot: optional(snapshot),
+    parent: optional(snapshot),
+  }),
+  renewRequest: fields({ ...request, leaseSerial: count, token: shortText }),
+  renewAnswer: fields({ token: shortText, againMs: integer(COPY_LIMITS.seconds * 1000) }),
+};
 
 /** A valid id is safe as a file name. */
 export function isSnapshotId(value: unknown): value is SnapshotId {
   return typeof value === "string" && /^(?:0|[1-9]\d{0,15})-(?:0|[1-9]\d{0,15})$/.test(value);
-}
-
-export function isSetState(value: unknown): value is SetState {
-  return state(value) === undefined;
 }
 
 /** Returns undefined if the task has no instruction. */

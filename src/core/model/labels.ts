@@ -1,4 +1,5 @@
 /** Labels that mesarch gives a meaning. */
+import { COPY_LABEL } from "./copy-tasks.ts";
 
 /** On the framework of a drill: its id. */
 export const DRILL_LABEL = "mesarch.drill";
@@ -63,6 +64,7 @@ export const RECONCILED_LABELS: readonly string[] = [
   HOST_ADDRESS_LABEL,
   IMAGE_LABEL,
   OPEN_PORTS_LABEL,
+  COPY_LABEL,
 ];
 
 export interface Labelled {

@@ -156,6 +156,44 @@ timer='command eval sleep \"\$1\"
   echo "alarm $1" >> "$3"
   kill -s ALRM "$2"'
 
+# Sets left to the milliseconds that remain of the lease (see lease-files.ts); false if none do.
+has_lease() {
+  for attempt in 1 2 3 4 5 6 7 8; do
+    read_clock
+    read -r owner until again < "$run/lease" && [ "$owner" = "$boot" ] || return 1
+    [ "$until" != "$again" ] || break
+  done
+  left=$((until - now))
+  [ "$left" -gt 0 ]
+}
+
+# Kills the task when its lease ends, also without the agent and the monitor. `sleep` does not count a suspension, so it is short.
+watch_lease() {
+  while has_lease; do
+    ! find_last exit || return
+    if [ "$left" -ge 1000 ]; then pause=1; else pause=$((1000 + left)) pause=0.${pause#1}; fi
+    command eval 'sleep "$pause"'
+  done
+  ! find_last exit && find_last child && [ "$found" != void ] || return
+  child=${found% *}
+  for cgroup in $cgroups; do echo 1 > "$cgroup/cgroup.kill"; done
+  # The pid may be that of another process by now.
+  if read_stat "$child"; then
+    set -- ${stat##*) }
+    [ "${20}" != "${found#* }" ] || signal_task KILL
+  else
+    kill -s KILL -- "-$child"
+  fi
+  empty_cgroups
+}
+
+# The watchdog is not a child of the monitor, for which `wait` would wait.
+start_watchdog() {
+  [ -f "$run/lease" ] || return 0
+  is_leased=1
+  command eval '(watch_lease &) > /dev/null 3>&- 4<&-' || { echo "failed no process can watch its lease" >> "$ledger"; return 1; }
+}
+
 become_task() {
   trap - TERM HUP INT QUIT USR1 ALRM
   # A request made from here on is followed by a signal that no longer is ignored.
@@ -164,7 +202,10 @@ become_task() {
     echo 0 > "$cgroup/cgroup.procs" || { echo "failed it cannot join the control group $cgroup" >> "$ledger"; exit 1; }
   done
   identify
-  claim child "$pid" "$born" && exec "$@" < "$run/launch" 2>&3 3>&- 5>&- 6>&- 7>&- 8>&-
+  claim child "$pid" "$born" || exit
+  # The watchdog finds the entry if the lease ends after this check.
+  [ -z "$is_leased" ] || has_lease || exit 137
+  exec "$@" < "$run/launch" 2>&3 3>&- 5>&- 6>&- 7>&- 8>&-
 }
 
 # Sets status. `wait` is cut short by USR1 (138) and ALRM (142). Then the child is still there; or it has ended, as bash
@@ -254,7 +295,7 @@ finish() {
 main() {
   run=$1 cgroups=$2
   shift 2
-  ledger=$run/ledger child= grace= deadline= awaited= timers=
+  ledger=$run/ledger child= grace= deadline= awaited= timers= is_leased=
   exec 3>&2 2> /dev/null
   trap '' TERM HUP INT QUIT
   heed_signals
@@ -263,6 +304,7 @@ main() {
   identify
   claim start "$boot" "$pid" "$born" || exit 0
 
+  start_watchdog || exit 0
   eval "$LOG_COPIER"
   start_copiers
   become_task "$@" &

@@ -20,9 +20,12 @@ export interface StepDependencies {
   readonly protectPorts?: ((runId: string) => Promise<void> | undefined) | undefined;
   /** Absent if the agent keeps no persistent volumes. */
   readonly volumes?: Pick<TaskVolumes, "prepare"> | undefined;
+  /** Carries out the task's copy instruction. Absent if the agent keeps no snapshots. */
+  readonly prepareCopies?: PreparationStep["run"] | undefined;
 }
 
-export function preparationSteps({ fetcher, provisioner, deliver, limitDisk, protectPorts, volumes }: StepDependencies): readonly PreparationStep[] {
+export function preparationSteps(dependencies: StepDependencies): readonly PreparationStep[] {
+  const { fetcher, provisioner, deliver, limitDisk, protectPorts, volumes, prepareCopies } = dependencies;
   const forContainers = (run: PreparationStep["run"]): PreparationStep => ({
     run: (preparation, signal) => (provisioner.isNeededFor(preparation.containerRequest) ? run(preparation, signal) : preparation),
     failure: (runId, reason) => ({ kind: "provisionFailed", runId, reason }),
@@ -37,6 +40,7 @@ export function preparationSteps({ fetcher, provisioner, deliver, limitDisk, pro
     forContainers((preparation) => provisioner.joinGroupIpc(preparation)),
     forContainers((preparation) => provisioner.describeContainer(preparation)),
     forContainers((preparation) => provisioner.nameContainer(preparation)),
+    ...(prepareCopies === undefined ? [] : [prepareSet(prepareCopies)]),
     ...(volumes === undefined ? [] : [provideVolumes(volumes)]),
   ];
 }
@@ -55,6 +59,11 @@ function reportImage(deliver: (input: Input) => void): PreparationStep {
     },
     failure: (runId, reason) => ({ kind: "startFailed", runId, reason: `Not started, because ${reason}`, isInvalid: true }),
   };
+}
+
+/** Comes late, so that a generation and a lease begin only for a task that is about to start. */
+function prepareSet(run: PreparationStep["run"]): PreparationStep {
+  return { run, failure: (runId, reason) => ({ kind: "provisionFailed", runId, reason }) };
 }
 
 /** Must follow the fetcher, which could otherwise write into a volume, and the description of the container, which determines the user. */

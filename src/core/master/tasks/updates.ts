@@ -252,7 +252,7 @@ function withoutRow(state: MasterState, tx: Tx, stream: AgentStream, { launchId,
 }
 
 function acknowledgeHere(tx: Tx, stream: AgentStream, launchId: string, status: TaskStatus): void {
-  tell(tx, stream, { $case: "acknowledge", value: { launchId, uuid: status.uuid ?? new Uint8Array() } });
+  tell(tx, stream, { $case: "acknowledge", value: { launchId, uuid: status.uuid ?? new Uint8Array(), byMaster: true } });
 }
 
 function forgetStranger(state: MasterState, tx: Tx, agentId: string, launchId: string): void {

@@ -141,6 +141,8 @@ function standingOf(state: MasterState, agent: Settling, row: TaskRecord | undef
   if (row.agentId !== agent.agentId) return "elsewhere";
   if (row.settled) return "settled";
   if (isTerminal(row.state)) return "ended";
+  // It has only reported on the preparation of its volumes (21.9).
+  if (row.latestState === TaskState.TASK_STARTING && held?.unstarted === true) return isToBeKilled(tables, row) ? "toBeKilled" : "undeliverable";
   if (row.latestState !== TaskState.TASK_STAGING) return "started";
   if (isToBeKilled(tables, row)) return "toBeKilled";
   return isDeliverable(tables, row, leadership.generation) ? "deliverable" : "undeliverable";

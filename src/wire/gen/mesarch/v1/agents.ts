@@ -375,6 +375,8 @@ export interface Kill {
 export interface Acknowledge {
   launchId: string;
   uuid: Uint8Array;
+  /** No framework has received the update, so this renews no lease (21.6). */
+  byMaster?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2620,7 +2622,7 @@ export const Kill: MessageFns<Kill> = {
 };
 
 function createBaseAcknowledge(): Acknowledge {
-  return { launchId: "", uuid: NO_BYTES };
+  return { launchId: "", uuid: NO_BYTES, byMaster: undefined };
 }
 
 export const Acknowledge: MessageFns<Acknowledge> = {
@@ -2630,6 +2632,9 @@ export const Acknowledge: MessageFns<Acknowledge> = {
     }
     if (message.uuid.length !== 0) {
       writer.uint32(18).bytes(message.uuid);
+    }
+    if (message.byMaster !== undefined) {
+      writer.uint32(24).bool(message.byMaster);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2653,6 +2658,11 @@ export const Acknowledge: MessageFns<Acknowledge> = {
             message.uuid = reader.bytes();
             continue;
           }
+          case 3: {
+            if (tag !== 24) break;
+            message.byMaster = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2670,6 +2680,7 @@ export const Acknowledge: MessageFns<Acknowledge> = {
     const message = createBaseAcknowledge();
     message.launchId = object.launchId ?? "";
     message.uuid = object.uuid ?? NO_BYTES;
+    message.byMaster = object.byMaster ?? undefined;
     return message;
   },
 };

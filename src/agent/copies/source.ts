@@ -1,0 +1,155 @@
+/** Answers other agents: sends snapshots, hands a set over, and takes the renewals of leases (21.3, 21.4, 21.6). */
+import { requireWriter } from "../../core/copies/admission.ts";
+import { isSameOwnership } from "../../core/copies/ownership.ts";
+import { isShort } from "../../core/copies/retention.ts";
+import { afterRound, followerId, parentFor, serviceFor } from "../../core/copies/serving.ts";
+import { historyOf, stateOf, type VolumeSet } from "../../core/copies/set-record.ts";
+import type { CopySource, FetchAnswer, FetchRequest, Ownership, Receiver, RenewAnswer, RenewRequest } from "../../core/interfaces/copy-transport.ts";
+import type { SetKey } from "../../core/interfaces/snapshot-store.ts";
+import type { CopyProblem, SnapshotId } from "../../core/model/copy-tasks.ts";
+import { delay } from "../../util/async/abort.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { type Lease, NO_RENEWAL } from "./lease.ts";
+import { CopyError, problemOf } from "./problems.ts";
+import { STALL_MS, StallTimer } from "./stall-timer.ts";
+import { TransferSlots } from "./transfer-slots.ts";
+import { nameOf, type VolumeSets } from "./volume-sets.ts";
+
+/** The answer is the same for a set of another owner, so that it reveals nothing. */
+const NO_SET: CopyProblem = { code: "outdated", message: "it has no such volumes with snapshots" };
+export const SHORT_OF_SPACE: CopyProblem = {
+  code: "full",
+  message: "the volumes are too full to keep snapshots. Delete files, or increase their size",
+};
+
+export interface SourceOptions {
+  readonly sets: VolumeSets;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  readonly agentId: () => string;
+  /** Undefined if this agent has no such volume. */
+  readonly ownershipOf: (volume: SetKey) => Ownership | undefined;
+  /** Whether a task that has not ended has a volume of the set. */
+  readonly isInUse: (key: SetKey) => boolean;
+  readonly leaseOf: (key: SetKey) => Lease | undefined;
+  /** A writer has had room for a new snapshot. */
+  readonly onRound: (key: SetKey) => void;
+}
+
+interface Offer {
+  readonly snapshot: SnapshotId;
+  readonly parent: SnapshotId | undefined;
+}
+
+export class SnapshotSource implements CopySource {
+  readonly #options: SourceOptions;
+  readonly #slots = new TransferSlots();
+  /** By set and target. A new request ends the earlier one, whose caller has given up. */
+  readonly #transfers = new Map<string, StallTimer>();
+
+  constructor(options: SourceOptions) {
+    this.#options = options;
+    options.signal.addEventListener("abort", () => this.#transfers.forEach((transfer) => transfer.abort(stopping())), { once: true });
+  }
+
+  async fetch<T>(request: FetchRequest, receive: Receiver<T>, signal: AbortSignal): Promise<T> {
+    const { sets, clock } = this.#options;
+    if (this.#options.signal.aborted) throw stopping();
+    const key = this.#find(request)?.key;
+    if (key === undefined) return receive({ problem: NO_SET }, nothing());
+    using transfer = new StallTimer(clock, signal);
+    using held = new DisposableStack();
+    const name = `${nameOf(key)} ${followerId(request.target)}`;
+    this.#transfers.get(name)?.abort(new MesarchError("cancelled", "a newer request has replaced this one"));
+    this.#transfers.set(name, transfer);
+    held.defer(() => void (this.#transfers.get(name) === transfer && this.#transfers.delete(name)));
+    const answer = await sets.exclusively(key, async (): Promise<FetchAnswer> => {
+      transfer.signal.throwIfAborted();
+      if (this.#find(request) === undefined) return { problem: NO_SET };
+      try {
+        const { snapshot, parent } = await this.#offer(key, request);
+        held.use(sets.pin(key, [snapshot, parent ?? snapshot], () => transfer.abort(new MesarchError("exhausted", SHORT_OF_SPACE.message))));
+        return { set: describe(sets.get(key)), snapshot, parent };
+      } catch (error) {
+        return { set: describe(sets.get(key)), problem: problemOf(error) };
+      }
+    });
+    const { snapshot, parent } = answer;
+    const hasData = snapshot !== undefined && !request.snapshots.includes(snapshot);
+    // A receiver that has stopped reading holds neither the slot nor the snapshots.
+    transfer.signal.addEventListener("abort", () => held.dispose(), { once: true });
+    return await receive(answer, hasData ? this.#send(key, request, { snapshot, parent }, transfer) : nothing());
+  }
+
+  async renew(request: RenewRequest): Promise<RenewAnswer> {
+    const set = this.#find(request);
+    if (set === undefined || requireWriter(set.state, request) !== undefined) return NO_RENEWAL;
+    return this.#options.leaseOf(set.key)?.renew(request.leaseSerial, set.state.leaseSerial ?? 0, request.token) ?? NO_RENEWAL;
+  }
+
+  #find({ source, ownership }: FetchRequest | RenewRequest): VolumeSet | undefined {
+    const { sets, agentId, ownershipOf } = this.#options;
+    const set = source.agentId === agentId() ? sets.store.find({ role: ownership.role, id: source.volumeId }) : undefined;
+    const actual = set && ownershipOf(set.key);
+    return actual !== undefined && isSameOwnership(actual, ownership) ? set : undefined;
+  }
+
+  async #offer(key: SetKey, request: FetchRequest): Promise<Offer> {
+    const { sets, isInUse, onRound } = this.#options;
+    const service = serviceFor(sets.get(key), request, isInUse(key));
+    if (service.kind === "refuse") throw new CopyError(service.problem);
+    if (service.kind === "existing") return { snapshot: service.snapshot, parent: parentFor(sets.get(key), request) };
+    if (service.kind === "round") {
+      await sets.makeRoom(key);
+      if (isShort(await sets.store.space(key))) throw new CopyError(SHORT_OF_SPACE);
+    }
+    const parent = parentFor(sets.get(key), request);
+    const snapshot = await sets.takeSnapshot(key, request.snapshots);
+    if (service.kind === "handover") {
+      await sets.update(key, { role: "copy", handedOver: snapshot, followers: undefined, began: undefined });
+      await sets.store.deleteLiveFiles(key);
+    } else {
+      await sets.update(key, afterRound(sets.get(key).state, request, snapshot, parent));
+      await sets.prune(key);
+      onRound(key);
+    }
+    return { snapshot, parent };
+  }
+
+  async *#send(key: SetKey, { purpose, target }: FetchRequest, { snapshot, parent }: Offer, transfer: StallTimer): AsyncIterable<Uint8Array> {
+    const { sets, clock } = this.#options;
+    const { signal } = transfer;
+    // The application is down during a handover, so that does not wait.
+    if (purpose !== "handover") {
+      const turn = this.#slots.acquire(parent === undefined ? "complete" : "difference", target.agentId, signal).then(() => true);
+      while (!(await waitFor(turn, STALL_MS / 4, clock))) yield new Uint8Array();
+    }
+    for await (const chunk of sets.store.send(key, snapshot, parent, signal)) {
+      transfer.start();
+      yield chunk;
+      transfer.stop();
+      signal.throwIfAborted();
+    }
+  }
+}
+
+function describe(set: VolumeSet): FetchAnswer["set"] {
+  return { state: stateOf(set.state), snapshots: historyOf(set) };
+}
+
+/** Resolves to false after `ms`. */
+async function waitFor(promise: Promise<boolean>, ms: number, clock: Clock): Promise<boolean> {
+  const done = new AbortController();
+  try {
+    return await Promise.race([promise, delay(ms, done.signal, clock).then(() => false)]);
+  } finally {
+    done.abort();
+  }
+}
+
+async function* nothing(): AsyncIterable<Uint8Array> {}
+
+function stopping(): MesarchError {
+  return new MesarchError("unavailable", "the agent is stopping");
+}

@@ -1,0 +1,177 @@
+/** The volume sets of this agent: orders the changes to each, and deletes the snapshots that nothing needs (21.3). */
+import { expendableOf, nextSpaceCheckMs, surplusOf } from "../../core/copies/retention.ts";
+import { nextSnapshotId, type SetRecord, type VolumeSet } from "../../core/copies/set-record.ts";
+import type { SetKey, SnapshotStore } from "../../core/interfaces/snapshot-store.ts";
+import type { SnapshotId } from "../../core/model/copy-tasks.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { KeyedQueue } from "../../util/async/keyed-queue.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { CopyError } from "./problems.ts";
+
+const RETRY_MS = 10_000;
+
+export interface VolumeSetsOptions {
+  readonly store: SnapshotStore<SetRecord>;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Whether this `read` task has not ended. */
+  readonly isReading: (runId: string) => boolean;
+  /** Ends a `read` task whose snapshot takes space that the application needs. */
+  readonly evictReader: (runId: string) => void;
+  /** A writer has given up snapshots for space. */
+  readonly onShortage: (key: SetKey) => void;
+  readonly onProblem: (key: SetKey, error: unknown) => void;
+}
+
+/** Snapshots that are being sent. */
+interface Pin {
+  readonly name: string;
+  readonly snapshots: readonly SnapshotId[];
+  readonly revoke: () => void;
+}
+
+export function nameOf({ role, id }: SetKey): string {
+  return JSON.stringify([role, id]);
+}
+
+/** Except for `exclusively`, `pin` and `watch`, its methods are called only inside `exclusively`. */
+export class VolumeSets {
+  readonly store: SnapshotStore<SetRecord>;
+  readonly #options: VolumeSetsOptions;
+  readonly #queue = new KeyedQueue();
+  readonly #pins = new Set<Pin>();
+  /** Cancels the next check of a set, by its name. */
+  readonly #checks = new Map<string, () => void>();
+
+  constructor(options: VolumeSetsOptions) {
+    this.#options = options;
+    this.store = options.store;
+  }
+
+  /** Runs `work` when no other work has the volume's set. It receives the set as it is then. */
+  exclusively<T>(volume: SetKey, work: (set: VolumeSet | undefined) => Promise<T> | T): Promise<T> {
+    return this.#queue.run(nameOf(this.store.find(volume)?.key ?? volume), () => work(this.store.find(volume)));
+  }
+
+  get(key: SetKey): VolumeSet {
+    const set = this.store.find(key);
+    if (set === undefined) throw new MesarchError("not_found", "the volumes no longer exist");
+    return set;
+  }
+
+  update(key: SetKey, changes: Partial<SetRecord>): Promise<void> {
+    return this.store.saveState(key, { ...this.get(key).state, ...changes });
+  }
+
+  /** Returns the id of a new snapshot of a writer, which is newer than `others`. */
+  async takeSnapshot(key: SetKey, others?: readonly SnapshotId[]): Promise<SnapshotId> {
+    const id = nextSnapshotId(this.get(key), this.#options.clock.wall(), others);
+    await this.store.takeSnapshot(key, id);
+    this.watch(key);
+    return id;
+  }
+
+  /** Keeps the snapshots until the result is disposed. `revoke` asks for that, because the set needs their space. */
+  pin(key: SetKey, snapshots: readonly SnapshotId[], revoke: () => void): Disposable {
+    const pin: Pin = { name: nameOf(key), snapshots, revoke };
+    this.#pins.add(pin);
+    return { [Symbol.dispose]: () => void this.#pins.delete(pin) };
+  }
+
+  /** Whether any snapshot of the set is being sent or read. */
+  isBusy(key: SetKey): boolean {
+    return this.get(key).snapshots.some((id) => this.#isHeld(key, id));
+  }
+
+  async prune(key: SetKey): Promise<void> {
+    const { isReading, clock } = this.#options;
+    const readers = Object.entries(this.get(key).state.readers ?? {});
+    const ended = readers.filter(([runId]) => !isReading(runId));
+    for (const [, id] of ended) await this.store.deleteSnapshot(key, id);
+    if (ended.length > 0) await this.update(key, { readers: Object.fromEntries(readers.filter((reader) => !ended.includes(reader))) });
+    await this.drop(key, surplusOf(this.get(key), clock.wall()));
+  }
+
+  /** Deletes those of the snapshots that are not being sent or read. Returns false if that is none. */
+  async drop(key: SetKey, snapshots: readonly SnapshotId[]): Promise<boolean> {
+    const unused = snapshots.filter((id) => !this.#isHeld(key, id));
+    for (const id of unused) await this.store.deleteSnapshot(key, id);
+    return unused.length > 0;
+  }
+
+  /** Drops snapshots one by one while the set is short of space. A writer also ends the transfers and readers that are in the way. */
+  async makeRoom(key: SetKey): Promise<void> {
+    for (;;) {
+      const space = await this.store.space(key);
+      const set = this.get(key);
+      const [next] = expendableOf(set, space).toSorted((a, b) => this.#rank(set, a) - this.#rank(set, b));
+      if (next === undefined) return;
+      if (set.state.role === "writer") this.#options.onShortage(key);
+      if (await this.drop(key, [next])) continue;
+      if (set.state.role === "writer") this.#revoke(set, next);
+      return;
+    }
+  }
+
+  /** Checks the set soon, and again for as long as it is a writer with snapshots, whether or not a copy calls. */
+  watch(key: SetKey, afterMs: number = 0): void {
+    const { clock, signal, onProblem } = this.#options;
+    const name = nameOf(key);
+    if (signal.aborted) return;
+    const check = (): void => {
+      this.#checks.delete(name);
+      this.exclusively(key, (set) => set && this.#check(key)).catch((error: unknown) => {
+        if (signal.aborted || this.store.find(key) === undefined) return;
+        onProblem(key, error);
+        this.watch(key, RETRY_MS);
+      });
+    };
+    this.#checks.get(name)?.();
+    this.#checks.set(name, clock.after(afterMs, check));
+  }
+
+  /** Call it after the signal has fired. */
+  async stop(): Promise<void> {
+    for (const cancel of this.#checks.values()) cancel();
+    await this.#queue.idle();
+  }
+
+  /** Throws unless this host can keep snapshots. */
+  async requireSupport(): Promise<void> {
+    const obstacle = await this.store.obstacle();
+    if (obstacle !== undefined) throw new CopyError({ code: "unsupported", message: obstacle });
+  }
+
+  async #check(key: SetKey): Promise<void> {
+    const needsChecks = (): boolean => this.get(key).state.role === "writer" && this.get(key).snapshots.length > 0;
+    // Pruning may have to store the state, which a full disk must not put before the application's space.
+    if (needsChecks()) await this.makeRoom(key);
+    await this.prune(key);
+    if (!needsChecks()) return;
+    const afterMs = nextSpaceCheckMs(await this.store.space(key));
+    if (!this.#checks.has(nameOf(key))) this.watch(key, afterMs);
+  }
+
+  /** Snapshots in use go after the others, but before replaced data. */
+  #rank({ key, state }: VolumeSet, id: SnapshotId): number {
+    return state.replaced?.includes(id) === true ? 2 : Number(this.#isHeld(key, id));
+  }
+
+  #isHeld(key: SetKey, id: SnapshotId): boolean {
+    return this.#pinsOf(key, id).length > 0 || this.#readersOf(this.get(key), id).length > 0;
+  }
+
+  #revoke(set: VolumeSet, id: SnapshotId): void {
+    for (const pin of this.#pinsOf(set.key, id)) pin.revoke();
+    for (const runId of this.#readersOf(set, id)) this.#options.evictReader(runId);
+  }
+
+  #pinsOf(key: SetKey, id: SnapshotId): Pin[] {
+    const name = nameOf(key);
+    return [...this.#pins].filter((pin) => pin.name === name && pin.snapshots.includes(id));
+  }
+
+  #readersOf({ state }: VolumeSet, id: SnapshotId): string[] {
+    return Object.entries(state.readers ?? {}).flatMap(([runId, read]) => (read === id && this.#options.isReading(runId) ? [runId] : []));
+  }
+}

@@ -1,0 +1,86 @@
+/** Decides which snapshots a set keeps, and which it gives up when it is short of space (21.3). */
+import { generationOf, type Retention, type SnapshotId, takenAtOf } from "../model/copy-tasks.ts";
+import { historyOf, type VolumeSet } from "./set-record.ts";
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+const MEBIBYTE = 1024 * 1024;
+export const MAX_REPLACED = 5;
+
+/** A set that is being written is assumed to fill no faster than this. */
+const BYTES_PER_MS = 200_000;
+const CHECK_MS = { min: 1_000, max: 60_000 } as const;
+
+export interface Space {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
+/**
+ * Returns the first snapshot of each of the newest hours and days that have any. `history` is oldest first. Without `now`, periods
+ * are only counted, so that a copy keeps its history however long its writer is away. With it, older periods expire too.
+ */
+export function thinned(history: readonly SnapshotId[], { hourly, daily }: Retention, now?: number): Set<SnapshotId> {
+  const firstOfEach = (periodMs: number, count: number): SnapshotId[] => {
+    const firsts = new Map<number, SnapshotId>();
+    const earliest = now === undefined ? -Infinity : Math.floor(now / periodMs) - count + 1;
+    for (const id of history) {
+      const period = Math.floor(takenAtOf(id) / periodMs);
+      if (period >= earliest && !firsts.has(period)) firsts.set(period, id);
+    }
+    return [...firsts.values()].slice(Math.max(0, firsts.size - count));
+  };
+  return new Set([...firstOfEach(HOUR_MS, hourly), ...firstOfEach(DAY_MS, daily)]);
+}
+
+/** The snapshots that a set no longer needs. The caller spares those that are being sent or read. */
+export function surplusOf(set: VolumeSet, wall: number): SnapshotId[] {
+  const { role, keep, generation, replaced = [], followers = [] } = set.state;
+  if (role === "sealed" || keep === undefined) return [];
+  const history = historyOf(set);
+  const inherited = history.filter((id) => generationOf(id) < generation);
+  // Until a copy has called, the newest inherited snapshot is the most likely one to have in common with it.
+  const common = followers.length === 0 ? inherited.slice(-1) : followers.flatMap(({ snapshots }) => snapshots);
+  const needed = role === "copy" ? [...thinned(history, keep), ...history.slice(-1)] : [...thinned(inherited, keep, wall), ...common];
+  const kept = new Set([...needed, ...replaced]);
+  return history.filter((id) => !kept.has(id));
+}
+
+export function withReplaced(replaced: readonly SnapshotId[] = [], id: SnapshotId): SnapshotId[] {
+  return [...replaced.filter((other) => other !== id), id].slice(-MAX_REPLACED);
+}
+
+export function isShort(space: Space): boolean {
+  return space.freeBytes < reserveOf(space);
+}
+
+/** What a set gives up for space, in this order. It is empty while there is enough. Replaced data goes only when the set is all but full. */
+export function expendableOf(set: VolumeSet, space: Space): SnapshotId[] {
+  const { role, replaced = [], followers = [], readers = {} } = set.state;
+  if (role === "sealed" || !isShort(space)) return [];
+  const history = role === "copy" ? historyOf(set).slice(0, -1) : historyOf(set);
+  const common = new Set(followers.flatMap(({ snapshots }) => snapshots));
+  const ordinary = history.filter((id) => !replaced.includes(id));
+  return [
+    ...ordinary.filter((id) => !common.has(id)),
+    ...ordinary.filter((id) => common.has(id)),
+    ...Object.values(readers).filter((id) => set.snapshots.includes(id)),
+    ...(space.freeBytes < reserveOf(space) / 2 ? history.filter((id) => replaced.includes(id)) : []),
+  ];
+}
+
+/** What a copy gives up after a snapshot did not fit: the older half of its history, because each attempt repeats the transfer. */
+export function expendableAfterFailure(set: VolumeSet): SnapshotId[] {
+  const older = historyOf(set).slice(0, -1);
+  const ordinary = older.filter((id) => set.state.replaced?.includes(id) !== true);
+  return ordinary.length === 0 ? older.slice(0, 1) : ordinary.slice(0, Math.ceil(ordinary.length / 2));
+}
+
+/** The milliseconds until a writer with snapshots measures its space again. */
+export function nextSpaceCheckMs(space: Space): number {
+  return Math.min(Math.max((space.freeBytes - reserveOf(space)) / BYTES_PER_MS, CHECK_MS.min), CHECK_MS.max);
+}
+
+function reserveOf({ totalBytes }: Space): number {
+  return Math.max(64 * MEBIBYTE, totalBytes / 10);
+}

@@ -1,0 +1,69 @@
+/** What an agent stores about a volume set, and the names of its snapshots (21.1). */
+import type { StoredSet } from "../interfaces/snapshot-store.ts";
+import {
+  compareSnapshots,
+  type CopyProblem,
+  type CopyReport,
+  generationOf,
+  type Retention,
+  type SetState,
+  type SnapshotId,
+  snapshotId,
+  takenAtOf,
+} from "../model/copy-tasks.ts";
+
+/** What a writer keeps for one copy: the newest common snapshot, and the one that it has offered since. */
+export interface Follower {
+  readonly id: string;
+  readonly snapshots: readonly SnapshotId[];
+}
+
+export interface SetRecord extends SetState {
+  readonly keep?: Retention | undefined;
+  /** The snapshots with data that a recovery replaced, oldest first. */
+  readonly replaced?: readonly SnapshotId[] | undefined;
+  /** The snapshots of `read` tasks, by run id. */
+  readonly readers?: Readonly<Record<string, SnapshotId>> | undefined;
+  /** The set was created for a seed that has not been restored yet. */
+  readonly isSeeding?: boolean | undefined;
+
+  /** For a writer: the snapshot with which its generation began. */
+  readonly began?: SnapshotId | undefined;
+  /** For a writer: its copies, the most recent caller last. */
+  readonly followers?: readonly Follower[] | undefined;
+  /** For a writer: the highest serial to which it has sent a snapshot in this generation. */
+  readonly leaseSerial?: number | undefined;
+
+  /** For a copy: the writer that it last reached. */
+  readonly source?: CopyReport["source"];
+  /** For a copy that was the writer of this generation: its last snapshot. */
+  readonly handedOver?: SnapshotId | undefined;
+}
+
+export type VolumeSet = StoredSet<SetRecord>;
+
+export interface Refusal {
+  readonly kind: "refuse";
+  readonly problem: CopyProblem;
+}
+
+export function outdated(message: string): Refusal {
+  return { kind: "refuse", problem: { code: "outdated", message } };
+}
+
+export function stateOf({ lineage, generation, role }: SetState): SetState {
+  return { lineage, generation, role };
+}
+
+/** The snapshots that others may ask for, oldest first. Those of `read` tasks are private. */
+export function historyOf({ snapshots, state }: VolumeSet): SnapshotId[] {
+  const read = new Set(Object.values(state.readers ?? {}));
+  return snapshots.filter((id) => !read.has(id)).sort(compareSnapshots);
+}
+
+/** Returns an id that follows those of the set and `others`, even if the clock was set back. */
+export function nextSnapshotId({ snapshots, state }: VolumeSet, wall: number, others: readonly SnapshotId[] = []): SnapshotId {
+  const offered = (state.followers ?? []).flatMap((follower) => follower.snapshots);
+  const taken = [...snapshots, ...offered, ...others].filter((id) => generationOf(id) === state.generation);
+  return snapshotId(state.generation, Math.max(wall, ...taken.map((id) => takenAtOf(id) + 1)));
+}
