@@ -88,7 +88,9 @@ test.serial("wipe --keep starts empty, and switch-back returns to the old volume
   t.regex((await service("wipe", "shop/db", "0", "--keep", "--yes")).err, /are kept until purged; mesarch service switch-back \/shop\/db/);
   await rowsAre("e");
   await eventually("the old volume is available", async () => (await read("removed"))[0].awaitsHost === undefined);
-  t.regex((await service("switch-back", "shop/db")).err, /are kept until purged/);
+  const [{ version }] = await read("removed");
+  t.true((await service("switch-back", "shop/db")).err.includes(`Run mesarch service switch-back /shop/db ${version}.`));
+  t.regex((await service("switch-back", "shop/db", version)).err, /are kept until purged/);
   await rowsAre("bee");
   t.like(await service("purge", "shop/db", "--yes"), { code: 0 });
 });

@@ -37,6 +37,7 @@ export function defineRecoveryCommands(command: Command, io: Io): void {
     .description("return an instance to volumes that it had before, and keep its present ones");
   clientCommand(switchBack)
     .option("--force", "switch although the host of the earlier volumes has not returned")
+    .addHelpText("after", "\nName the kept volumes by the time that mesarch service removed shows. Without it, the command changes nothing.")
     .action((id: string, version: string | undefined, { force = false }: { force?: boolean }) =>
       withClient(switchBack, io, async (client) => {
         const query = new URLSearchParams({ force: String(force), ...(version !== undefined && { version }) });

@@ -3,7 +3,7 @@ import test from "ava";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
 import { accept, beginImport, purge, restore, switchVolumes, wipe } from "../../../src/frameworks/services/machine/volumes/volume-commands.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
-import { idle, startApi } from "./api/in-process.ts";
+import { clientOf, idle, startApi } from "./api/in-process.ts";
 import { SimulatedCluster } from "./driver.ts";
 import { TableReader } from "./routing/table-reader.ts";
 
@@ -271,4 +271,16 @@ test("only those who may change a service can accept, import, set aside or switc
     t.deepEqual(codes, ["not_found", "refused"], endpoint);
   }
   t.deepEqual(await succeed("POST /mesarch/v1/accept/db", undefined, "ann"), { accepted: [] });
+});
+
+test("a repeated switch-back does not undo the switch", async (t) => {
+  const { cluster, old } = wipedWhileUnreachable();
+  setReachable(cluster, true);
+  const services = { queries: cluster.machine.queries, switchVolumes: (_id, version) => act(cluster, switchVolumes, version) };
+  const call = clientOf({ services, signal: new AbortController().signal });
+  const [route, [version]] = ["POST /mesarch/v1/switch-back/web", removals(cluster)];
+  t.like(await call(route), { code: "invalid", remedy: `Run mesarch service switch-back /web ${version}.` });
+  t.like(await call(`${route}?version=${version}`), { kept: { index: 0 } });
+  t.deepEqual([(await call(`${route}?version=${version}`)).code, (await call(route)).code], ["not_found", "invalid"]);
+  t.deepEqual(mounted(cluster), [old]);
 });

@@ -22,6 +22,12 @@ export const volumeRoutes: Routes<ApiContext> = {
   "POST /mesarch/v1/switch-back/*": async (context, request, name) => {
     const id = await changeable(context, request.user, name);
     const { version } = await chooseRemoval(context, request.user, name, request.query.get("version"), "index");
+    // A switch keeps the volumes that it leaves. Without the time, a repeated request would choose those, and undo the switch.
+    if (!request.query.has("version")) {
+      throw new MesarchError("invalid", `the time of the kept volumes of ${id} is missing`, {
+        remedy: `Run mesarch service switch-back ${id} ${version}.`,
+      });
+    }
     return json({ kept: await context.services.switchVolumes(id, version, { force: flag(request, "force") }) });
   },
   "POST /mesarch/v1/import/*": async (context, { user, query }, name) => {
