@@ -136,6 +136,17 @@ export class MachineRunner<Event> {
     return result;
   }
 
+  /** Passes the result of background work to the machine. Unlike a command, it is never refused, and an error stops the framework. */
+  input(run: () => void): void {
+    if (this.#isStopped) return;
+    try {
+      run();
+    } catch (error) {
+      return this.#stop({ error });
+    }
+    void this.flush();
+  }
+
   /** Takes the machine's output in the next turn of the event loop. Resolves with whether it was stored. */
   flush(): Promise<boolean> {
     this.#scheduledFlush ??= new Promise<void>((resolve) => this.#options.clock.after(0, resolve)).then(() => {

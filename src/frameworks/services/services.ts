@@ -115,10 +115,7 @@ export class Services {
       findTask: options.findTask ?? ((): Promise<never> => Promise.reject(new Error("this instance cannot ask the masters"))),
       frameworkId: term.session.frameworkId,
       signal: term.signal,
-      onResult: (taskId, task): void => {
-        machine.command(now(), (state) => describeOrphan(state, taskId, task));
-        void this.#runner.flush();
-      },
+      onResult: (taskId, task): void => this.#runner.input(() => machine.command(now(), (state) => describeOrphan(state, taskId, task))),
       onError: (error): void => options.log.warn("a task from before the restore cannot be looked up; retrying", { error }),
     });
     this.#runner = new MachineRunner(

@@ -3,7 +3,15 @@ import { EventEmitter, on } from "node:events";
 import { setImmediate } from "node:timers/promises";
 import test, { type ExecutionContext } from "ava";
 import { Services } from "../../../src/frameworks/services/services.ts";
-import { type Clock, MemoryStore, MesarchError, scalarResource, type SchedulerEvent, type SchedulerSession } from "../../../src/sdk/index.ts";
+import {
+  type Clock,
+  MemoryStore,
+  MesarchError,
+  scalarResource,
+  type SchedulerEvent,
+  type SchedulerSession,
+  TaskState,
+} from "../../../src/sdk/index.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { definitions } from "./definitions.ts";
@@ -23,13 +31,14 @@ class GatedStore extends MemoryStore {
   }
 }
 
-async function start(t: ExecutionContext, store: GatedStore = new GatedStore(), clock?: Clock) {
+async function start(t: ExecutionContext, store: GatedStore = new GatedStore(), clock?: Clock, options: object = {}) {
   const [term, emitter] = [new AbortController(), new EventEmitter()];
   t.teardown(() => term.abort());
   const calls: string[] = [];
   const warnings: string[] = [];
   const record = (name: string) => async (): Promise<void> => void calls.push(name);
   const session = {
+    frameworkId: "services",
     events: (async function* (received): AsyncGenerator<SchedulerEvent> {
       for await (const [event] of received) yield event;
     })(on(emitter, "event", { signal: term.signal })),
@@ -41,12 +50,12 @@ async function start(t: ExecutionContext, store: GatedStore = new GatedStore(), 
   } as unknown as SchedulerSession;
   const services = await Services.start(
     { number: 1, generation: 0, session, store, signal: term.signal },
-    { log: { warn: (text) => void warnings.push(text) }, clock },
+    { log: { warn: (text) => void warnings.push(text) }, clock, ...options },
   );
   const resources = [scalarResource("cpus", 4), scalarResource("mem", 1_024)];
   const offer = (): boolean =>
     emitter.emit("event", { type: "offers", offers: [{ id: { value: "o" }, agentId: { value: "a" }, resources, attributes: [], executorIds: [] }] });
-  return { services, store, calls, warnings, offer, term };
+  return { services, store, calls, warnings, offer, term, emitter };
 }
 
 test("a task is launched and reported only after its instance is stored", async (t) => {
@@ -150,4 +159,16 @@ test("when the term ends the framework stops without an error, and refuses comma
   term.abort();
   await services.done;
   await t.throwsAsync(services.apply(web(), OWNER), { code: "unavailable" });
+});
+
+test("an error in handling the lookup of an orphan stops the framework", async (t) => {
+  const taskId = { value: "web.00000000-0000-0000-0000-000000000001" };
+  // The task lacks its resources.
+  const findTask = async () => ({ record: { frameworkId: "services", info: { taskId } }, agentAddress: "10.0.0.1:6051" });
+  const { services, emitter } = await start(t, undefined, undefined, { findTask });
+  emitter.emit("event", { type: "update", status: { taskId, agentId: { value: "a" }, state: TaskState.TASK_RUNNING } });
+  let failure: unknown;
+  services.done.catch((error) => (failure = error));
+  await eventually("the framework has stopped", () => failure !== undefined);
+  t.true(failure instanceof TypeError);
 });
