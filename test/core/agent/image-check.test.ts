@@ -1,3 +1,4 @@
+import { mock } from "node:test";
 import test from "ava";
 import { labelOf } from "../../../src/core/model/labels.ts";
 import { AgentWorld, launchId, RUNNING } from "./agent-world.ts";
@@ -63,4 +64,18 @@ test("7.7 an instance without checks in its own network reports each port that i
     return updates.map(({ status }) => labelOf(status, "mesarch.open_ports"));
   };
   t.deepEqual([scan("127.0.0.1", 70), scan("0.0.0.0", 80), scan("::", 80), scan("::", 81)], [[], ["80"], [], ["80,81"]]);
+});
+
+test("7.7 a check whose result does not change parses no label", (t) => {
+  const { world } = running([imageRead]);
+  const runCheck = () => {
+    t.is(checksAfter(world, 7_000).length, 1);
+    world.step(exited(0));
+  };
+  runCheck();
+  runCheck();
+  const parse = mock.method(JSON, "parse");
+  runCheck();
+  parse.mock.restore();
+  t.is(parse.mock.calls.filter(({ arguments: [text] }) => text.includes("from image")).length, 0);
 });
