@@ -81,7 +81,7 @@ export function mayBeOrdered(evidence: Evidence, launch: Launch, before: number)
   return mayBeKilled(evidence, launch, before) || (evidence.registry.firstEnd(launch)?.commit.t ?? Infinity) <= lag;
 }
 
-/** Its framework asked for it, its group ends, it is ill or overdue, its executor ends, it is evicted, nobody owns it any more, or its agent is gone. */
+/** A kill is justified by a request, the end of its group or executor, a failed check, its time limit, an eviction, or the removal of its framework or agent. */
 export function mayBeKilled(evidence: Evidence, launch: Launch, before: number): boolean {
   const { task } = launch;
   if (wasAskedFor(evidence, task, before) || isNobodys(evidence, launch, before + evidence.watchLagMs)) return true;

@@ -33,7 +33,7 @@ const TRAITS: Readonly<Record<LifecycleState, Traits>> = {
   returned: { isInRollout: false, holdsIndex: false, isStaying: false },
 };
 
-/** Several facts can hold at once, and the first one decides. For example, an instance that is being stopped on a dead host is `lost`. */
+/** If several conditions are true, the first has priority. For example, a stopping instance on a dead host is `lost`. */
 export function lifecycleOf(instance: Instance): LifecycleState {
   const { launch, isReplaced, stopReason, isDisplaced } = instance.record;
   if (launch === undefined) return "waiting";

@@ -1,4 +1,4 @@
-/** What all tasks of a service have in common when they ask for an offer: instances, release steps and one-off commands. */
+/** Requests offers for the tasks of a service: instances, release steps and one-off commands. */
 import {
   type DesiredTask,
   forOwner,
@@ -22,7 +22,7 @@ import { readPeer } from "../volumes/peers.ts";
 /** Estimated microseconds to render one character of a template. */
 const TEMPLATE_COST = 0.1;
 
-/** What differs between the kinds of tasks. The definition gives the defaults for `resources` and `ports`. */
+/** The requirements that depend on the kind of task. The definition gives the defaults for `resources` and `ports`. */
 export type Requirements = Pick<DesiredTask, "build"> &
   Partial<Pick<DesiredTask, "resources" | "ports" | "agentId" | "placement" | "spread" | "claim">>;
 
@@ -91,7 +91,7 @@ export function originOf({ id, frameworkId }: Offer): LaunchOrigin {
 }
 
 /** Applies `acceptedResourceRoles`. A resource without a role is taken from the role's reservations or from unreserved resources. */
-export function restricted(app: App, resource: Resource): Resource {
+function restricted(app: App, resource: Resource): Resource {
   const role = roleOf(app);
   const accepted = app.acceptedResourceRoles ?? [role, "*"];
   if (role === "*" || (accepted.includes(role) && accepted.includes("*"))) return resource;
