@@ -323,3 +323,22 @@ test("a drain warns about the orphans on its agents", (t) => {
   t.like(impactsOf(cluster.liveTasks()[0].info.agentId.value), [{ id: "/web", cause: "restore", instances: 1, remaining: 0 }]);
   t.deepEqual(impactsOf("other"), []);
 });
+
+for (const [kind, healthCheck] of [
+  ["with", { command: { value: "check" } }],
+  ["without", undefined],
+]) {
+  test(`an orphan of an image ${kind} a HEALTHCHECK is ready only when no result is missing`, (t) => {
+    const cluster = restored(undefined, { instances: 1, healthChecks: [], imageHealthCheck: true, container: { docker: { image: "web" } } });
+    const readyAfter = (changes: object) => {
+      cluster.report(cluster.liveTasks()[0], changes);
+      cluster.run(SECOND);
+      return cluster.machine.queries.orphans("/web").map(({ isReady }) => isReady);
+    };
+    cluster.run(20 * SECOND);
+    t.deepEqual(readyAfter({}), [false]);
+    const labels = { labels: [{ key: "mesarch.image", value: JSON.stringify({ volumes: [], ports: [], healthCheck }) }] };
+    t.deepEqual(readyAfter({ labels, containerStatus: { networkInfos: [] } }), [healthCheck === undefined]);
+    t.deepEqual(readyAfter({ healthy: true }), [true]);
+  });
+}

@@ -1,5 +1,6 @@
 /** Recovers from a task what discovery needs to know about its launch. It reverses launch/task-info.ts. */
 import { hostOf } from "../../../../core/model/host-port.ts";
+import { IMAGE_HEALTH_CHECK_LABEL, labelOf } from "../../../../core/model/labels.ts";
 import { ownerOfTask } from "../../../../core/model/task-owner.ts";
 import { ContainerInfo_DockerInfo_Network, type TaskInfo, type TaskView } from "../../../../sdk/index.ts";
 import type { Network } from "../../definitions/app.ts";
@@ -21,7 +22,8 @@ export function orphanLaunchOf({ record, agentAddress }: Pick<TaskView, "record"
     ports: portsOf(task, mode),
     hasHealthCheck: task.healthCheck !== undefined,
     hasCheck: task.check !== undefined,
-    ...(task.labels?.labels.some(({ key }) => key === HELD_LABEL) === true && { wasHeld: true }),
+    ...(labelOf(task, IMAGE_HEALTH_CHECK_LABEL) !== undefined && { usesImageCheck: true }),
+    ...(labelOf(task, HELD_LABEL) !== undefined && { wasHeld: true }),
     ...(volumeId !== undefined && { volumeToken: volumeId.slice(0, volumeId.lastIndexOf("-")) }),
   };
 }

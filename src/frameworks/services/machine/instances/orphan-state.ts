@@ -9,6 +9,8 @@ export interface Orphan {
   /** The latest known results. A status may lack any of them. */
   status: Pick<TaskStatus, "state" | "healthy" | "checkStatus">;
   addresses: readonly string[];
+  /** Undefined until its agent has repeated its status, which a restored registry lacks. */
+  hasImageCheck?: boolean;
   drain?: Drain;
 }
 

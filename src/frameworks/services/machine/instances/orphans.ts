@@ -2,6 +2,7 @@
  * Handles live tasks that have no record. One that this store launched was given up deliberately, and is killed. Any other lost its
  * record when etcd was restored or lost. Such an orphan keeps its traffic until its service has replaced it, or an admin stops it.
  */
+import { imageFactsIn } from "../../../../core/model/image-facts.ts";
 import { TaskState, type TaskStatus, type TaskView } from "../../../../sdk/index.ts";
 import { isCheckPassed } from "../../launch/checks.ts";
 import { keys, type OrphanRecord } from "../records.ts";
@@ -67,6 +68,7 @@ export function updateOrphan(state: State, taskId: string, status: TaskStatus): 
   orphan.status = { state: status.state, healthy, checkStatus };
   const addresses = status.containerStatus?.networkInfos.flatMap(({ ipAddresses }) => ipAddresses.flatMap(({ ipAddress }) => ipAddress ?? [])) ?? [];
   if (addresses.length > 0) orphan.addresses = addresses;
+  if (status.containerStatus !== undefined) orphan.hasImageCheck ||= imageFactsIn(status)?.healthCheck !== undefined;
   noteChange(state, orphan);
 }
 
@@ -97,7 +99,8 @@ export function isServing(orphan: Orphan): boolean {
   const { launch } = orphan.record;
   const { healthy, checkStatus } = orphan.status;
   if (launch === undefined || launch.wasHeld === true || !mayServe(orphan)) return false;
-  return (!launch.hasHealthCheck || healthy !== undefined) && (!launch.hasCheck || checkStatus !== undefined);
+  const mayHaveHealthCheck = launch.hasHealthCheck || (launch.usesImageCheck === true && orphan.hasImageCheck !== false);
+  return (!mayHaveHealthCheck || healthy !== undefined) && (!launch.hasCheck || checkStatus !== undefined);
 }
 
 export function orphansOf(state: State, serviceId: string): Orphan[] {
