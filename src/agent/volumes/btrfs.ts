@@ -36,7 +36,7 @@ const MOUNT = `
 device=$(losetup --find --show --nooverlap --sector-size 4096 "$image")
 trap 'losetup --detach "$device"' EXIT
 losetup --direct-io=on "$device" 2> /dev/null || :
-mount -t btrfs -o noatime,nodatacow,nodev,nosuid,discard=async "$device" "$root" 2>&1 | head -n 1 >&2
+mount -t btrfs -o noatime,nodatacow,nodev,nosuid,discard=async,metadata_ratio=8 "$device" "$root" 2>&1 | head -n 1 >&2
 mountpoint -q "$root"`;
 
 /** Removing a mount point detaches the copies of its mount in other namespaces, which would keep the data and the loop device. */
@@ -92,6 +92,14 @@ export async function makeFileSystem(image: string, bytes: number): Promise<void
 
 export async function mountFileSystem(image: string, root: string): Promise<void> {
   await run(MOUNT, { image, root });
+}
+
+/**
+ * mkfs leaves 8 MiB for metadata. If data took all the rest, the file system would stay full even after files were deleted. Moving the
+ * metadata gives it a tenth of the image, up to 256 MiB, and the mount option metadata_ratio adds to that as the data grows.
+ */
+export async function reserveMetadata(root: string): Promise<void> {
+  await run('btrfs balance start -m "$root" > /dev/null', { root });
 }
 
 export async function resizeFileSystem(image: string, root: string, bytes: number): Promise<void> {

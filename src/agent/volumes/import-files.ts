@@ -26,12 +26,14 @@ export async function planImport(workDirectory: string, volume: VolumeSpec, give
   if (volume.disk.type !== "ROOT") await records.checkDisk(paths.base);
   const target = await realpath(paths.directory);
   if (record.hasImage && !(await mountPoints()).includes(target)) {
-    throw new MesarchError("unavailable", `the image of the volume is not mounted on ${target}`, { remedy: "Start the agent, which mounts it." });
+    const remedy = `Start the agent, which mounts it${record.set === undefined ? "" : " unless this host has only a copy"}.`;
+    throw new MesarchError("unavailable", `the image of the volume is not mounted on ${target}`, { remedy });
   }
   const source = await realpath(given).catch(() => undefined);
   if (source === undefined || !(await stat(source)).isDirectory() || (await isEmpty(source))) {
     throw new MesarchError("invalid", `${given} is not a directory with files`, {
-      remedy: "Name volumes/roles/ROLE/ID of the old disk. If that is empty, mount its image from volumes/.state first.",
+      remedy:
+        "Name volumes/roles/ROLE/ID of the old disk. If that is empty, mount its image from volumes/.state first. In a .btrfs image, name live/0.",
     });
   }
   if (contains(source, target) || contains(target, source)) {

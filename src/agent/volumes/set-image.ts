@@ -55,6 +55,7 @@ export class SetImage {
   async make(bytes: number, hasLiveFiles: boolean): Promise<void> {
     await btrfs.makeFileSystem(this.file, bytes);
     await this.#mount();
+    await btrfs.reserveMetadata(this.#root);
     await chmod(this.#root, 0o700);
     for (const name of ["snapshots", "work"]) await mkdir(join(this.#root, name));
     if (hasLiveFiles) await btrfs.createSubvolume(this.#live);
@@ -206,7 +207,9 @@ export class SetImage {
 
   /** The image is sparse, so it has no more room than the host's disk. */
   async space(): Promise<{ freeBytes: number; totalBytes: number }> {
-    if (this.#hasUnfreedSpace) {
+    const before = await statfs(this.#root);
+    // Waiting commits transactions, which slows the application, so a set with plenty of room does not wait.
+    if (this.#hasUnfreedSpace && before.bavail < before.blocks / 2) {
       this.#hasUnfreedSpace = false;
       await btrfs.awaitFreedSpace(this.#root);
     }
@@ -229,7 +232,9 @@ export class SetImage {
 
   async #readContents(): Promise<void> {
     const names = await readdir(join(this.#root, "snapshots"));
-    const snapshots = names.filter((id) => SNAPSHOT_ID.test(id) && existsSync(this.#snapshot(id)));
+    const ids = names.filter((name) => SNAPSHOT_ID.test(name));
+    const found = await Promise.allSettled(ids.map((id) => access(this.#snapshot(id))));
+    const snapshots = ids.filter((_, index) => found[index]!.status === "fulfilled");
     this.contents = { snapshots, hasLiveFiles: existsSync(this.#live) };
   }
 

@@ -111,6 +111,11 @@ export class VolumeSet {
       if (!isWriter && !(await isEmpty(paths.directory))) throw occupied(paths.directory);
       bytes += await bytesIn(paths.directory);
     }
+    if (bytes > this.#imageBytes()) {
+      throw new MesarchError("exhausted", `the files take ${Math.ceil(bytes / MEBIBYTE)} MiB, far more than the size of the volumes`, {
+        remedy: "Grow the volumes, or remove files.",
+      });
+    }
     await checkFreeSpace(this.#members[0]!.paths.state, bytes);
     await this.#save({ phase: "plain" });
     await this.image.make(this.#imageBytes(), isWriter);
