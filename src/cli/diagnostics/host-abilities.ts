@@ -13,7 +13,7 @@ export interface AbilityFacts {
 }
 
 /** By the name of the Debian package. */
-const PROGRAMS = { runc: "runc", containerd: "containerd", iproute2: "ip", iptables: "iptables-restore" };
+const PROGRAMS = { runc: "runc", containerd: "containerd", iproute2: "ip", iptables: "iptables-restore", "btrfs-progs": "mkfs.btrfs" };
 const PLUGINS = "containernetworking-plugins";
 
 const ABILITIES = [
@@ -25,6 +25,7 @@ const ABILITIES = [
     packages: ["iptables"],
     otherwise: "Until then, let a firewall close them: by default they are 31000-32000.",
   },
+  { what: "keep copies and backups of volumes", packages: ["btrfs-progs"], needsRestart: false },
 ];
 
 export async function readAbilityFacts(agent: AgentConfig, address: string, hasControlGroups: boolean): Promise<AbilityFacts> {
@@ -40,11 +41,11 @@ export function missingAbilities({ isRoot, hasControlGroups, address, missingPac
   const number = parseAddress(address);
   // A name may resolve to a suitable address. The agent reports if it does not.
   const isUnsuitable = address.includes(":") || (number !== undefined && !isRoutable(number));
-  return ABILITIES.flatMap(({ what, packages, needsControlGroups, needsAddress, otherwise }) => {
+  return ABILITIES.flatMap(({ what, packages, needsControlGroups, needsAddress, needsRestart = true, otherwise }) => {
     const cannot = (reason: string): string => [`${what}, because ${reason}.`, otherwise ?? []].flat().join(" ");
     const missing = packages.filter((name) => missingPackages.includes(name));
     if (!isRoot) return cannot("its agent does not run as root");
-    if (missing.length > 0) return cannot(`packages are missing. Install ${missing.join(" and ")}, and restart the agent`);
+    if (missing.length > 0) return cannot(`packages are missing. Install ${missing.join(" and ")}${needsRestart ? ", and restart the agent" : ""}`);
     if (needsControlGroups && !hasControlGroups) return cannot("its agent has no control groups. See mesarch doctor");
     return needsAddress && isUnsuitable ? cannot(`${address} is not an IPv4 address that other hosts can reach`) : [];
   });

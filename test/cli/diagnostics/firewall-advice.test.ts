@@ -82,6 +82,9 @@ test("each ability that a host lacks is named with its cause", (t) => {
   t.deepEqual(missingAbilities({ ...able, missingPackages: ["runc"] }), [
     "run containers, because packages are missing. Install runc, and restart the agent.",
   ]);
+  t.deepEqual(missingAbilities({ ...able, missingPackages: ["btrfs-progs"] }), [
+    "keep copies and backups of volumes, because packages are missing. Install btrfs-progs.",
+  ]);
   t.regex(missingAbilities({ ...able, address: "fd00::5" }).join(), /^connect containers to the cluster network, because fd00::5 is not/);
   t.regex(missingAbilities({ ...able, missingPackages: ["iptables"] })[1], /^close the ports of tasks.*firewall.*31000-32000/);
 });
