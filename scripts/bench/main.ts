@@ -4,7 +4,7 @@
  *     npm run bench -- [--only crash,launches] [--rounds N] [--quick] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]
  *
  * `--agents` sets the cluster sizes of `growth` and `reregister`, and the size of `scale` and `priorities`.
- * `--quick` shortens `host-loss` to one round, and half a minute with busy cores.
+ * `--quick` shortens `host-loss` to one round, and half a minute with busy cores. It shortens `copies` to one pair of 2 s.
  * `--against` measures the masters and agents of another, built checkout in turn with these, and prints ratios.
  * `--etcd-defaults` starts etcd without `--max-txn-ops`. With `--against`, both sides get the same etcd flags.
  * `MESARCH_BENCH_MASTER_ARGS`: options for Node, such as `--cpu-prof`, to look into a master.
@@ -90,6 +90,7 @@ const benchmarks: Readonly<Record<string, Entry>> = {
   starts: { run: starts, profile: "cpu" },
   kinds: { run: kinds, profile: "cpu" },
   images: { run: images, profile: "cpu" },
+  copies: { run: async (context) => (await import("./copies.ts")).copies(context), profile: "cpu", optional: true },
   priorities: { run: priorities, profile: "cpu", optional: true },
   scale: { run: scale, profile: "cpu", optional: true },
   growth: { run: growth, profile: "cpu", optional: true },
