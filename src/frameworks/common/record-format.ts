@@ -9,19 +9,20 @@ import { type FrameworkStore, MesarchError, type Term } from "../../sdk/index.ts
 const KEY = "format";
 
 /**
- * Call this before anything else in a term, and use the term that it returns. Rejects if the records are newer than `format`.
+ * Call this before anything else in a term, and use the term that it returns. Rejects if the records are newer than `readable`.
+ * A framework that reads more than `format` stores the higher number itself, before the first record that needs it.
  *
  * While etcd is nearly full, a write that adds bytes waits, and all later writes wait behind it, also those that free space. So a
  * missing number is stored only after another write has made the store grow.
  */
-export async function withRecordFormat(term: Term, framework: string, format: number): Promise<Term> {
+export async function withRecordFormat(term: Term, framework: string, format: number, readable: number = format): Promise<Term> {
   const { store } = term;
   const entry = await store.get(KEY);
   const stored = entry === undefined ? 1 : Number(new TextDecoder().decode(entry.value));
-  if (!(stored <= format)) {
+  if (!(stored <= readable)) {
     throw new MesarchError(
       "refused",
-      `the records of the ${framework} framework have format ${stored}, but this version reads only up to ${format}`,
+      `the records of the ${framework} framework have format ${stored}, but this version reads only up to ${readable}`,
       {
         remedy: "Nothing was changed. Upgrade mesarch on this host, or restore a snapshot from before the newer version ran.",
       },

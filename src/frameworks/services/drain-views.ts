@@ -6,9 +6,10 @@ export interface DrainImpact {
   /**
    * `volumes` and `constraint`: it can never leave them. `replicas`: it can once its other replicas are ready.
    * `rollout`: it can once its new version works. `replacements`: it can if other agents have room.
+   * `copies`: a drain moves it to the host of its copy, and it is down meanwhile.
    * `restore`: a restore of etcd has lost the records of its instances there, so they do not move.
    */
-  readonly cause: "volumes" | "constraint" | "replicas" | "rollout" | "replacements" | "restore";
+  readonly cause: "volumes" | "constraint" | "copies" | "replicas" | "rollout" | "replacements" | "restore";
   readonly instances: number;
   readonly minimum: number;
   /** Its ready instances on other agents that are not being drained. */

@@ -1,4 +1,6 @@
 /** Runs the services machine during one term. It knows no transport and checks no permissions: the APIs on top of it do. */
+import type { MoveRequest, RecoverRequest, TransferView } from "./copy-views.ts";
+import { move, recover } from "./machine/copies/copy-commands.ts";
 import { randomUUID } from "node:crypto";
 import { type Clock, type PipelineChange, type SchedulerEvent, systemClock, type TaskView, type Term } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
@@ -14,7 +16,7 @@ import { LOAD_ORDER } from "./machine/load.ts";
 import { ServicesMachine } from "./machine/machine.ts";
 import { killOneOff, type OneOffRequest, renewOneOff, startOneOff } from "./machine/instances/one-offs.ts";
 import type { Queries } from "./machine/views/queries.ts";
-import { RECORD_FORMAT } from "./machine/records.ts";
+import { COPIES_FORMAT, RECORD_FORMAT } from "./machine/records.ts";
 import { putSecret, removeSecret } from "./machine/changes/secrets.ts";
 import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { State } from "./machine/state.ts";
@@ -81,7 +83,7 @@ export class Services {
   static async start(given: Term, options: ServicesOptions): Promise<Services> {
     const { clock = systemClock, newUuid = randomUUID } = options;
     const now = steadyWallTime(clock);
-    const term = await withRecordFormat(given, "services", RECORD_FORMAT);
+    const term = await withRecordFormat(given, "services", RECORD_FORMAT, COPIES_FORMAT);
     const lineage = await lineageOf(term, newUuid);
     const settings = {
       ...defaultSettings,
@@ -174,6 +176,16 @@ export class Services {
   /** Returns an index to the volumes of this removal. The result is the removal that keeps the volumes it leaves. */
   switchVolumes(id: string, version: string, options: ChangeOptions = {}): Promise<RemovalView | undefined> {
     return this.#command((state) => switchVolumes(state, id, version, options));
+  }
+
+  /** Begins to move an instance to the host of its copy, or to another one. `queries.copies` shows the progress. */
+  move(id: string, request: MoveRequest, options: ChangeOptions = {}): Promise<TransferView> {
+    return this.#command((state) => move(state, id, request, options));
+  }
+
+  /** Begins to recover an instance from a snapshot. With `as`, the new service shows the progress. */
+  recover(id: string, request: RecoverRequest, options: ChangeOptions = {}): Promise<TransferView> {
+    return this.#command((state) => recover(state, id, request, options), request.as !== undefined);
   }
 
   /** Stops the instance of the index that has this volume, until `accept`. */

@@ -8,7 +8,7 @@ import { LOAD_ORDER } from "../../../src/frameworks/services/machine/load.ts";
 import { type Output, ServicesMachine } from "../../../src/frameworks/services/machine/machine.ts";
 import { defaultSettings, type Settings } from "../../../src/frameworks/services/machine/settings.ts";
 import type { State } from "../../../src/frameworks/services/machine/state.ts";
-import { parseOneOffTaskId, parseStepTaskId } from "../../../src/frameworks/services/machine/instances/task-ids.ts";
+import { parseCopyTaskId, parseOneOffTaskId, parseStepTaskId } from "../../../src/frameworks/services/machine/instances/task-ids.ts";
 import type { ChangeResult, InstanceView, ServicesEvent, ServiceView } from "../../../src/frameworks/services/views.ts";
 import { TaskState, type TaskView } from "../../../src/sdk/index.ts";
 import { TaskStatus_Reason, TaskStatus_Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";
@@ -36,8 +36,8 @@ export class SimulatedCluster extends Harness<Uint8Array> {
   /** The framework crashes after this many more writes and calls. */
   #crashAfter = Infinity;
 
-  constructor(agents: number | readonly AgentOptions[] = 3, settings: Partial<Settings> = {}) {
-    super({ name: "services", labels: { "mesarch.moves_tasks": "true" } }, typeof agents === "number" ? Array(agents).fill({}) : agents);
+  constructor(agents: number | readonly AgentOptions[] = 3, settings: Partial<Settings> = {}, watchAgents: boolean = false) {
+    super({ name: "services", labels: { "mesarch.moves_tasks": "true" }, watchAgents }, typeof agents === "number" ? Array(agents).fill({}) : agents);
     this.#settings = settings;
     this.takeOver();
   }
@@ -165,6 +165,7 @@ export class SimulatedCluster extends Harness<Uint8Array> {
       assert(!this.tasks.has(taskId!.value!), `${taskId!.value} is launched twice`);
       // A one-off command is never stored.
       if (parseOneOffTaskId(taskId!.value!) !== undefined) continue;
+      if (parseCopyTaskId(taskId!.value!) !== undefined) continue;
       const stepOf = parseStepTaskId(taskId!.value!)?.serviceId;
       const record = this.store.get(stepOf === undefined ? `instance/${taskId!.value}` : `service${stepOf}`);
       assert(new TextDecoder().decode(record).includes(taskId!.value!), `${taskId!.value} is launched before it is stored`);

@@ -1,3 +1,4 @@
+import type { CopyInstruction } from "../../../core/model/copy-tasks.ts";
 import type { App } from "../definitions/app.ts";
 import type { PeerReference } from "../definitions/templates.ts";
 
@@ -21,7 +22,8 @@ export interface Launch {
   /** The agent does not start the task if its image has a `VOLUME` at which nothing is mounted. */
   readonly requiresVolumes?: boolean | undefined;
   /** Undefined without persistent volumes. `replaced`: the earlier ones were lost, and these have not been accepted or refilled. */
-  readonly volumeState?: "new" | "kept" | "replaced" | undefined;
+  readonly volumeState?: "new" | "kept" | "replaced" | "recovered" | undefined;
+  readonly copyInstruction?: CopyInstruction | undefined;
   /** It gets no traffic until its owner accepts the replacement of its volumes. */
   readonly isHeld?: boolean | undefined;
   /** Returns the value of a stored secret, or throws. */

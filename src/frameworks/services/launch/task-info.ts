@@ -1,4 +1,5 @@
 /** Builds the task of an instance from its service's definition. */
+import { COPY_LABEL } from "../../../core/model/copy-tasks.ts";
 import { INSTANCE_LABEL, START_INTERVAL_LABEL } from "../../../core/model/labels.ts";
 import { STOPS_LAST_LABEL } from "../../../core/model/machines.ts";
 import { instanceName } from "../../../core/model/task-name.ts";
@@ -19,6 +20,8 @@ import { withTemplates } from "./templates.ts";
 export function taskInfoOf(launch: Launch, shownName: string = instanceName(launch.app.id, launch.index)): TaskInfo {
   const { app, taskId } = launch;
   const grace = app.taskKillGracePeriodSeconds;
+  // The agent trusts this label, so a definition must not set it.
+  const { [COPY_LABEL]: _instruction, ...ownLabels } = app.labels;
   const task: TaskInfo = {
     name: taskName(app.id),
     taskId: { value: taskId },
@@ -32,7 +35,8 @@ export function taskInfoOf(launch: Launch, shownName: string = instanceName(laun
     killPolicy: grace === undefined ? undefined : { gracePeriod: { nanoseconds: BigInt(Math.round(grace * 1e3)) * 1_000_000n } },
     labels: labelsOf({
       [INSTANCE_LABEL]: shownName,
-      ...app.labels,
+      ...ownLabels,
+      ...(launch.copyInstruction && { [COPY_LABEL]: JSON.stringify(launch.copyInstruction) }),
       ...loopbackRequestOf(launch),
       ...(app.everyHost && { [STOPS_LAST_LABEL]: "true" }),
       ...(launch.isHeld === true && { [HELD_LABEL]: "true" }),

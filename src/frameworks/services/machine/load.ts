@@ -5,6 +5,7 @@ import type { Failure } from "../views.ts";
 import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./changes/catalog.ts";
 import { rememberSecret } from "./changes/secrets.ts";
 import { readVersion } from "./changes/stored-versions.ts";
+import { finishLoadingSets } from "./copies/loading.ts";
 import { rememberSlot } from "./every-host/slots.ts";
 import { addInstance, reviewInstance } from "./instances/instances.ts";
 import { loadOrphan } from "./instances/orphans.ts";
@@ -155,6 +156,7 @@ export function loadEntry(state: State, key: string, value: Uint8Array): void {
 
 /** Drops the deployments whose services are all done, and finishes the changes that were stored in part. */
 export function finishLoading(state: State): void {
+  finishLoadingSets(state);
   for (const { id, pending } of state.rollouts.deployments.values()) if (pending === 0) state.rollouts.deployments.delete(id);
   for (const service of state.services.values()) {
     if (isDeploying(service)) completeRules(service);

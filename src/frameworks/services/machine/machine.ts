@@ -3,6 +3,12 @@ import type { PipelineChange, SchedulerEvent, TrackerCall } from "../../../sdk/i
 import type { Call } from "../../common/machine-runner.ts";
 import { drainTracker } from "../../common/tracking.ts";
 import type { ServicesEvent } from "../views.ts";
+import { prepareCopies } from "./copies/copy-offers.ts";
+import { holdDrains } from "./copies/drains.ts";
+import { requestSeal } from "./copies/kept-sets.ts";
+import { noteRenewal } from "./copies/leases.ts";
+import { followSetHosts } from "./copies/review.ts";
+import { wakeSet } from "./copies/sets.ts";
 import { fillOfferedHost } from "./every-host/launches.ts";
 import { receiveAgents, selectHosts } from "./every-host/selection.ts";
 import { reviewInstance } from "./instances/instances.ts";
@@ -62,6 +68,7 @@ const deadlineHandlers: Readonly<Record<DeadlineKey extends `${infer Kind}:${str
   replacements: replaceBatch,
   selection: selectHosts,
   oneOff: expireOneOff,
+  seal: requestSeal,
 };
 
 /** All times are milliseconds since 1970, from a clock that never goes back. */
@@ -112,12 +119,14 @@ export class ServicesMachine {
     if (event.type === "offers") for (const offer of event.offers) fillOfferedHost(state, offer);
     if (event.type === "offers") for (const offer of event.offers) beginRetentions(state, offer);
     if (event.type === "agents") receiveAgents(state, event);
+    if (event.type === "update") noteRenewal(state, event.status);
+    followSetHosts(state, event);
     if (event.type === "inverseOffers") for (const offer of event.offers) receiveInverseOffer(state, offer);
     else if (event.type === "inverseOfferRescinded") rescindInverseOffer(state, event.offerId);
     else if (event.type === "offers")
       state.tracker.handle({
         type: "offers",
-        offers: event.offers.filter((offer) => !declineIfSilent(state, offer) && !releaseOffered(state, offer) && !prepareVolumes(state, offer)),
+        offers: event.offers.filter((offer) => !declineIfSilent(state, offer) && !releaseOffered(state, offer) && !prepareVolumes(state, offer) && !prepareCopies(state, offer)),
       });
     else if (event.type === "failure") probeAgent(state, event.agentId ?? "");
     else if (event.type === "update" && isProbeAnswer(event.status)) receiveProbeAnswer(state, event.status);
@@ -157,6 +166,7 @@ export class ServicesMachine {
     const settledAt = settleRestore(state);
     if (this.isReconciled && state.routing.servingSince === undefined) {
       state.routing.servingSince = now;
+      for (const writer of state.copies.writers.values()) wakeSet(state, writer);
       for (const id of state.orphans.byService.keys()) if (state.services.has(id)) state.dirty.add(state.services.get(id)!);
     }
     const hasWork = state.dirty.size > 0 || state.instances.changedHosts.size > 0;
@@ -164,7 +174,7 @@ export class ServicesMachine {
     const wakeAt = hasWork ? now : Math.min(...dueTimes.filter((time) => time !== undefined));
     const output = {
       writes: state.writes,
-      calls: state.calls,
+      calls: holdDrains(state, state.calls),
       events: state.events,
       abandoned: state.abandoned,
       lookups: state.orphans.lookups.splice(0),

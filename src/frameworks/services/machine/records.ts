@@ -7,7 +7,7 @@
  *     version/<id>@<version>     VersionRecord, encrypted because environments often hold passwords
  *     service/<id>               ServiceRecord, written after the versions that it names; encrypted if it has messages of tasks
  *     removed/<id>@<version>     RemovalRecord, encrypted; written before its volumes name it, and deleted when none does
- *     volume/<token>             VolumeRecord, written before the resources are reserved
+ *     volume/<token>             VolumeRecord, written before the resources are reserved; it includes the copies of the volume
  *     lost/<token>               VolumeRecord, written before that of the volume is deleted; releases up to 0.3.0 ignore it
  *     instance/<task id>         InstanceRecord, written before the task is launched
  *     orphan/<task id>           OrphanRecord; releases up to 0.3.0 ignore this key and the next
@@ -27,8 +27,11 @@ import type { Certificate } from "../../routing/table.ts";
 import type { App, Group, Network } from "../definitions/app.ts";
 import type { InstanceImage } from "../launch/image.ts";
 import type { Action, GrantView, HistoryEvent, InstancePort, RolloutFailure, StepView, StopReason } from "../views.ts";
+import type { SeedRecord, SetRecord } from "./copies/set-records.ts";
 
 export const RECORD_FORMAT = 1;
+/** Of a store in which a volume has had snapshots. Release 0.3.0 would start such an instance without its lease, or empty beside its copy. */
+export const COPIES_FORMAT = 2;
 
 export interface GroupRecord extends Group {
   readonly owner: Owner;
@@ -60,6 +63,8 @@ export interface ServiceRecord {
   readonly pendingSteps?: readonly string[] | undefined;
   /** The latest release step, stored before it is launched. */
   readonly step?: StepRecord | undefined;
+  /** Until its volumes have the data of another service. */
+  readonly seed?: SeedRecord | undefined;
   /** The lineage of the store in which a user last applied or scaled it while it had orphans. */
   readonly confirmedIn?: string | undefined;
   /** The number of its ready instances when an orphan last made room for this run version. */
@@ -223,6 +228,8 @@ export interface OrphanLaunch {
   readonly wasHeld?: true;
   /** Set if it has persistent volumes. */
   readonly volumeToken?: string;
+  /** From its `write` instruction, if it has one. */
+  readonly set?: Pick<SetRecord, "lineage" | "generation" | "from">;
 }
 
 export type OrphanPort = Omit<InstancePort, "servicePort">;
@@ -284,6 +291,8 @@ export interface VolumeRecord extends Location {
   readonly isUnrecorded?: true | undefined;
   /** It is destroyed when it is next offered. */
   readonly isRetired?: boolean | undefined;
+  /** Set from the first launch with snapshots until they are switched off. */
+  readonly set?: SetRecord | undefined;
 }
 
 export interface Disk {
@@ -321,6 +330,7 @@ export function secretName(source: string): string {
 }
 
 export const keys = {
+  format: "format",
   group: (id: string): string => `group${id}`,
   version: (id: string, version: string): string => `version${id}@${version}`,
   service: (id: string): string => `service${id}`,

@@ -3,6 +3,7 @@ import type { HealthState } from "../../../core/model/workload-health.ts";
 import { Deadlines, type PipelineChange, TaskTracker } from "../../../sdk/index.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import type { Failure, HistoryEvent, ServicesEvent } from "../views.ts";
+import { CopyState } from "./copies/copy-state.ts";
 import { Roster } from "./every-host/roster.ts";
 import { Counter, IdTree } from "./indexes.ts";
 import { type Instance, InstanceState } from "./instances/instance-state.ts";
@@ -72,7 +73,7 @@ export interface Backoff {
 }
 
 export type DeadlineKey =
-  `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphan" | "orphanLookup" | "replacements" | "selection" | "oneOff"}:${string}`;
+  `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphan" | "orphanLookup" | "replacements" | "selection" | "oneOff" | "seal"}:${string}`;
 
 const utf8 = new TextEncoder();
 
@@ -101,6 +102,7 @@ export class State {
   readonly orphans: OrphanState = new OrphanState();
   readonly rollouts: RolloutState = new RolloutState();
   readonly volumes: VolumeState = new VolumeState();
+  readonly copies: CopyState = new CopyState();
   readonly placement: PlacementState = new PlacementState();
   readonly roster: Roster = new Roster();
   readonly routing: RoutingState = new RoutingState();

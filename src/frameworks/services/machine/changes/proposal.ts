@@ -6,6 +6,7 @@ import { ancestorsOf } from "../../definitions/ids.ts";
 import { checkLaunchable } from "../../launch/launchable.ts";
 import { stepAppOf } from "../../launch/release-step.ts";
 import type { ChangeOptions, ChangeResult, RolloutFailure, ServiceChange } from "../../views.ts";
+import type { SeedRecord } from "../copies/set-records.ts";
 import { isHalted } from "../rollout/rollout-rules.ts";
 import { isStopped } from "../rollout/rollout-view.ts";
 import { RouteAdmission, withServicePorts } from "../routing/admission.ts";
@@ -39,6 +40,8 @@ export interface Edit {
   readonly resumes?: boolean | undefined;
   /** The key of a removal whose volumes the service gets back. */
   readonly restores?: string | undefined;
+  /** For a new service: the data with which it starts. */
+  readonly seed?: SeedRecord | undefined;
   /** The indexes to give up when scaling down. */
   readonly dropped?: readonly number[] | undefined;
 }

@@ -53,6 +53,11 @@ export class Roster {
     return this.#agents.get(agentId);
   }
 
+  /** Finds an agent by its id or its host name. */
+  find(name: string): ListedAgent | undefined {
+    return this.#agents.get(name) ?? this.#agents.values().find(({ hostname }) => hostname === name);
+  }
+
   /** Until the list has arrived, the stored hosts count as active, so that their instances are restarted. */
   stateOf(agentId: string): AgentReport["state"] {
     return this.#agents.get(agentId)?.state ?? (this.isListed ? "removed" : "active");

@@ -13,6 +13,7 @@ import { scalarsOf } from "../../../common/task-parts.ts";
 import { type App, isStateful, persistentVolumes, roleOf } from "../../definitions/app.ts";
 import { assignHostPorts, wantedHostPorts } from "../../launch/launch.ts";
 import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
+import { isLaunchHeld, isRecovered, writerLaunch } from "../copies/writers.ts";
 import { countLocation, locationOf, placementOf, sharedPlacementOf } from "../placement/placement.ts";
 import { volumeRules } from "../placement/rules.ts";
 import { spreadOf } from "../placement/spread.ts";
@@ -23,7 +24,7 @@ import { isHeld, volumeStateOf } from "../volumes/losses.ts";
 import { portKey, readPeer, withReservedPorts } from "../volumes/peers.ts";
 import { needsGrowth } from "../volumes/reservation-plan.ts";
 import { awaitAgent } from "../volumes/volume-agents.ts";
-import { createOperations, reservedPorts, reservedScalar, volumeResources } from "../volumes/volume-resources.ts";
+import { createOperations, headroomOf, releaseHeadroom, reservedPorts, reservedScalar, volumeResources } from "../volumes/volume-resources.ts";
 import { saveVolume } from "../volumes/volumes.ts";
 import { awaitsImageVolumes } from "./images.ts";
 import type { Instance } from "./instance-state.ts";
@@ -106,7 +107,8 @@ function withNewVolume(state: State, instance: Instance, reservesOnly: boolean):
     const resources = [...resourcesOn(volume, app), ...(canReservePorts ? [] : ports)];
     return { operations: createOperations(volume, app), task: { ...task, resources } };
   };
-  const resources = [...scalars, ...onRootDisk].map((resource) => ({ ...resource, role: "*" }));
+  const headroom = scalarsOf({ disk: headroomOf([], app) });
+  const resources = [...scalars, ...onRootDisk, ...headroom].map((resource) => ({ ...resource, role: "*" }));
   return { resources, ...sharedPlacementOf(state, service, record.runVersion), spread: spreadOf(instance), build };
 }
 
@@ -120,20 +122,24 @@ function portsByKey(app: App, taken: readonly number[]): Record<string, number> 
 function onVolume(state: State, instance: Instance, volume: VolumeRecord): Requirements {
   const { app } = instance;
   const build = (context: LaunchContext): LaunchPlan => {
+    // The reports of its copies change the record while the instance waits.
     const task = place(state, instance, context, {
-      ...volume,
+      ...instance.service.volumes.get(volume.index)!,
       ...locationOf(app, context.offer),
       runVersion: instance.record.runVersion,
       isUnused: undefined,
     });
     // The offer has the volumes with the mode that they were created with.
     const others = context.resources.filter(({ disk }) => disk?.persistence === undefined);
-    return { operations: [], task: { ...task, resources: [...others, ...volumeResources(volume, app)] } };
+    const isDissolving = instance.service.volumes.get(volume.index)!.set?.launch?.dissolves === true;
+    const operations = isDissolving ? releaseHeadroom(volume, context.offer) : [];
+    return { operations, task: { ...task, resources: [...others, ...volumeResources(volume, app)] } };
   };
   const reserved = new Set(Object.values(volume.ports ?? {}));
   const ports = wantedHostPorts(withReservedPorts(app, volume)).filter((port) => !reserved.has(port));
   const byRules = forOffers(volumeRules(state, instance.service, volume));
   const placement: Placement = (offer, planned, spend) => {
+    if (isLaunchHeld(state, instance.service, volume.index)) return "the instance is being moved or recovered";
     if (needsGrowth(volume, app) && state.now < (instance.volumeWait?.waitsUntil ?? 0)) return "it has no room to grow the volume";
     return byRules(offer, planned, spend);
   };
@@ -158,17 +164,19 @@ function place(state: State, instance: Instance, { offer, ports }: LaunchContext
   const location = locationOf(app, offer);
   const hostPorts = assignHostPorts(withReservedPorts(app, volume), ports);
   const reservesOnly = volume?.isUnused === true;
+  const writer = volume && writerLaunch(state, instance, volume);
   const task = (reservesOnly ? reservingTaskOf : taskInfoOf)({
     ...record,
     app,
     ...launchContextOf(state, service, location),
     hostPorts,
     requiresVolumes: awaitsImageVolumes(instance),
-    volumeState: volume && volumeStateOf(service, record.index),
+    volumeState: writer && (isRecovered(writer.volume) ? "recovered" : volumeStateOf(service, record.index)),
+    copyInstruction: writer?.instruction,
     isHeld: isHeld(service, record.index),
     readPeer: (reference) => readPeer(state, instance, volume, reference),
   });
-  if (volume !== undefined) saveVolume(state, service, volume);
+  if (writer !== undefined) saveVolume(state, service, writer.volume);
   instance.phase = "staging";
   const launch = { ...location, hostPorts, stagedAt: state.now };
   updateInstance(state, instance, { launch, origin: originOf(offer), ...(reservesOnly && { stopReason: "reserving" }) });

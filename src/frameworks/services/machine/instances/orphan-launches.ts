@@ -1,4 +1,5 @@
 /** Recovers from a task what discovery needs to know about its launch. It reverses launch/task-info.ts. */
+import { instructionOf } from "../../../../core/model/copy-labels.ts";
 import { hostOf } from "../../../../core/model/host-port.ts";
 import { IMAGE_HEALTH_CHECK_LABEL, labelOf } from "../../../../core/model/labels.ts";
 import { ownerOfTask } from "../../../../core/model/task-owner.ts";
@@ -13,6 +14,8 @@ export function orphanLaunchOf({ record, agentAddress }: Pick<TaskView, "record"
   const index = task.command?.environment?.variables.find(({ name }) => name === "MESARCH_INSTANCE_INDEX")?.value;
   const mode = networkModeOf(task);
   const volumeId = task.resources.find(({ disk }) => disk?.persistence !== undefined)?.disk!.persistence!.id;
+  const instruction = instructionOf(task);
+  const write = instruction?.ok === true && instruction.value.action === "write" ? instruction.value : undefined;
   return {
     owner: ownerOfTask(task) ?? "",
     index: Number(index) || 0,
@@ -25,6 +28,7 @@ export function orphanLaunchOf({ record, agentAddress }: Pick<TaskView, "record"
     ...(labelOf(task, IMAGE_HEALTH_CHECK_LABEL) !== undefined && { usesImageCheck: true }),
     ...(labelOf(task, HELD_LABEL) !== undefined && { wasHeld: true }),
     ...(volumeId !== undefined && { volumeToken: volumeId.slice(0, volumeId.lastIndexOf("-")) }),
+    ...(write && { set: { lineage: write.lineage, generation: write.generation, from: write.from } }),
   };
 }
 

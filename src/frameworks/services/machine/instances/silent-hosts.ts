@@ -1,5 +1,6 @@
 /** Applies the masters' reports of silent hosts to the instances on them. listing.ts, replacements.ts and surplus.ts act on the result. */
 import type { Offer, SchedulerEvent } from "../../../../sdk/index.ts";
+import { wakeSetsOn } from "../copies/sets.ts";
 import { keys, type SilenceRecord } from "../records.ts";
 import type { State } from "../state.ts";
 import { reviewInstance } from "./instances.ts";
@@ -19,6 +20,7 @@ export function reviewHosts(state: State): void {
     if (budget <= 0) return;
     state.instances.changedHosts.delete(agentId);
     storeSilence(state, agentId);
+    wakeSetsOn(state, agentId);
     const instances = state.instances.byAgent.get(agentId);
     budget -= 1 + instances.size;
     for (const instance of instances) reviewInstance(state, instance);
@@ -38,8 +40,12 @@ function storeSilence(state: State, agentId: string): void {
   const silence = state.instances.silentHosts.get(agentId);
   if (silence === undefined) {
     if (state.instances.storedHosts.delete(agentId)) state.delete(keys.silence(agentId));
-  } else if (!state.instances.storedHosts.has(agentId) && !state.isStoreFull && state.instances.byAgent.get(agentId).size > 0) {
+  } else if (!state.instances.storedHosts.has(agentId) && !state.isStoreFull && isInUse(state, agentId)) {
     state.instances.storedHosts.add(agentId);
     state.put("", keys.silence(agentId), { agentId, state: silence.state } satisfies SilenceRecord);
   }
+}
+
+function isInUse({ instances, copies }: State, agentId: string): boolean {
+  return instances.byAgent.get(agentId).size + copies.byAgent.get(agentId).size > 0;
 }

@@ -8,6 +8,8 @@ import { causeOf } from "../../health.ts";
 import { isCheckPassed } from "../../launch/checks.ts";
 import { diagnosisOf } from "../../launch/diagnosis.ts";
 import { isLoopbackOnly } from "../../launch/loopback.ts";
+import { applyCopyChange } from "../copies/copy-reports.ts";
+import { applyWriterStatus } from "../copies/writers.ts";
 import { millisecondsOf } from "../placement/placement.ts";
 import { applyStepChange } from "../rollout/release-steps.ts";
 import { backendsChanged } from "../routing/claims.ts";
@@ -46,7 +48,7 @@ const EVICTIONS: ReadonlySet<TaskStatus_Reason | undefined> = new Set([
 ]);
 
 export function applyTaskChange(state: State, change: TaskChange): void {
-  if (applyOneOffChange(state, change) || applyStepChange(state, change)) return;
+  if (applyCopyChange(state, change) || applyOneOffChange(state, change) || applyStepChange(state, change)) return;
   if (change.type === "orphan") return addOrphan(state, change.status);
   if (change.type !== "updated" && change.type !== "ended") return;
   const instance = state.instances.byTaskId.get(change.task.key);
@@ -54,6 +56,7 @@ export function applyTaskChange(state: State, change: TaskChange): void {
     return change.type === "ended" ? forgetOrphan(state, change.task.key) : updateOrphan(state, change.task.key, change.status);
   const hasLaunched = !MAY_NOT_HAVE_LAUNCHED.has(change.status?.state) && !wasNeverSent(state, instance, change.status);
   if (change.task.hasStarted || hasLaunched) confirmVolume(state, instance);
+  if (change.status !== undefined) applyWriterStatus(state, instance, change.status);
   if (change.type === "updated") update(state, instance, change.status);
   else if (!addImageVolumes(state, instance, change.status)) end(state, instance, change.status, change.error);
 }

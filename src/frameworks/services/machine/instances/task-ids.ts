@@ -34,6 +34,16 @@ export function parseOneOffTaskId(taskId: string): string | undefined {
   return taskId.includes(ONE_OFF_MARK) ? parseTaskId(taskId.replace(ONE_OFF_MARK, ".")).serviceId : undefined;
 }
 
+const COPY_MARK = "_.copy-";
+
+export function newCopyTaskId(state: State, serviceId: string): string {
+  return `${segmentsOf(serviceId).join("_")}${COPY_MARK}${state.newId()}`;
+}
+
+export function parseCopyTaskId(taskId: string): ReturnType<typeof parseTaskId> | undefined {
+  return taskId.includes(COPY_MARK) ? parseTaskId(taskId.replace(COPY_MARK, ".")) : undefined;
+}
+
 /** Whether the store may have lost writes since this id was created. */
 export function predatesRestore(state: State, uuid: string): boolean {
   return !uuid.startsWith(currentLineage(state));

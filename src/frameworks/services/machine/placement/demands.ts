@@ -13,6 +13,7 @@ import type { Instance } from "../instances/instance-state.ts";
 import type { VolumeRecord } from "../records.ts";
 import { capacityOf } from "../rollout/rollout.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
+import { headroomOf } from "../volumes/volume-resources.ts";
 import { addLocation, countSpreads, locationOf } from "./placement.ts";
 import { rulesOf, volumeRules } from "./rules.ts";
 
@@ -126,7 +127,7 @@ function needsOf(app: App, volume: VolumeRecord | undefined): Needs {
   const role = roleOf(app);
   if (volume === undefined) {
     const disks = persistentVolumes(app).flatMap(({ persistent: { type, size } }) => (type === "root" ? [scalarResource("disk", size)] : []));
-    return { role, priority: app.priority, scalars: [...scalarsOf(app), ...disks], ports: wantedHostPorts(app) };
+    return { role, priority: app.priority, scalars: [...scalarsOf(app), ...disks, ...scalarsOf({ disk: headroomOf([], app) })], ports: wantedHostPorts(app) };
   }
   const excess = scalarsOf(app).map(({ name = "", scalar }) => [name, scalar!.value! - (volume.amounts[name] ?? 0)]);
   const reserved = new Set([0, ...Object.values(volume.ports ?? {})]);

@@ -1,5 +1,6 @@
 /** Predicts what the loss of some agents means for a service. */
 import type { DrainImpact } from "../../drain-views.ts";
+import { drainTargetOf } from "../copies/drains.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { mayServe } from "../instances/orphans.ts";
 import { currentVersion, isRemoving, runsOnEveryHost, type State } from "../state.ts";
@@ -8,6 +9,7 @@ import { countReady, DrainCapacity } from "./drain-capacity.ts";
 const CAUSES: Readonly<Record<DrainImpact["cause"], string>> = {
   volumes: "it can never move, because its volumes are there",
   constraint: "it can never move, because a constraint names the host",
+  copies: "it moves to the host of its copy, and is down while it does",
   replicas: "its other replicas are not ready, or are being drained",
   rollout: "its instances cannot move until its new version works; correct that version, or roll it back",
   replacements: "it needs room and time to start replacements elsewhere",
@@ -28,6 +30,12 @@ export function drainImpact(state: State, id: string, agentIds: ReadonlySet<stri
   const stays = ({ record: { launch } }: Instance): boolean => !agentIds.has(launch!.agentId) && !state.placement.vacatedAgents.has(launch!.agentId);
   const capacity = new DrainCapacity(service);
   const counts = { id, instances: service.record.indexes.length, minimum: capacity.minReady, remaining: countReady(service, stays) };
+  const leaving = live.filter(({ record }) => agentIds.has(record.launch!.agentId));
+  if (leaving.every(({ record }) => drainTargetOf(state, service, record.index, agentIds) !== undefined)) {
+    // The instances move one after the other.
+    if (capacity.ready <= capacity.minReady && capacity.minReady > 0) return withMessage({ ...counts, cause: "replicas" });
+    return counts.minimum > 0 ? undefined : withMessage({ ...counts, minimum: 1, cause: "copies" });
+  }
   if (affected.some((location) => capacity.isImmovable(location))) {
     return withMessage({ ...counts, minimum: Math.max(1, counts.minimum), cause: capacity.isStateful ? "volumes" : "constraint" });
   }

@@ -1,5 +1,7 @@
 /** Moves instances off agents that are drained or about to be maintained, and answers the inverse offers for them. */
 import type { InverseOffer } from "../../../../sdk/index.ts";
+import { drainTargetOf, moveForDrain } from "../copies/drains.ts";
+import { wakeSetsOn } from "../copies/sets.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { stopInstance } from "../instances/instances.ts";
 import { runsOnEveryHost, type Service, type State, updateInstance } from "../state.ts";
@@ -63,6 +65,10 @@ export function markDisplaced(state: State, service: Service): void {
     }
     state.placement.inverseOffers.dirty.add(launch.agentId);
     if (stopReason !== undefined) continue;
+    if (moveForDrain(state, service, instance.record.index)) {
+      setDisplaced(state, instance, false);
+      continue;
+    }
     capacity ??= new DrainCapacity(service);
     const announcement = state.placement.inverseOffers.get(launch.agentId);
     if (announcement?.mode === "safe_stop_immovable" && capacity.isImmovable(launch)) stopInstance(state, instance, "drained");
@@ -93,7 +99,8 @@ function canDoWithout(state: State, agentId: string): boolean {
     .values()
     .filter(({ service, record }) => record.stopReason === undefined && !runsOnEveryHost(service));
   if (state.placement.vacatedAgents.has(agentId)) return remaining.next().done === true;
-  const locations = new Map(remaining.map(({ service, record }) => [service, record.launch!]));
+  const staying = remaining.filter(({ service, record }) => drainTargetOf(state, service, record.index) === undefined);
+  const locations = new Map(staying.map(({ service, record }) => [service, record.launch!]));
   return !locations.entries().some(([service, location]) => new DrainCapacity(service).isImmovable(location));
 }
 
@@ -135,6 +142,7 @@ function setVacated(state: State, agentId: string, isVacated: boolean): void {
   if (isVacated) state.placement.vacatedAgents.add(agentId);
   else if (state.placement.vacatedAgents.delete(agentId)) state.tracker.revive();
   else return;
+  wakeSetsOn(state, agentId);
   for (const { service } of state.instances.byAgent.get(agentId)) state.dirty.add(service);
 }
 

@@ -1,6 +1,8 @@
 /** Brings the instances of one service one step closer to its definition. */
 import { isStateful } from "../../definitions/app.ts";
 import { deleteService } from "../changes/catalog.ts";
+import { reviewSets } from "../copies/review.ts";
+import { isLaunchHeld } from "../copies/writers.ts";
 import { convergeHosts } from "../every-host/converge.ts";
 import { reviewCoverage } from "../every-host/selection.ts";
 import { restartUnhealthy } from "../instances/health-restarts.ts";
@@ -42,6 +44,7 @@ export function converge(state: State, service: Service): void {
   if (isRemoving(service)) return remove(state, service);
   // After a takeover, nothing is decided on partial knowledge. The master answers a reconciliation immediately.
   if (service.instances.values().some(({ phase }) => phase === "unconfirmed")) return;
+  reviewSets(state, service);
   restartUnhealthy(state, service);
   advanceRollout(state, service);
   if (rollBackIfAsked(state, service)) return;
@@ -72,7 +75,7 @@ function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   const unplaced = launches.length === 0 ? new Set<number>() : unplacedPeers(service, app);
   for (const launch of launches) {
     const step = nextStep(service, launch.index, launch.runVersion === runVersion ? unplaced : new Set(), lastNewIndex);
-    if (step === "wait") continue;
+    if (step === "wait" || isLaunchHeld(state, service, launch.index)) continue;
     const until = service.backoffs.get(backoffKey(launch.index, launch.runVersion))?.until ?? 0;
     if (until > state.now) wakeAt = Math.min(wakeAt, until);
     else if (++launched > LAUNCHES_PER_STEP) state.dirty.add(service);

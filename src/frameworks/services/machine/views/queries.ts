@@ -5,6 +5,7 @@ import type { AccessRequest, ServiceAccess } from "../../../common/service-acces
 import type { Steps } from "../../../common/steps.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import type { Outcome, Shortfall, Trial } from "../../../common/waiting/trial.ts";
+import type { IndexCopiesView } from "../../copy-views.ts";
 import type { App } from "../../definitions/app.ts";
 import type { DrainImpact } from "../../drain-views.ts";
 import { withHealth } from "../../health.ts";
@@ -25,6 +26,7 @@ import type {
   Waiting,
 } from "../../views.ts";
 import { jobAccess } from "../changes/job-access.ts";
+import { copyWaits, indexViews } from "../copies/index-views.ts";
 import { describeHostWait, hostNotices } from "../every-host/notices.ts";
 import { appearsUnreachable, isListed } from "../instances/listing.ts";
 import { unstableIndexes } from "../instances/stability.ts";
@@ -91,6 +93,7 @@ export class Queries {
         ...noticesOf(service),
         ...volumeNotices(this.#state, service),
       ],
+      ...(service.volumes.size > 0 && { copies: indexViews(this.#state, service, false) }),
       routes: routeViews(this.#state, id),
       rollout: rolloutView(service),
       releaseStep: stepView(this.#state, service),
@@ -190,6 +193,12 @@ export class Queries {
   volumes(id: string): VolumeView[] {
     const service = this.#state.services.get(id);
     return service === undefined ? [] : volumesOf(service);
+  }
+
+  /** For each index that has volumes, with its snapshots. */
+  copies(id: string): IndexCopiesView[] {
+    const service = this.#state.services.get(id);
+    return service === undefined ? [] : indexViews(this.#state, service, true);
   }
 
   /** The removed services whose volumes are kept. Default: those of all ids. */
@@ -349,5 +358,5 @@ function waitingOf(state: State, service: Service): Waiting[] {
     entry.indexes.push(record.index);
     byMessage.set(message, entry);
   }
-  return [...waiting, ...byMessage.values()];
+  return [...waiting, ...copyWaits(state, service), ...byMessage.values()];
 }

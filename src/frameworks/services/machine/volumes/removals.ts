@@ -1,5 +1,6 @@
 /** Keeps the volumes of a removed service, until they expire, are purged, or return to the restored service. */
 import type { RemovalView } from "../../views.ts";
+import { resumeSet, suspendSet, watchKeptSet } from "../copies/kept-sets.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { keys, type RemovalRecord, type VolumeRecord } from "../records.ts";
@@ -19,8 +20,9 @@ export function transferVolumes(state: State, service: Service): void {
   const removal = state.volumes.removals.get(service.record.deployment?.restores ?? "");
   if (removal === undefined) return;
   for (const volume of removal.volumes.values()) {
+    const resumed = resumeSet(state, volume, service.record.id);
     detachVolume(state, removal, volume.index);
-    saveVolume(state, service, { ...volume, serviceId: service.record.id });
+    saveVolume(state, service, { ...resumed, serviceId: service.record.id });
   }
   moveLosses(state, removal, service, service.record.id);
   uncountLocations(state, service);
@@ -38,10 +40,12 @@ function keepVolumes(state: State, service: Service): void {
 
 export function keepVolume(state: State, service: Service, removal: Removal, volume: VolumeRecord): void {
   // A task that has not reported its start may still have written to the volume.
-  const kept = { ...volume, serviceId: removal.key, isConfirmed: true };
-  detachVolume(state, service, volume.index);
+  const kept = { ...suspendSet(state, volume), serviceId: removal.key, isConfirmed: true };
+  // After a recovery, the index has its new volume already.
+  if (service.volumes.get(volume.index)?.token === volume.token) detachVolume(state, service, volume.index);
   saveVolume(state, removal, kept);
   beginRelease(state, kept);
+  watchKeptSet(state, kept);
   uncountLocations(state, service);
 }
 

@@ -19,12 +19,14 @@ import { wantedHostPorts } from "../../launch/launch.ts";
 import { Counter } from "../indexes.ts";
 import type { VolumeRecord } from "../records.ts";
 import { withReservedPorts } from "./peers.ts";
-import { diskSpace, offeredFor, offeredVolumes, reservedPorts, reservedScalar } from "./volume-resources.ts";
+import { diskSpace, headroomOf, offeredFor, offeredVolumes, reservedPorts, reservedScalar } from "./volume-resources.ts";
 
 export interface ReservationPlan {
   /** With the sizes that the volumes have now, and the ports that the index will have. */
   readonly record: VolumeRecord;
   readonly operations: readonly Offer_Operation[];
+  /** The MiB of the root disk that are reserved, and that nothing needs. */
+  readonly spareDisk: number;
 }
 
 /** Returns undefined if the offer lacks one of the volumes. What does not fit the offer is left out of the plan. */
@@ -52,7 +54,9 @@ export function planReservation(stored: VolumeRecord, app: App, offer: Offer, ma
   const growths = missingSpace(record, app).flatMap((size, position) =>
     size > 0 && obtain(diskSpace(record, { ...disks[position]!, size })) ? [growVolumeOperation(volumes[position]!, size)] : [],
   );
-  return { record, operations: [...(toReserve.length > 0 ? [reserveOperation(toReserve)] : []), ...growths] };
+  const headroom = reservedScalar(record, "disk", headroomOf(disks, app));
+  const spareDisk = obtain(headroom) ? (owned.get(kindOf(headroom)) ?? 0) / 1_000 : 0;
+  return { record, spareDisk, operations: [...(toReserve.length > 0 ? [reserveOperation(toReserve)] : []), ...growths] };
 }
 
 export function needsGrowth(record: VolumeRecord | undefined, app: App): boolean {

@@ -3,6 +3,8 @@
  * purged and released like those of a removed service.
  */
 import type { Offer } from "../../../../sdk/index.ts";
+import { resumeSet } from "../copies/kept-sets.ts";
+import { forgetSeed } from "../copies/seeds.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { reviewInstance, stopInstance } from "../instances/instances.ts";
 import { uncountLocations } from "../placement/placement.ts";
@@ -24,9 +26,12 @@ import { detachVolume, retireVolume, saveVolume } from "./volumes.ts";
 export function giveUpVolume(state: State, service: Service, index: number, keeps: boolean): Removal | undefined {
   const volume = service.volumes.get(index);
   if (volume === undefined) return undefined;
-  const isKept = keeps || isOutOfContact(state, service, volume);
+  // The copy of a volume on a gone host is all that is left of its data.
+  const untilPurged = keeps || volume.set?.isGone;
+  const isKept = untilPurged === true || isOutOfContact(state, service, volume);
+  if (index === 0) forgetSeed(state, service);
   stopIndex(state, service, index);
-  const removal = isKept ? setAside(state, service, { index, awaitsHost: true, untilPurged: keeps || undefined }) : undefined;
+  const removal = isKept ? setAside(state, service, { index, awaitsHost: true, untilPurged }) : undefined;
   retireVolume(state, service, index);
   // An unreachable instance is given up once its index has no volume on its agent.
   stopIndex(state, service, index);
@@ -92,8 +97,7 @@ export function stopIndex(state: State, service: Service, index: number): void {
   state.dirty.add(service);
 }
 
-function setAside(state: State, service: Service, details: SetAside): Removal {
-  const volume = service.volumes.get(details.index)!;
+export function setAside(state: State, service: Service, details: SetAside, volume: VolumeRecord = service.volumes.get(details.index)!): Removal {
   const record: RemovalRecord = {
     app: { ...currentVersion(service).app, instances: 1 },
     owner: service.record.owner,
@@ -110,8 +114,9 @@ function setAside(state: State, service: Service, details: SetAside): Removal {
 
 function reattach(state: State, service: Service, earlier: Removal): void {
   for (const volume of earlier.volumes.values()) {
+    const resumed = resumeSet(state, volume, service.record.id);
     detachVolume(state, earlier, volume.index);
-    saveVolume(state, service, { ...volume, serviceId: service.record.id });
+    saveVolume(state, service, { ...resumed, serviceId: service.record.id });
     forgetLoss(state, service, volume.index);
     stopIndex(state, service, volume.index);
   }

@@ -4,10 +4,13 @@
  * gone sends it early, and can still be cancelled.
  */
 import { TaskState, type TaskStatus } from "../../../../sdk/index.ts";
+import { retireCopies } from "../copies/kept-sets.ts";
+import { forgetCopiesOn, outlivesAgent } from "../copies/review.ts";
+import { wakeSetsOn } from "../copies/sets.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { forgetInstance } from "../instances/instances.ts";
 import { uncountLocations } from "../placement/placement.ts";
-import { keys } from "../records.ts";
+import { keys, type VolumeRecord } from "../records.ts";
 import type { State } from "../state.ts";
 import { recordEvent } from "../views/history.ts";
 import { hasData } from "./lifecycle.ts";
@@ -44,7 +47,7 @@ export function probeWhileWaiting(state: State, agentId: string): void {
 }
 
 export function probeAgent(state: State, agentId: string): void {
-  if (state.volumes.byAgent.get(agentId).size + state.volumes.releasesByAgent.get(agentId).size === 0) return;
+  if (state.volumes.byAgent.get(agentId).size + state.volumes.releasesByAgent.get(agentId).size + state.copies.byAgent.get(agentId).size === 0) return;
   state.calls.push({ type: "reconcile", tasks: [{ taskId: `${PROBE_PREFIX}${agentId}`, agentId }] });
 }
 
@@ -57,25 +60,31 @@ export function receiveProbeAnswer(state: State, status: TaskStatus): void {
   if (status.state === TaskState.TASK_GONE_BY_OPERATOR) return forgetVolumesOn(state, agentId);
   const agent = status.state === TaskState.TASK_UNREACHABLE ? "unreachable" : status.state === TaskState.TASK_UNKNOWN ? "unknown" : undefined;
   for (const { volumeWait } of waitingOn(state, agentId)) volumeWait!.agent = agent;
+  wakeSetsOn(state, agentId);
   endRetentions(state, agentId, agent === undefined);
 }
 
 /** An agent that is gone never returns, so there is nothing to destroy. Its indexes get new volumes elsewhere; see losses.ts. */
 function forgetVolumesOn(state: State, agentId: string): void {
   for (const instance of waitingOn(state, agentId)) forgetInstance(state, instance);
+  forgetCopiesOn(state, agentId);
+  for (const volume of [...state.volumes.byAgent.get(agentId)]) if (!outlivesAgent(state, volume)) loseVolume(state, volume);
   for (const { record } of state.volumes.releasesByAgent.get(agentId)) endRelease(state, record.token);
-  for (const volume of state.volumes.byAgent.get(agentId)) {
-    const { serviceId, index, token, host } = volume;
-    const service = state.services.get(serviceId);
-    const removal = state.volumes.removals.get(serviceId);
-    if (hasData(volume)) recordLoss(state, service ?? removal!, volume);
-    detachVolume(state, service ?? removal!, index);
-    state.delete(keys.volume(token));
-    if (removal?.volumes.size === 0) purgeRemoval(state, removal);
-    if (service === undefined) continue;
-    const message = `the volume ${persistenceId(volume, 0)} was lost, because ${host} was declared gone`;
-    if (hasData(volume)) recordEvent(state, service, { kind: "move", message, indexes: [index] });
-    uncountLocations(state, service);
-    state.dirty.add(service);
-  }
+}
+
+/** For a volume on a gone agent. Its copies, if it has any, have no snapshot. */
+export function loseVolume(state: State, volume: VolumeRecord): void {
+  const { serviceId, index, token, host } = volume;
+  const service = state.services.get(serviceId);
+  const removal = state.volumes.removals.get(serviceId);
+  if (hasData(volume)) recordLoss(state, service ?? removal!, { ...volume, set: undefined });
+  detachVolume(state, service ?? removal!, index);
+  retireCopies(state, { ...volume, serviceId: removal?.record.app.id ?? serviceId });
+  state.delete(keys.volume(token));
+  if (removal?.volumes.size === 0) purgeRemoval(state, removal);
+  if (service === undefined) return;
+  const message = `the volume ${persistenceId(volume, 0)} was lost, because ${host} was declared gone`;
+  if (hasData(volume)) recordEvent(state, service, { kind: "move", message, indexes: [index] });
+  uncountLocations(state, service);
+  state.dirty.add(service);
 }

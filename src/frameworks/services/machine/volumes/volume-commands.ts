@@ -3,6 +3,10 @@ import { MesarchError } from "../../../../sdk/index.ts";
 import type { ChangeOptions, ChangeResult, RemovalView } from "../../views.ts";
 import { change } from "../changes/commit.ts";
 import { liveService, resetBackoff } from "../commands.ts";
+import { isWriter } from "../copies/copy-state.ts";
+import { markVerified } from "../copies/restored-sets.ts";
+import { isTransferring, isVerified, isWriterAway } from "../copies/sets.ts";
+import { isLaunchHeld } from "../copies/writers.ts";
 import { reviewInstance } from "../instances/instances.ts";
 import { keys } from "../records.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
@@ -66,6 +70,13 @@ export function switchVolumes(state: State, id: string, version: string, { force
       remedy: "Wait until that host is back and active. To stop the instance now and let it wait for the host, add --force.",
     });
   }
+  const current = service.volumes.get(setAside.index);
+  const isSuccessor = isWriter(current) && current.set.lineage === earlier.volumes.get(setAside.index)?.set?.lineage;
+  if (isSuccessor && current.set.isGone !== true && isWriterAway(state, current) && force !== true) {
+    throw new MesarchError("conflict", `${current.host} is out of contact, so instance ${setAside.index} of ${id} may still be running there`, {
+      remedy: "Switch that host off, and add --force.",
+    });
+  }
   const newer = switchBack(state, service, earlier);
   recordEvent(state, service, { kind: "move", message: "switched back to an earlier volume", indexes: [setAside.index] });
   return newer && removalView(state, newer);
@@ -77,6 +88,9 @@ export function beginImport(state: State, id: string, volumeId: string): void {
   const volume = service.volumes.get(indexOfVolume(service, volumeId))!;
   if (!isCreated(volume)) {
     throw new MesarchError("conflict", `the volume of ${id} is still being created`, { remedy: "Wait until its instance has started." });
+  }
+  if (isWriter(volume) && (isTransferring(volume) || volume.set.from !== undefined || isLaunchHeld(state, service, volume.index))) {
+    throw new MesarchError("conflict", `the volume of ${id} is being moved, or awaits a recovery`, { remedy: `See mesarch service copies ${id}.` });
   }
   // The stop is stored first, so that no takeover finds a running instance on a volume that is being imported.
   stopIndex(state, service, volume.index);
@@ -91,7 +105,11 @@ export function beginImport(state: State, id: string, volumeId: string): void {
 export function accept(state: State, id: string, index: number | undefined, { author }: ChangeOptions): number[] {
   const service = liveService(state, id);
   const candidates = index === undefined ? service.lostVolumes.keys().filter((each) => !isImporting(service, each)) : [index];
-  const accepted = [...candidates].filter((each) => service.lostVolumes.has(each) || isImporting(service, each)).sort((a, b) => a - b);
+  // After a restore of etcd, starting without the copy's report must be asked for by index.
+  const volume = index === undefined ? undefined : service.volumes.get(index);
+  const isUnverified = isWriter(volume) && !isVerified(state, volume);
+  if (isUnverified) markVerified(state, service, volume);
+  const accepted = [...candidates].filter((each) => isUnverified || service.lostVolumes.has(each) || isImporting(service, each)).sort((a, b) => a - b);
   for (const each of accepted) {
     forgetLoss(state, service, each);
     if (isImporting(service, each)) saveVolume(state, service, { ...service.volumes.get(each)!, isImporting: undefined });

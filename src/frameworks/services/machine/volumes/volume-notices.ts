@@ -46,8 +46,10 @@ function keptNotices(state: State, { record: { id, owner } }: Service): Notice[]
       awaitsHost === true && untilPurged !== true
         ? "for the return of that host"
         : `until ${expiry === undefined ? "it is purged" : new Date(expiry).toISOString()}`;
+    const isReplaced = volumes.get(index)?.set?.replacedBy !== undefined;
+    const what = isReplaced ? `the volume that instance ${index} had before its recovery may have newer data, and` : `another volume of instance ${index}`;
     const message =
-      `another volume of instance ${index} is kept on ${volumes.get(index)?.host} ${until}. ` +
+      `${what} is kept on ${volumes.get(index)?.host} ${until}. ` +
       `To use it, run mesarch service switch-back ${id} ${record.version}`;
     return { code: "volume_kept", message, indexes: [index] };
   });

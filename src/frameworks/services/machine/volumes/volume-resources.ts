@@ -1,4 +1,5 @@
 /** The Mesos resources and offer operations of a `VolumeRecord`. */
+import { headroomFor } from "../../../../core/model/copy-tasks.ts";
 import { SERVICE_ID_LABEL } from "../../../../core/model/labels.ts";
 import {
   createVolumeOperation,
@@ -14,6 +15,7 @@ import {
   Value_Type,
 } from "../../../../sdk/index.ts";
 import { type App, persistentVolumes } from "../../definitions/app.ts";
+import { needsSnapshots } from "../../definitions/durability.ts";
 import { labelsOf, volumeMode } from "../../launch/container.ts";
 import type { Disk, VolumeRecord } from "../records.ts";
 import { stageOf } from "./lifecycle.ts";
@@ -50,8 +52,28 @@ export function reservedPorts(record: VolumeRecord, ports: readonly number[] = O
 
 export function createOperations(record: VolumeRecord, app: App): Offer_Operation[] {
   const scalars = Object.entries(record.amounts).map(([name, amount]) => reservedScalar(record, name, amount));
-  const resources = [...scalars, ...reservedPorts(record), ...record.disks.map((disk) => diskSpace(record, disk))];
+  const size = headroomOf(record.disks, app);
+  const headroom = size > 0 ? [reservedScalar(record, "disk", size)] : [];
+  const resources = [...scalars, ...reservedPorts(record), ...record.disks.map((disk) => diskSpace(record, disk)), ...headroom];
   return [reserveOperation(resources), ...volumeResources(record, app).map((volume) => createVolumeOperation(writable(volume)))];
+}
+
+/** The MiB of the root disk that are reserved for snapshots. Volumes may have grown beyond their definition. */
+export function headroomOf(disks: readonly Disk[], app: App): number {
+  const volumes = persistentVolumes(app);
+  if (!needsSnapshots(app) || volumes.some(({ persistent }) => persistent.type !== "root")) return 0;
+  return headroomFor(volumes.reduce((sum, { persistent }, position) => sum + Math.max(persistent.size, disks[position]?.size ?? 0), 0));
+}
+
+/** For a volume that no longer needs snapshots. */
+export function releaseHeadroom(record: VolumeRecord, offer: Offer): Offer_Operation[] {
+  const reserved = offeredFor(record, offer).find(isRootSpace);
+  const value = Math.round(((reserved?.scalar?.value ?? 0) - (record.amounts["disk"] ?? 0)) * 1_000) / 1_000;
+  return value > 0 ? [unreserveOperation([{ ...reserved!, scalar: { value } }])] : [];
+}
+
+function isRootSpace({ name, disk }: Resource): boolean {
+  return name === "disk" && disk?.persistence === undefined && disk?.source === undefined;
 }
 
 /** The resources of the offer that are reserved for this record. */
@@ -68,9 +90,10 @@ export function offeredVolumes(record: VolumeRecord, offer: Offer): Resource[] |
   return volumes.length === record.disks.length ? volumes : undefined;
 }
 
-/** Frees what the offer has of this record, but its volumes only if it is retired. Empty if there is nothing to free. */
-export function releaseOperations(record: VolumeRecord, offer: Offer): Offer_Operation[] {
-  const ours = offeredFor(record, offer).filter(({ disk }) => stageOf(record) === "retired" || disk?.persistence === undefined);
+/** Frees what the offer has of this record, but its volumes and their headroom only if it is retired. Empty if there is nothing to free. */
+export function releaseOperations(record: VolumeRecord, offer: Offer, hasSnapshots: boolean): Offer_Operation[] {
+  const isKept = (resource: Resource): boolean => resource.disk?.persistence !== undefined || (hasSnapshots && isRootSpace(resource));
+  const ours = offeredFor(record, offer).filter((resource) => stageOf(record) === "retired" || !isKept(resource));
   if (ours.length === 0) return [];
   const volumes = ours.filter(({ disk }) => disk?.persistence !== undefined);
   const resources = ours.map((resource) => ({ ...resource, disk: resource.disk?.source && { source: resource.disk.source } }));

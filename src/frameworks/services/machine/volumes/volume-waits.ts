@@ -1,5 +1,6 @@
 /** Compares offers with the volumes that instances wait for. The offers decide, because operators can resize and destroy volumes too. */
 import { type Offer, sameContent } from "../../../../sdk/index.ts";
+import { recoveryAdvice } from "../copies/index-views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { requestOffer } from "../instances/launches.ts";
 import type { State } from "../state.ts";
@@ -44,7 +45,8 @@ export function volumeProblem(state: State, { service, record, phase, volumeWait
   const host = service.volumes.get(record.index)?.host;
   if (host === undefined || (phase !== "waiting" && phase !== "unreachable")) return undefined;
   const wipe = `mesarch service wipe ${record.serviceId} ${record.index}`;
-  const remedy = `It continues with its data when that host returns. To keep that volume, but start empty elsewhere now, run ${wipe} --keep`;
+  const advice = recoveryAdvice(service, service.volumes.get(record.index)!) ?? `To keep that volume, but start empty elsewhere now, run ${wipe} --keep`;
+  const remedy = `It continues with its data when that host returns. ${advice}`;
   if (phase === "unreachable" || volumeWait?.agent === "unreachable") return `waiting for its volume on ${host}, which is unreachable. ${remedy}`;
   if (volumeWait?.agent === "unknown") return `its volume is on ${host}, whose agent the masters no longer know. ${remedy}`;
   if (state.now - (volumeWait?.absentSince ?? Infinity) < ABSENCE_MS) return undefined;

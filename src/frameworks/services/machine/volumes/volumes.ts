@@ -5,11 +5,13 @@
  * Only a retired record leads to a DESTROY. An unknown volume is left alone, because a restored backup may lack its record.
  */
 import type { Offer } from "../../../../sdk/index.ts";
+import { retireCopies } from "../copies/kept-sets.ts";
+import { isLatestWriter } from "../copies/loading.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { needRole } from "../placement/roles.ts";
-import { keys, type VolumeRecord } from "../records.ts";
+import { COPIES_FORMAT, keys, type VolumeRecord } from "../records.ts";
 import type { Service, State } from "../state.ts";
 import { stageOf } from "./lifecycle.ts";
 import { offeredVolumes, releaseOperations } from "./volume-resources.ts";
@@ -21,6 +23,10 @@ const ABSENCE_MS = 60_000;
 const RELEASE_TIMEOUT_MS = 14 * 86_400_000;
 
 export function saveVolume(state: State, holder: VolumeHolder, record: VolumeRecord): void {
+  if (record.set !== undefined && !state.copies.isFormatStored) {
+    state.copies.isFormatStored = true;
+    state.put("", keys.format, new TextEncoder().encode(String(COPIES_FORMAT)));
+  }
   attachVolume(state, holder, record);
   state.put(record.owner, keys.volume(record.token), record);
 }
@@ -55,7 +61,7 @@ export function loadVolume(state: State, stored: VolumeRecord): boolean {
     case "lost":
       return false;
   }
-  if (holder !== undefined) attachVolume(state, holder, record);
+  if (holder !== undefined && isLatestWriter(state, holder, record)) attachVolume(state, holder, record);
   return true;
 }
 
@@ -68,6 +74,7 @@ function attachVolume(state: State, holder: VolumeHolder, record: VolumeRecord):
   detachVolume(state, holder, record.index);
   holder.volumes.set(record.index, record);
   state.volumes.byAgent.add(record.agentId, record);
+  state.copies.add(record);
 }
 
 /** The caller stores or deletes the record. */
@@ -76,7 +83,10 @@ export function detachVolume(state: State, holder: VolumeHolder, index: number):
   if (record === undefined) return;
   holder.volumes.delete(index);
   state.volumes.byAgent.delete(record.agentId, record);
-  endRelease(state, record.token);
+  state.copies.delete(record);
+  for (const { token } of [record, ...(record.set?.copies ?? [])]) {
+    if (state.volumes.releases.get(token)?.record.isRetired !== true) endRelease(state, token);
+  }
 }
 
 export function retireVolume(state: State, service: Service, index: number): void {
@@ -88,13 +98,24 @@ export function retireVolume(state: State, service: Service, index: number): voi
 
 export function retire(state: State, holder: VolumeHolder, volume: VolumeRecord): void {
   detachVolume(state, holder, volume.index);
-  const record = { ...volume, isRetired: true };
+  retireCopies(state, volume);
+  if (volume.set?.isGone === true) state.delete(keys.volume(volume.token));
+  else retireRecord(state, volume);
+}
+
+/** For a volume that no holder has. */
+export function retireRecord(state: State, volume: VolumeRecord): void {
+  const record = { ...volume, set: undefined, isRetired: true };
   state.put(record.owner, keys.volume(record.token), record);
   beginRelease(state, record);
 }
 
 export function beginRelease(state: State, record: VolumeRecord): void {
   const { token, agentId, role } = record;
+  if (record.set?.isGone === true) return;
+  const earlier = state.volumes.releases.get(token);
+  if (earlier?.record.isRetired === true) return;
+  if (earlier !== undefined) endRelease(state, token);
   const release = { record, absentSince: undefined };
   state.volumes.releases.set(token, release);
   state.volumes.releasesByAgent.add(agentId, release);
@@ -110,7 +131,7 @@ export function releaseOffered(state: State, offer: Offer): boolean {
   for (const release of state.volumes.releasesByAgent.get(offer.agentId?.value ?? "")) {
     const { record } = release;
     if (record.role !== offer.allocationInfo?.role || isStillInUse(state, record)) continue;
-    const needed = releaseOperations(record, offer);
+    const needed = releaseOperations(record, offer, state.copies.writers.has(record.token));
     operations.push(...needed);
     release.absentSince = needed.length > 0 ? undefined : (release.absentSince ?? state.now);
     if (release.absentSince === undefined) continue;

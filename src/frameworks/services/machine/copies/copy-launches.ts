@@ -1,0 +1,137 @@
+/** Keeps the task of each copy equal to the one that is wanted. */
+import type { CopyInstruction } from "../../../../core/model/copy-tasks.ts";
+import { type DesiredTask, forOwner, type LaunchContext, type LaunchPlan, type Resource } from "../../../../sdk/index.ts";
+import { forOffers } from "../../../common/placement/rule.ts";
+import { type App, persistentVolumes } from "../../definitions/app.ts";
+import { wantsCopy } from "../../definitions/durability.ts";
+import { copyTaskOf } from "../../launch/copy-task.ts";
+import { currentLineage, newCopyTaskId } from "../instances/task-ids.ts";
+import { originOf } from "../instances/task-requests.ts";
+import { needRole } from "../placement/roles.ts";
+import { availabilityRule } from "../placement/rules.ts";
+import type { VolumeRecord } from "../records.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
+import { reservedScalar, volumeResources } from "../volumes/volume-resources.ts";
+import type { CopyRecord, CopyTask, SetRecord, Writer } from "./set-records.ts";
+import { addressOf, COPY_AMOUNTS, isDue, isTransferring, isVerified, numberAfter, targetOf, updateCopy, volumeOf } from "./sets.ts";
+
+/** `offers` launches nothing. It keeps the offers coming, with which copy-offers.ts reserves room. */
+type Purpose = "follow" | "sync" | "handover" | "offers";
+
+/** The interval while a move waits for a recent round. */
+const SYNC_SECONDS = 5;
+/** For a copy that only has to report after a restore of etcd. */
+const FALLBACK_SETTINGS = { everySeconds: 60, keep: { hourly: 168, daily: 366 } } as const;
+
+export function reviewCopyTask(state: State, service: Service, writer: Writer, copy: CopyRecord): void {
+  const { app } = currentVersion(service);
+  const purpose = purposeOf(state, app, writer, copy);
+  const signature = purpose && signatureOf(state, app, writer, purpose);
+  const watch = state.copies.watch(copy.token);
+  if (watch.waiting?.signature !== signature) dropWaiting(state, copy.token);
+  if (copy.task !== undefined) {
+    // The writer lets only the highest serial renew its lease.
+    const isOutranked = writer.set.copies.length === 1 && (copy.task.leaseSerial ?? Infinity) < (writer.set.lastSerial ?? 0);
+    if (copy.task.signature !== signature || isOutranked) state.tracker.kill(copy.task.taskId);
+    return;
+  }
+  if (purpose === undefined || watch.waiting !== undefined) return;
+  if (purpose !== "handover" && purpose !== "offers" && !isDue(state, writer, watch.retryAt)) return;
+  const build = ({ key, offer }: LaunchContext): LaunchPlan => {
+    const current = state.copies.writers.get(copy.token)!;
+    const { task, instruction, serials } = newTask(state, currentVersion(service).app, current, purpose, key, offer);
+    updateCopy(state, current, copy.token, { task }, serials);
+    watch.waiting = undefined;
+    return { operations: [], task: taskOn(service.record.owner, app, volumeOf(current, copy), key, instruction) };
+  };
+  const isAvailable = forOffers([availabilityRule(state)]);
+  requestCopyTask(state, writer, copy.token, signature!, {
+    agentId: copy.agentId,
+    resources: taskResources(volumeOf(writer, copy), app),
+    placement: (offer, planned, spend) => purpose !== "offers" && !state.isStoreFull && isStillWanted() && isAvailable(offer, planned, spend),
+    build,
+  });
+
+  /** An offer can arrive between a change and the next review. */
+  function isStillWanted(): boolean {
+    const [current, latest] = [state.copies.writers.get(copy.token)!, currentVersion(service).app];
+    return purposeOf(state, latest, current, copy) === purpose && signatureOf(state, latest, current, purpose!) === signature;
+  }
+}
+
+/** Returns what to store and to launch. */
+export function newTask(
+  state: State,
+  app: App,
+  writer: Writer,
+  purpose: Purpose,
+  taskId: string,
+  offer: LaunchContext["offer"],
+): { task: CopyTask; instruction: CopyInstruction; serials: Partial<SetRecord> } {
+  const { lineage, generation, address, lastSerial, launch } = writer.set;
+  const common = { lineage, generation, source: addressOf(writer, address!) };
+  const leaseSerial = purpose !== "handover" && launch?.leaseSeconds !== undefined ? numberAfter(state, lastSerial) : undefined;
+  const { everySeconds, keep } = app.durability ?? FALLBACK_SETTINGS;
+  const seconds = purpose === "sync" ? Math.min(everySeconds, SYNC_SECONDS) : everySeconds;
+  const instruction: CopyInstruction =
+    purpose === "handover" ? { ...common, action: "handover" } : { ...common, action: "follow", everySeconds: seconds, keep, leaseSerial };
+  const signature = signatureOf(state, app, writer, purpose);
+  const task = { taskId, action: instruction.action, signature, generation, leaseSerial, launchedAt: state.now, origin: originOf(offer), rounds: 0 };
+  return { task, instruction, serials: { lastSerial: leaseSerial ?? lastSerial } };
+}
+
+/** `token` is that of the watch which remembers the waiting task. */
+export function requestCopyTask(state: State, writer: Writer, token: string, signature: string, task: Omit<DesiredTask, "key">): void {
+  const taskId = newCopyTaskId(state, state.volumes.removals.get(writer.serviceId)?.record.app.id ?? writer.serviceId);
+  state.copies.watch(token).waiting = { taskId, signature, since: state.now };
+  state.copies.tasks.set(taskId, token);
+  needRole(state, writer.role);
+  state.tracker.add({ key: taskId, owner: writer.owner, role: writer.role, relaunch: "never", ...task });
+}
+
+export function dropWaiting(state: State, token: string): void {
+  const watch = state.copies.watches.get(token);
+  if (watch?.waiting === undefined) return;
+  dropTask(state, watch.waiting.taskId);
+  watch.waiting = undefined;
+}
+
+/** The tracker kills the task if it is alive, now or when its agent returns. */
+export function dropTask(state: State, taskId: string): void {
+  state.copies.tasks.delete(taskId);
+  state.tracker.remove(taskId);
+}
+
+export function taskOn(owner: Service["record"]["owner"], app: App, volume: VolumeRecord, taskId: string, instruction: CopyInstruction): LaunchPlan["task"] {
+  return { ...forOwner(copyTaskOf(app, volume.index, taskId, instruction), owner), resources: taskResources(volume, app) };
+}
+
+export function isSyncTask(state: State, app: App, writer: Writer, task: CopyTask): boolean {
+  return task.signature === signatureOf(state, app, writer, "sync");
+}
+
+function taskResources(volume: VolumeRecord, app: App): Resource[] {
+  return [...Object.entries(COPY_AMOUNTS).map(([name, amount]) => reservedScalar(volume, name, amount)), ...volumeResources(volume, app)];
+}
+
+function purposeOf(state: State, app: App, writer: Writer, copy: CopyRecord): Purpose | undefined {
+  const { transfer, address, from, isGone } = writer.set;
+  if (state.placement.vacatedAgents.has(copy.agentId) || address === undefined) return undefined;
+  if (!isVerified(state, writer)) return "follow";
+  if (isTransferring(writer)) {
+    const isTarget = copy.token === targetOf(writer)?.token;
+    if (isTarget && transfer!.stage === "reserving") return "offers";
+    if (isTarget && transfer!.stage === "syncing") return "sync";
+    if (isTarget && transfer!.stage === "handover") return "handover";
+    if (["fencing", "stopping", "handover"].includes(transfer!.stage)) return undefined;
+  }
+  return wantsCopy(app) && from === undefined && isGone !== true && writer.isImporting !== true ? "follow" : undefined;
+}
+
+/** The sizes are part of it, because a volume grows only between two tasks. */
+function signatureOf(state: State, app: App, { token, set }: Writer, purpose: Purpose): string {
+  const { everySeconds, keep } = app.durability ?? FALLBACK_SETTINGS;
+  const sizes = persistentVolumes(app).map(({ persistent }) => persistent.size);
+  const details = purpose === "follow" ? [everySeconds, keep.hourly, keep.daily, set.launch?.leaseSeconds !== undefined, ...sizes] : [set.transfer!.id];
+  return [purpose, currentLineage(state), set.generation, token, set.address, ...details].join(" ");
+}

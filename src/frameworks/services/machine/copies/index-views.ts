@@ -1,0 +1,135 @@
+/** Shows the copies, snapshots and transfers of a service, and explains what its indexes wait for. */
+import { compareSnapshots, takenAtOf } from "../../../../core/model/copy-tasks.ts";
+import { briefReason } from "../../../common/waiting/brief-reason.ts";
+import type { CopyView, IndexCopiesView, SnapshotView, TransferView } from "../../copy-views.ts";
+import { leaseSecondsOf, wantsCopy } from "../../definitions/durability.ts";
+import type { Waiting } from "../../views.ts";
+import type { VolumeRecord } from "../records.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
+import { isWriter } from "./copy-state.ts";
+import { whyNotAutomatic } from "./leases.ts";
+import { OLD_AFTER_INTERVALS } from "./review.ts";
+import type { CopyRecord, Reported, Transfer, TransferStage, Writer } from "./set-records.ts";
+import { byNewest, isCopyAway, isTransferring, isVerified, isWriterAway, launchedAt, newestOf } from "./sets.ts";
+import { isMove } from "./transfer-log.ts";
+import { isLaunchHeld } from "./writers.ts";
+
+const MAX_NAMED_HOSTS = 3;
+
+const STAGES: Readonly<Record<TransferStage, readonly [shown: TransferView["stage"], waitsFor?: string]>> = {
+  copying: ["copying", "creating a copy on the new host"],
+  reserving: ["copying", "reserving room for the instance"],
+  syncing: ["copying", "fetching a recent snapshot, until the service can do without the instance"],
+  fencing: ["fencing", "waiting for the end of the old instance's lease"],
+  stopping: ["stopping", "stopping the instance"],
+  handover: ["stopping", "fetching the last snapshot"],
+  starting: ["starting", "waiting until the instance is ready"],
+  done: ["done"],
+  failed: ["failed"],
+};
+
+export function indexViews(state: State, service: Service, withSnapshots: boolean): IndexCopiesView[] {
+  const { seed } = service.record;
+  if (seed !== undefined && service.volumes.size === 0) return [{ index: 0, host: "", hostState: "up", copies: [], transfer: transferView(seed.transfer) }];
+  const volumes = [...service.volumes.values()].sort((a, b) => a.index - b.index);
+  return volumes.map((volume) => ({
+    index: volume.index,
+    host: volume.host,
+    hostState: volume.set?.isGone === true ? "gone" : isWriterAway(state, volume) ? "silent" : "up",
+    copies: copyViews(state, service, volume),
+    ...(withSnapshots && { snapshots: snapshotViews(state, service, volume) }),
+    ...(volume.set?.transfer && { transfer: transferView(volume.set.transfer) }),
+  }));
+}
+
+export function transferView(transfer: Transfer): TransferView {
+  const { id, fromHost, toHost, startedAt, lost, message } = transfer;
+  const [stage, waitsFor] = STAGES[transfer.stage];
+  return { id, kind: isMove(transfer) ? "move" : "recovery", stage, fromHost, toHost, startedAt, lost, message: message ?? waitsFor };
+}
+
+/** The kept volumes of this index that a recovery has replaced. */
+export function divergedOf(state: State, { record: { id, owner } }: Service, index: number): Writer[] {
+  const own = [...state.volumes.removalsById.get(id)].filter(({ record }) => record.setAside !== undefined && record.owner.principal === owner.principal);
+  return own.map(({ volumes }) => volumes.get(index)).filter((volume): volume is Writer => volume?.set?.isSealed === true);
+}
+
+/** For the wanted indexes that have no instance because of their copies. */
+export function copyWaits(state: State, service: Service): Waiting[] {
+  const held = state.copies.writers.size === 0 ? [] : service.record.indexes.filter((index) => isLaunchHeld(state, service, index));
+  const empty = held.filter((index) => launchedAt(service, index).length === 0);
+  return empty.map((index) => ({ code: "volume", message: holdMessage(state, service, service.volumes.get(index) as Writer), indexes: [index] }));
+}
+
+/** What the owner can do while the writer's host is away. Undefined if no copy has a snapshot. */
+export function recoveryAdvice(service: Service, volume: VolumeRecord): string | undefined {
+  const [copy] = volume.set?.copies.filter(({ snapshots }) => snapshots.length > 0).sort(byNewest) ?? [];
+  if (!isWriter(volume) || copy === undefined) return undefined;
+  const source = `its copy of ${new Date(takenAtOf(newestOf(copy)!)).toISOString()} on ${copy.host}`;
+  const obstacle = whyNotAutomatic(service, volume);
+  if (obstacle === undefined) return `It is recovered automatically from ${source} when its lease has ended`;
+  const note = leaseSecondsOf(currentVersion(service).app) === undefined ? "" : `It is not recovered automatically, because ${obstacle}. `;
+  return `${note}To continue from ${source}, run mesarch service recover ${volume.serviceId} ${volume.index}`;
+}
+
+function holdMessage(state: State, service: Service, writer: Writer): string {
+  const { serviceId: id, index, host, set } = writer;
+  if (!isVerified(state, writer)) {
+    const question = `etcd was restored, and the instance may have left ${host} after the backup was made`;
+    return `${question}. It waits for the report of its copy. To start on ${host} without that, run mesarch service accept ${id} ${index}`;
+  }
+  if (isTransferring(writer)) return `it is being ${isMove(set.transfer!) ? "moved" : "recovered"}: ${transferView(set.transfer!).message}`;
+  const advice = recoveryAdvice(service, writer) ?? "Its copy has not reported a snapshot";
+  return `${host} was declared gone. ${advice}. To start empty instead, run mesarch service wipe ${id} ${index}`;
+}
+
+function copyViews(state: State, service: Service, volume: VolumeRecord): CopyView[] {
+  const { app } = currentVersion(service);
+  const copies = [...(volume.set?.copies ?? [])].sort(byNewest);
+  if (copies.length === 0) {
+    const progress = state.copies.watches.get(volume.token)?.progress;
+    return wantsCopy(app) ? [{ host: undefined, state: "missing", takenAt: undefined, progress, problem: whyNoCopy(state, service, volume) }] : [];
+  }
+  return copies.map((copy) => {
+    const snapshot = newestOf(copy);
+    const takenAt = snapshot === undefined ? undefined : takenAtOf(snapshot);
+    const isOld = state.now - (takenAt ?? 0) > OLD_AFTER_INTERVALS * (app.durability?.everySeconds ?? 0) * 1_000;
+    const shown = takenAt === undefined ? "missing" : isOld ? "old" : "current";
+    const problem = shown === "current" ? copy.problem?.message : whyBehind(state, volume as Writer, copy);
+    return { host: copy.host, state: shown, takenAt, progress: state.copies.watches.get(copy.token)?.progress, problem };
+  });
+}
+
+/** Undefined while the first copy is on its way. */
+function whyNoCopy(state: State, service: Service, volume: VolumeRecord): string | undefined {
+  const { set, host, index, serviceId } = volume;
+  if (set?.problem !== undefined) return `${host} takes no snapshots: ${set.problem.message}`;
+  if (set?.address === undefined) {
+    const isRunning = launchedAt(service, index).some(({ phase, record }) => phase === "running" && record.taskId === set?.launch?.taskId);
+    return isRunning ? `the agent on ${host} is too old for copies. Upgrade it, and run mesarch service restart ${serviceId}` : undefined;
+  }
+  if (isWriterAway(state, volume)) return `${host} is out of contact`;
+  const reason = briefReason(state.tracker, state.copies.watches.get(volume.token)?.waiting?.taskId ?? "");
+  if (reason === undefined || reason.message.includes("is preferred")) return undefined;
+  const avoided = [...state.copies.unsupported.values()].filter(({ until }) => until > state.now).slice(0, MAX_NAMED_HOSTS);
+  const causes = [reason.message, ...avoided.map((each) => each.reason).filter((each) => !reason.message.includes(each))];
+  return `no other host can take a copy: ${causes.join("; ")}. Add a host with enough disk that meets the constraints`;
+}
+
+function whyBehind(state: State, writer: Writer, copy: CopyRecord): string | undefined {
+  if (isWriterAway(state, writer)) return `${writer.host} is ${writer.set.isGone === true ? "gone" : "out of contact"}`;
+  if (isCopyAway(state, copy)) return `${copy.host} is out of contact; the copy is replaced after ten minutes`;
+  if (copy.task === undefined && state.roster.stateOf(copy.agentId) !== "active") return `${copy.host} is drained; the copy is replaced after ten minutes`;
+  return writer.isImporting === true ? "it is paused for an import" : copy.problem?.message;
+}
+
+function snapshotViews(state: State, service: Service, volume: VolumeRecord): SnapshotView[] {
+  const listed = (host: string, { snapshots, replaced = [] }: Reported): SnapshotView[] =>
+    snapshots.map((id) => ({ id, takenAt: takenAtOf(id), host, kind: replaced.includes(id) ? "replaced" : "history" }));
+  const own = volume.set === undefined || volume.set.isGone === true ? [] : listed(volume.host, volume.set);
+  const copied = volume.set?.copies.flatMap((copy) => listed(copy.host, copy)) ?? [];
+  const diverged = divergedOf(state, service, volume.index).flatMap(({ host, set }) =>
+    listed(host, set).map((each): SnapshotView => (each.id === newestOf(set) ? { ...each, kind: "diverged" } : each)),
+  );
+  return [...own, ...copied, ...diverged].sort((a, b) => compareSnapshots(a.id, b.id));
+}

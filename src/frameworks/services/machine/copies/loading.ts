@@ -1,0 +1,44 @@
+/** Finishes the changes of writers and copies that were stored in part, and follows their stored tasks again. */
+import { predatesRestore } from "../instances/task-ids.ts";
+import { keys, type VolumeRecord } from "../records.ts";
+import type { State } from "../state.ts";
+import type { VolumeHolder } from "../volumes/volume-state.ts";
+import { isWriter } from "./copy-state.ts";
+import { watchKeptSet } from "./kept-sets.ts";
+import { keepReplaced } from "./promotion.ts";
+import { copyOf, updateSet } from "./sets.ts";
+
+/** Returns false if the index has a later writer of the same data. Of two writers, the earlier one is noted for `finishLoadingSets`. */
+export function isLatestWriter(state: State, holder: VolumeHolder, record: VolumeRecord): boolean {
+  const other = holder.volumes.get(record.index);
+  if (!isWriter(other) || !isWriter(record) || other.set.lineage !== record.set.lineage) return true;
+  const isLatest = record.set.generation > other.set.generation;
+  state.copies.superseded.push(isLatest ? other : record);
+  return isLatest;
+}
+
+/** Call it before anything else changes the loaded volumes. */
+export function finishLoadingSets(state: State): void {
+  for (const loaded of new Set(state.copies.writers.values())) {
+    const copies = loaded.set.copies.filter(({ token }) => state.volumes.releases.get(token)?.record.isRetired !== true);
+    const dropped = { copies, abandonedSerial: loaded.set.lastSerial };
+    const writer = copies.length === loaded.set.copies.length ? loaded : updateSet(state, loaded, dropped);
+    if (!state.services.has(writer.serviceId)) watchKeptSet(state, writer);
+    for (const { token, agentId, task } of copies) {
+      if (task === undefined) continue;
+      state.copies.tasks.set(task.taskId, token);
+      state.tracker.adopt(task.taskId, { taskId: task.taskId, agentId, origin: task.origin, hasStarted: task.origin === undefined });
+    }
+    // A backup may lack the confirmation of a copy that has data by now.
+    if (copies.some(({ token, isConfirmed }) => !isConfirmed && predatesRestore(state, token))) {
+      updateSet(state, writer, { copies: copies.map((copy) => ({ ...copy, isConfirmed: true })) });
+    }
+  }
+  for (const old of state.copies.superseded.splice(0)) {
+    const service = state.services.get(old.serviceId)!;
+    const writer = service.volumes.get(old.index);
+    if (!isWriter(writer)) continue;
+    if (copyOf(writer, old.token) === undefined) keepReplaced(state, service, old, writer.set.generation);
+    else state.delete(keys.volume(old.token));
+  }
+}

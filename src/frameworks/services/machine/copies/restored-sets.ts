@@ -1,0 +1,68 @@
+/** Finds out whether the writer in a restored backup of etcd is still the writer, and adopts its successor if it is not (21.7). */
+import type { CopyReport } from "../../../../core/model/copy-tasks.ts";
+import { zoneOf } from "../../../../sdk/index.ts";
+import { wantsCopy } from "../../definitions/durability.ts";
+import { ownedOrphans } from "../instances/orphans.ts";
+import { currentLineage } from "../instances/task-ids.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
+import { stopIndex } from "../volumes/set-aside.ts";
+import { keepReplaced, promote } from "./promotion.ts";
+import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
+import { copyOf, isTransferring, isWriterAway, launchedAt, updateSet } from "./sets.ts";
+import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
+
+interface Successor extends Pick<SetRecord, "generation" | "from" | "address"> {
+  readonly token: string;
+  readonly agentId: string;
+}
+
+/** For a writer that is not verified. */
+export function verifyWriter(state: State, service: Service, writer: Writer): void {
+  const { lineage, generation, copies } = writer.set;
+  const orphans = ownedOrphans(state, writer.serviceId, writer.owner).map(({ record }) => record.launch);
+  const written = orphans.filter(({ set }) => set?.lineage === lineage).sort((a, b) => b.set!.generation - a.set!.generation);
+  const [newest] = written;
+  if (newest !== undefined && newest.set!.generation > generation) {
+    return adopt(state, service, writer, { ...newest.set!, token: newest.volumeToken!, agentId: newest.agentId });
+  }
+  if (copies.length > 0) return void (copies.every(({ reportedIn }) => reportedIn === currentLineage(state)) && markVerified(state, service, writer));
+  // A copy may have been made after the backup. Until the agents have reported, an instance of the backup can appear to run.
+  const runs = newest?.volumeToken === writer.token || launchedAt(service, writer.index).some(({ phase }) => phase === "running");
+  const isInUse = runs && state.routing.servingSince !== undefined && !isWriterAway(state, writer);
+  if (isInUse || !wantsCopy(currentVersion(service).app)) markVerified(state, service, writer);
+}
+
+/** The backup may lack later launches, so their leases and serials are unknown. */
+export function markVerified(state: State, service: Service, writer: Writer): void {
+  const { launch } = writer.set;
+  const isRunning = launchedAt(service, writer.index).some(({ phase, record }) => phase === "running" && record.taskId === launch?.taskId);
+  const changes = { verifiedIn: currentLineage(state), launch: isRunning ? launch : undefined, fetchedSerial: undefined };
+  const verified = updateSet(state, writer, changes);
+  if (isTransferring(verified)) endTransfer(state, verified, "failed", "etcd was restored");
+}
+
+/** Call it with each report of a copy. */
+export function adoptReported(state: State, writer: Writer, copy: CopyRecord, { state: found, source, address }: CopyReport): void {
+  const { lineage, generation } = writer.set;
+  const service = state.services.get(writer.serviceId);
+  if (service === undefined || found?.lineage !== lineage || found.generation <= generation) return;
+  if (found.role === "writer") return adopt(state, service, writer, { generation: found.generation, token: copy.token, agentId: copy.agentId, address });
+  if (found.role === "sealed" || source?.state.generation !== found.generation) return;
+  const token = source.volumeId.slice(0, source.volumeId.lastIndexOf("-"));
+  adopt(state, service, writer, { generation: found.generation, token, agentId: source.agentId, address: source.address });
+}
+
+function adopt(state: State, service: Service, old: Writer, { token, agentId, generation, from, address }: Successor): void {
+  const forgotten = { transfer: undefined, launch: undefined, fetchedSerial: undefined };
+  const changes = { ...forgotten, generation, from, verifiedIn: currentLineage(state), ...(address !== undefined && { address }) };
+  stopIndex(state, service, old.index);
+  if (token === old.token) return void updateSet(state, old, changes);
+  // Another record of this volume, such as one that was set aside, must not be able to destroy it.
+  if (state.copies.writers.has(token) && copyOf(old, token) === undefined) return;
+  const agent = state.roster.get(agentId);
+  const location = { agentId, host: agent?.hostname ?? agentId, zone: agent && zoneOf(agent), fields: {} };
+  const target = copyOf(old, token) ?? { ...location, token, disks: old.disks, isConfirmed: true, snapshots: [] };
+  const writer = promote(state, service, old, { ...target, amounts: old.amounts, ports: old.ports }, changes);
+  keepReplaced(state, service, old, generation);
+  recordTransferEvent(state, writer, `continues on ${writer.host}, where it had gone after the restored backup of etcd was made`);
+}

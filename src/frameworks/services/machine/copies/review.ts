@@ -1,0 +1,87 @@
+/** Brings the copies of one service one step closer to its definition. ARCHITECTURE.md has the diagrams. */
+import { takenAtOf } from "../../../../core/model/copy-tasks.ts";
+import type { SchedulerEvent } from "../../../../sdk/index.ts";
+import type { VolumeRecord } from "../records.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
+import { loseVolume, probeAgent } from "../volumes/volume-agents.ts";
+import { dropWaiting, reviewCopyTask } from "./copy-launches.ts";
+import { isWriter } from "./copy-state.ts";
+import { recoverIfLost } from "./leases.ts";
+import { verifyWriter } from "./restored-sets.ts";
+import type { Writer } from "./set-records.ts";
+import { copyOf, isCopyAway, isDue, isTransferring, isVerified, isWriterAway, newestOf, updateSet, wakeSet, wakeSetsOn } from "./sets.ts";
+import { recordTransferEvent } from "./transfer-log.ts";
+import { advanceTransfer, forgetWaiting } from "./transfers.ts";
+import { forgetCopy, keepUpCopies } from "./upkeep.ts";
+
+/** A copy counts as old after this many intervals without a snapshot. */
+export const OLD_AFTER_INTERVALS = 3;
+const PROBE_INTERVAL_MS = 10_000;
+
+/** Call it before the service launches instances. Each step may replace the record, so the next one reads it again. */
+export function reviewSets(state: State, service: Service): void {
+  if (state.copies.writers.size === 0) return;
+  for (const index of [...service.volumes.keys()]) {
+    const step = (run: (writer: Writer) => void): void => {
+      const writer = service.volumes.get(index);
+      if (isWriter(writer) && writer.isConfirmed) run(writer);
+    };
+    step((writer) => isVerified(state, writer) || verifyWriter(state, service, writer));
+    step((writer) => {
+      if (!isVerified(state, writer)) return dropWaiting(state, writer.token);
+      if (!isTransferring(writer)) recoverIfLost(state, service, writer);
+    });
+    step((writer) => isVerified(state, writer) && advanceTransfer(state, service, writer));
+    step((writer) => isVerified(state, writer) && !isTransferring(writer) && keepUpCopies(state, service, writer));
+    step((writer) => {
+      for (const copy of writer.set.copies) reviewCopyTask(state, service, writer, copy);
+      watchHosts(state, service, writer);
+    });
+  }
+}
+
+/** Has the services reviewed whose writers or copies the event may concern. */
+export function followSetHosts(state: State, event: SchedulerEvent): void {
+  if (event.type === "agents") for (const { agentId } of event.agents) wakeSetsOn(state, agentId);
+  if (event.type === "subscribed" || (event.type === "agents" && event.endsList)) for (const writer of state.copies.writers.values()) wakeSet(state, writer);
+}
+
+/** Call it when an agent is gone. */
+export function forgetCopiesOn(state: State, agentId: string): void {
+  for (const token of [...state.copies.byAgent.get(agentId)]) {
+    const writer = state.copies.writers.get(token)!;
+    const copy = copyOf(writer, token);
+    if (copy === undefined) continue;
+    const rest = forgetCopy(state, writer, copy);
+    recordTransferEvent(state, rest, `the copy on ${copy.host} was lost, because that host was declared gone`);
+    if (rest.set.isGone === true && rest.set.copies.length === 0) loseVolume(state, rest);
+  }
+}
+
+/** Returns whether copies of a volume on a gone agent may have its data. Its index then waits for a recovery or a wipe. */
+export function outlivesAgent(state: State, volume: VolumeRecord): boolean {
+  if (!isWriter(volume) || !volume.set.copies.some(({ isConfirmed }) => isConfirmed)) return false;
+  if (volume.set.isGone === true) return true;
+  dropWaiting(state, volume.token);
+  recordTransferEvent(state, updateSet(state, volume, { isGone: true }), `${volume.host} was declared gone, so only the copy has the data`);
+  return true;
+}
+
+function watchHosts(state: State, service: Service, writer: Writer): void {
+  const { copies, isGone } = writer.set;
+  if (isGone === true) forgetWaiting(state, service, writer);
+  const isEmpty = copies.every(({ snapshots, task }) => snapshots.length === 0 && task === undefined);
+  if (isGone === true && isEmpty && isVerified(state, writer)) return loseVolume(state, writer);
+  const intervalMs = (currentVersion(service).app.durability?.everySeconds ?? 0) * 1_000;
+  // Queries compare with the time of the last input.
+  for (const snapshot of copies.flatMap((copy) => newestOf(copy) ?? [])) isDue(state, writer, takenAtOf(snapshot) + OLD_AFTER_INTERVALS * intervalMs + 1);
+  const doubtful = copies.filter((copy) => isCopyAway(state, copy) || state.copies.watch(copy.token).waiting !== undefined).map(({ agentId }) => agentId);
+  if (isGone !== true && (isWriterAway(state, writer) || !isVerified(state, writer))) doubtful.push(writer.agentId);
+  const watch = state.copies.watch(writer.token);
+  if (doubtful.length === 0 || state.subscribedAt === undefined) return;
+  if (watch.probeAt <= state.now) {
+    for (const agentId of doubtful) probeAgent(state, agentId);
+    watch.probeAt = state.now + PROBE_INTERVAL_MS;
+  }
+  isDue(state, writer, watch.probeAt);
+}

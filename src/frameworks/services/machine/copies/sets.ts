@@ -1,0 +1,124 @@
+/** Reads and changes the record of a writer and its copies. Each change returns the new record, because the old one is then out of date. */
+import { compareSnapshots, type SetAddress, type SnapshotId } from "../../../../core/model/copy-tasks.ts";
+import { TaskState } from "../../../../sdk/index.ts";
+import type { Instance } from "../instances/instance-state.ts";
+import { currentLineage } from "../instances/task-ids.ts";
+import type { VolumeRecord } from "../records.ts";
+import type { Service, State } from "../state.ts";
+import { persistenceId } from "../volumes/volume-resources.ts";
+import { beginRelease, saveVolume } from "../volumes/volumes.ts";
+import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
+
+/** What a copy reserves for its task. */
+export const COPY_AMOUNTS = { cpus: 0.01, mem: 32 } as const;
+
+export function updateSet(state: State, writer: Writer, changes: Partial<SetRecord>): Writer {
+  const record = { ...writer, set: { ...writer.set, ...changes } };
+  const service = state.services.get(record.serviceId);
+  saveVolume(state, service ?? state.volumes.removals.get(record.serviceId)!, record);
+  if (service !== undefined) state.dirty.add(service);
+  else for (const volume of [record, ...copyVolumes(record)]) beginRelease(state, volume);
+  return record;
+}
+
+export function updateCopy(state: State, writer: Writer, token: string, changes: Partial<CopyRecord>, more: Partial<SetRecord> = {}): Writer {
+  return updateSet(state, writer, { ...more, copies: writer.set.copies.map((copy) => (copy.token === token ? { ...copy, ...changes } : copy)) });
+}
+
+export function copyOf({ set }: Writer, token: string): CopyRecord | undefined {
+  return set.copies.find((copy) => copy.token === token);
+}
+
+/** The copy to which the transfer goes. */
+export function targetOf({ set }: Writer): CopyRecord | undefined {
+  return set.copies.find(({ agentId }) => agentId === set.transfer?.toAgentId);
+}
+
+/** The copy as an ordinary volume of the writer's holder. */
+export function volumeOf(writer: VolumeRecord, copy: CopyRecord): VolumeRecord {
+  const { serviceId, index, role, principal, owner, runVersion } = writer;
+  const { token, agentId, host, hostAddress, zone, fields, amounts, ports, disks } = copy;
+  const location = { agentId, host, hostAddress, zone, fields };
+  return { ...location, token, serviceId, index, role, principal, owner, runVersion, amounts, ports, disks, isConfirmed: true };
+}
+
+export function copyVolumes(volume: VolumeRecord): VolumeRecord[] {
+  return volume.set?.copies.map((copy) => volumeOf(volume, copy)) ?? [];
+}
+
+export function addressOf(volume: VolumeRecord, address: string): SetAddress {
+  return { agentId: volume.agentId, address, volumeId: persistenceId(volume, 0) };
+}
+
+/** The result is also higher than the numbers that a restore of etcd has forgotten (21.2). */
+export function numberAfter({ now }: State, last: number = 0): number {
+  return Math.max(last + 1, Math.ceil(now));
+}
+
+/** Whether a transfer has begun, and has not stored its new generation yet. */
+export function isTransferring({ set: { transfer } }: Writer): boolean {
+  return transfer !== undefined && !["starting", "done", "failed"].includes(transfer.stage);
+}
+
+export function isVerified(state: State, { set }: Writer): boolean {
+  return set.verifiedIn === currentLineage(state);
+}
+
+/** Orders the copy with the newest snapshot first. */
+export function byNewest(a: CopyRecord, b: CopyRecord): number {
+  return compareSnapshots(newestOf(b) ?? "0-0", newestOf(a) ?? "0-0");
+}
+
+export function newestOf({ snapshots }: Pick<CopyRecord, "snapshots">): SnapshotId | undefined {
+  return snapshots.at(-1);
+}
+
+export function launchedAt({ instances }: Service, index: number): Instance[] {
+  return [...instances.values()].filter(({ record }) => record.index === index && record.launch !== undefined);
+}
+
+export function isWriterAway(state: State, { agentId, serviceId, index, set }: VolumeRecord): boolean {
+  if (set?.isGone === true || isAgentAway(state, agentId)) return true;
+  const isHere = ({ record }: Instance): boolean => record.serviceId === serviceId && record.index === index;
+  const launched = state.instances.byAgent.get(agentId).values();
+  const waiting = state.volumes.waitingByAgent.get(agentId).values();
+  return (
+    launched.some((instance) => isHere(instance) && instance.phase === "unreachable") ||
+    waiting.some((instance) => isHere(instance) && instance.phase === "waiting" && instance.volumeWait?.agent !== undefined)
+  );
+}
+
+/** Not being away is no proof, because a new term has not heard of every host yet. */
+export function isWriterUp(state: State, service: Service, writer: Writer): boolean {
+  if (isWriterAway(state, writer)) return false;
+  return state.roster.isListed || launchedAt(service, writer.index).some(({ phase }) => phase === "running");
+}
+
+export function isCopyAway(state: State, { agentId, task }: CopyRecord): boolean {
+  return isAgentAway(state, agentId) || state.tracker.get(task?.taskId ?? "")?.status?.state === TaskState.TASK_UNREACHABLE;
+}
+
+/** Whether an instance could be launched on the copy's host. */
+export function isCopyAvailable(state: State, copy: CopyRecord): boolean {
+  return !isCopyAway(state, copy) && state.roster.stateOf(copy.agentId) === "active" && !state.placement.vacatedAgents.has(copy.agentId);
+}
+
+/** Returns whether the time has come. Otherwise the service is reviewed then. */
+export function isDue(state: State, { serviceId }: Writer, at: number): boolean {
+  if (at > state.now) state.deadlines.setEarlier(`service:${serviceId}`, at);
+  return at <= state.now;
+}
+
+/** Has the services reviewed that have a writer or a copy on this agent. */
+export function wakeSetsOn(state: State, agentId: string): void {
+  for (const token of state.copies.byAgent.get(agentId)) wakeSet(state, state.copies.writers.get(token)!);
+}
+
+export function wakeSet(state: State, { serviceId }: Writer): void {
+  const service = state.services.get(serviceId);
+  if (service !== undefined) state.dirty.add(service);
+}
+
+function isAgentAway(state: State, agentId: string): boolean {
+  return state.instances.silentHosts.get(agentId) !== undefined || state.roster.stateOf(agentId) === "removed";
+}

@@ -1,0 +1,93 @@
+/** Gives an instance its `write` instruction (21.2), and applies what its agent reports. */
+import { reportIn } from "../../../../core/model/copy-labels.ts";
+import type { CopyInstruction, CopyReport } from "../../../../core/model/copy-tasks.ts";
+import { sameContent, TaskState, type TaskStatus } from "../../../../sdk/index.ts";
+import { leaseSecondsOf, needsSnapshots } from "../../definitions/durability.ts";
+import type { Instance } from "../instances/instance-state.ts";
+import { currentLineage } from "../instances/task-ids.ts";
+import type { VolumeRecord } from "../records.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
+import { saveVolume } from "../volumes/volumes.ts";
+import { isWriter } from "./copy-state.ts";
+import { forgetSeed, seedOf } from "./seeds.ts";
+import type { SetRecord, Writer } from "./set-records.ts";
+import { isTransferring, isVerified, numberAfter, updateSet } from "./sets.ts";
+import { endTransfer } from "./transfer-log.ts";
+
+const NO_HISTORY = { hourly: 0, daily: 0 } as const;
+
+export interface WriterLaunch {
+  /** To be stored before the launch. */
+  readonly volume: VolumeRecord;
+  readonly instruction?: CopyInstruction & { readonly action: "write" };
+}
+
+/** It changes nothing. The current definition decides, because most of `durability` changes without a restart. */
+export function writerLaunch(state: State, { service, record: { taskId } }: Instance, volume: VolumeRecord): WriterLaunch {
+  const { app } = currentVersion(service);
+  const seed = volume.index === 0 ? seedOf(state, service) : undefined;
+  if (volume.isUnused === true || (volume.set === undefined && seed === undefined && !needsSnapshots(app))) return { volume };
+  const set = volume.set ?? { ...newSet(state), transfer: seed && { ...service.record.seed!.transfer, toHost: volume.host } };
+  const { lineage, generation, from } = set;
+  const leaseSeconds = leaseSecondsOf(app);
+  const dissolve = (!needsSnapshots(app) && set.copies.length === 0 && from === undefined && seed === undefined) || undefined;
+  return {
+    volume: { ...volume, set: { ...set, launch: { taskId, leaseSeconds, dissolves: dissolve } } },
+    instruction: { action: "write", lineage, generation, from, seed, leaseSeconds, dissolve, keep: app.durability?.keep ?? NO_HISTORY },
+  };
+}
+
+/** Whether no instance may be launched in this index now. */
+export function isLaunchHeld(state: State, { volumes }: Service, index: number): boolean {
+  const writer = volumes.get(index);
+  if (!isWriter(writer)) return false;
+  if (writer.set.isGone === true || !isVerified(state, writer)) return true;
+  return isTransferring(writer) && ["fencing", "stopping", "handover"].includes(writer.set.transfer!.stage);
+}
+
+export function isRecovered({ set }: VolumeRecord): boolean {
+  const { stage, reason } = set?.transfer ?? {};
+  return stage === "starting" && reason !== "move" && reason !== "drain";
+}
+
+export function applyWriterStatus(state: State, { service, record }: Instance, status: TaskStatus): void {
+  const writer = service.volumes.get(record.index);
+  if (!isWriter(writer) || writer.set.launch?.taskId !== record.taskId) return;
+  const report = reportIn(status);
+  const isRunning = status.state === TaskState.TASK_RUNNING;
+  const isPlain = isRunning && (report === undefined ? writer.set.address === undefined : report.state === undefined);
+  if (isPlain && writer.set.launch.dissolves === true) {
+    state.copies.watches.delete(writer.token);
+    return saveVolume(state, service, { ...writer, set: undefined });
+  }
+  if (isPlain && writer.set.transfer?.reason === "seed" && writer.set.transfer.stage === "starting") {
+    return void endTransfer(state, writer, "failed", `the agent on ${writer.host} cannot fetch snapshots, so the instance has started empty`);
+  }
+  if (report === undefined) return;
+  state.copies.watch(writer.token).progress = report.progress;
+  const isOurs = report.state?.lineage === writer.set.lineage;
+  const hasBegun = isOurs && report.state.role === "writer" && report.state.generation === writer.set.generation;
+  const { snapshots, replaced } = isOurs ? report : writer.set;
+  const changes = { snapshots, replaced, problem: report.problem, ...(hasBegun && { address: report.address, from: undefined }) };
+  const updated = sameContent({ ...writer.set, ...changes }, writer.set) ? writer : updateSet(state, writer, changes);
+  if (hasBegun && record.index === 0) forgetSeed(state, service);
+  if (isOurs && status.state === TaskState.TASK_FAILED && !isTransferring(updated)) repairRefusal(state, updated, report);
+}
+
+/** In two cases the agent refuses every launch, although the set has the newest data. */
+function repairRefusal(state: State, writer: Writer, { state: found, snapshots }: CopyReport): void {
+  const { generation, from = "latest", transfer } = writer.set;
+  if (!isVerified(state, writer)) return;
+  // A handover had taken effect when etcd was backed up or a removal interrupted it.
+  const isHandedOver = found!.generation === generation && found!.role === "copy";
+  const lacksSnapshot = found!.generation < generation && from !== "latest" && !snapshots.includes(from);
+  if (!isHandedOver && !lacksSnapshot) return;
+  const raised = updateSet(state, writer, { generation: numberAfter(state, generation), from: "latest" });
+  if (lacksSnapshot && transfer?.stage === "starting") {
+    endTransfer(state, raised, "failed", `${writer.host} no longer has the snapshot ${from}, so the instance continues with its newest data`);
+  }
+}
+
+function newSet(state: State): SetRecord {
+  return { lineage: state.newId(), generation: numberAfter(state), copies: [], snapshots: [], verifiedIn: currentLineage(state) };
+}
