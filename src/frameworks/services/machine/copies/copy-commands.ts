@@ -3,6 +3,7 @@ import type { SnapshotId } from "../../../../core/model/copy-tasks.ts";
 import { MesarchError } from "../../../../sdk/index.ts";
 import type { MoveRequest, RecoverRequest, TransferView } from "../../copy-views.ts";
 import { wantsCopy } from "../../definitions/durability.ts";
+import { stagingAppOf } from "../../definitions/staging.ts";
 import type { ChangeOptions } from "../../views.ts";
 import { change } from "../changes/commit.ts";
 import { liveService } from "../commands.ts";
@@ -10,7 +11,6 @@ import { currentVersion, type Service, type State } from "../state.ts";
 import { isWriter } from "./copy-state.ts";
 import { divergedOf, transferView } from "./index-views.ts";
 import { lostSince } from "./promotion.ts";
-import { seededAppOf } from "./seeds.ts";
 import type { CopyRecord, Transfer, Writer } from "./set-records.ts";
 import { addressOf, byNewest, isCopyAvailable, isCopyAway, isTransferring, isVerified, isWriterAway, newestOf, volumeOf } from "./sets.ts";
 import { beginTransfer, endTransfer } from "./transfer-log.ts";
@@ -126,7 +126,7 @@ function recoverAs(state: State, service: Service, { index, requestId, from, isP
     newestOf: from === undefined ? source.newestOf : undefined,
     transfer: { ...transfer, lost: lostSince(state, snapshot) },
   };
-  const edit = { id, app: seededAppOf(currentVersion(service).app, id), seed };
+  const edit = { id, app: stagingAppOf(currentVersion(service).app, id), seed };
   change(state, { edits: [edit], owner }, { ...options, dryRun: isPreview === true || options.dryRun });
   return transferView(seed.transfer);
 }

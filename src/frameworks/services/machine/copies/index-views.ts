@@ -37,6 +37,7 @@ export function indexViews(state: State, service: Service, withSnapshots: boolea
     host: volume.host,
     hostState: volume.set?.isGone === true ? "gone" : isWriterAway(state, volume) ? "silent" : "up",
     copies: copyViews(state, service, volume),
+    divergedOn: divergedOf(state, service, volume.index).map(({ host }) => host),
     ...(withSnapshots && { snapshots: snapshotViews(state, service, volume) }),
     ...(volume.set?.transfer && { transfer: transferView(volume.set.transfer) }),
   }));

@@ -93,7 +93,7 @@ export class Queries {
         ...noticesOf(service),
         ...volumeNotices(this.#state, service),
       ],
-      ...(service.volumes.size > 0 && { copies: indexViews(this.#state, service, false) }),
+      ...((service.volumes.size > 0 || record.seed !== undefined) && { copies: indexViews(this.#state, service, false) }),
       routes: routeViews(this.#state, id),
       rollout: rolloutView(service),
       releaseStep: stepView(this.#state, service),
