@@ -14,7 +14,7 @@ const bugs: readonly SourceBug[] = [
   {
     name: "built-in: the volumes of a removed service are not kept",
     file: "src/frameworks/services/machine/volumes/volume-resources.ts",
-    find: 'stageOf(record) === "retired" || disk?.persistence === undefined',
+    find: 'stageOf(record) === "retired" || !isKept(resource)',
     replace: "true",
     breaks: ["I47"],
   },

@@ -1,26 +1,23 @@
 /** Derives the definition of a new service that starts with a snapshot of another. */
-import { type App, usesHostNetwork } from "./app.ts";
-import { DEFAULT_LEASE_SECONDS } from "./durability.ts";
+import { type App, type Port, usesHostNetwork } from "./app.ts";
 
 /** The result has one instance, and nothing that would take the original's clients or write to its backups. */
 export function stagingAppOf(app: App, id: string): App {
-  const { durability } = app;
-  const ports = app.ports.map(({ public: _public, ...port }) => (usesHostNetwork(app) && port.hostPort !== 0 ? port : { ...port, servicePort: 0 }));
   return {
     ...app,
     id,
     instances: 1,
-    ports,
+    ports: app.ports.map((port) => stagingPortOf(app, port)),
     routes: (app.routes ?? app.labelRoutes) && [],
     labelRoutes: undefined,
     aliases: undefined,
     releaseStep: undefined,
-    durability: durability && {
-      copies: 1,
-      everySeconds: durability.everySeconds,
-      keep: durability.keep,
-      onHostLoss: "wait",
-      leaseSeconds: DEFAULT_LEASE_SECONDS,
-    },
+    durability: undefined,
   };
+}
+
+/** A fixed host port could keep the original off the host of its copy. On the host's network it stays, because the program listens on it. */
+function stagingPortOf(app: App, { public: _public, ...port }: Port): Port {
+  if (usesHostNetwork(app) && port.hostPort !== 0) return port;
+  return { ...port, hostPort: port.hostPort === undefined ? undefined : 0, servicePort: 0 };
 }

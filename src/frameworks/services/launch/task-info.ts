@@ -20,7 +20,7 @@ import { withTemplates } from "./templates.ts";
 export function taskInfoOf(launch: Launch, shownName: string = instanceName(launch.app.id, launch.index)): TaskInfo {
   const { app, taskId } = launch;
   const grace = app.taskKillGracePeriodSeconds;
-  // The agent trusts this label, so a definition must not set it.
+  // The agent trusts this label. New definitions cannot have it, but stored ones may.
   const { [COPY_LABEL]: _instruction, ...ownLabels } = app.labels;
   const task: TaskInfo = {
     name: taskName(app.id),

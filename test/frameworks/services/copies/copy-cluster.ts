@@ -230,8 +230,8 @@ export function instructionIn({ info }: SimulatedTask): any {
 /** What is reserved on the agent, without its volumes. */
 export function reservedOn({ total }: ScriptedAgent): Record<string, number> {
   const amounts: Record<string, number> = {};
-  for (const { name, scalar, ranges, reservations, disk } of total.toMesos()) {
-    if (reservations.length > 0 && disk?.persistence === undefined) amounts[name!] = (amounts[name!] ?? 0) + (scalar?.value ?? ranges!.range.length);
+  for (const { name, scalar, ranges, role, disk } of total.toMesos()) {
+    if (role !== undefined && role !== "*" && disk?.persistence === undefined) amounts[name!] = (amounts[name!] ?? 0) + (scalar?.value ?? ranges!.range.length);
   }
   return amounts;
 }

@@ -9,7 +9,7 @@ const outcome = (cluster: CopyCluster) => {
   return [host, transfer!.stage, copies.map((copy) => `${copy.host} ${copy.state}`), cluster.writes - cluster.dataOf()!];
 };
 
-test("a move loses no write, and the old host becomes the copy and releases the instance's room", (t) => {
+test("21.4: a move loses no write, and the old host becomes the copy and releases the instance's room", (t) => {
   const cluster = CopyCluster.running({ portDefinitions: [{ port: 0 }] });
   const [before] = cluster.instances();
   const transfer = cluster.move({ requestId: "first" });
@@ -28,7 +28,7 @@ test("a move loses no write, and the old host becomes the copy and releases the 
   t.deepEqual(outcome(cluster), ["agent0", "done", ["agent1 current"], 0]);
 });
 
-test("a move survives a takeover after each of its writes and calls", (t) => {
+test("21.4: a move survives a takeover after each of its writes and calls", (t) => {
   const crashes = withEachCrash(
     () => CopyCluster.running(),
     (cluster) => cluster.move({ requestId: "move" }),
@@ -102,10 +102,11 @@ test("a safe drain moves the instance, and finishes only when its last writes ha
   const host = cluster.writerHost;
   t.like(cluster.machine.queries.drainImpact("/web", new Set([host.id])), { cause: "copies" });
   t.like(cluster.machine.queries.drainImpact("/web", new Set([host.id, cluster.copyHost.id])), { cause: "volumes" });
-  cluster.operator("drainAgentSafely", { agentId: host.id, deadlineMs: 10 * MINUTE, markGone: true, stopImmovable: false });
-  cluster.runUntil(() => cluster.scenario.tables.agents.get(host.id)?.drain === undefined || cluster.view().host !== host.id);
+  cluster.drain(host, "safe");
+  cluster.runUntil(() => cluster.scenario.tables.agents.get(host.id)!.drain!.drained);
   t.is(cluster.view().host, "agent1");
-  t.not(cluster.scenario.tables.agents.get(host.id)?.drain, undefined);
+  cluster.run(10 * SECOND);
+  t.is(cluster.dataOf(), cluster.writes);
 });
 
 test("a safe drain moves one instance at a time", (t) => {

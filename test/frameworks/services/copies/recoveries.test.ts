@@ -23,7 +23,7 @@ function recovered(): CopyCluster {
   return cluster;
 }
 
-test("a recovery needs the statement that the host is off, and states the lost interval", (t) => {
+test("21.5: a recovery needs the statement that the host is off, and states the lost interval", (t) => {
   const cluster = withoutWriter();
   cluster.run(5 * MINUTE);
   t.regex(cluster.service().waiting[0]!.message, /mesarch service recover \/web 0/);
@@ -143,7 +143,7 @@ test("the data is lost only when the copy's agent is gone too", (t) => {
   t.like(cluster.instances(), [{ host: "agent2", hold: "ready" }]);
 });
 
-test("an automatic recovery waits for the lease after the end of the follow task, and is ready within two minutes", (t) => {
+test("21.6: an automatic recovery waits for the lease after the end of the follow task, and is ready within two minutes", (t) => {
   const cluster = withoutWriter(AUTOMATIC);
   const untilFence = cluster.runUntil(() => cluster.tasksWith("follow").length === 0);
   const untilLaunch = cluster.runUntil(() => cluster.tasksWith("write").length > 0);
@@ -222,7 +222,7 @@ for (const to of ["agent1", "agent2"]) {
   }
 }
 
-test("after a restore of etcd, a replaced writer is not started while its copy cannot report", (t) => {
+test("21.7: after a restore of etcd, a replaced writer is not started while its copy cannot report", (t) => {
   const cluster = CopyCluster.running(AUTOMATIC);
   const restore = cluster.backUp();
   cluster.powerOff(cluster.agents[0]!);

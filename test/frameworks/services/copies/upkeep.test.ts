@@ -36,8 +36,7 @@ test("only a store with copies gets the format that release 0.3.0 refuses", (t) 
 
 test("a label of a definition cannot give the agent an instruction", (t) => {
   const labels = { "mesarch.copy": JSON.stringify({ action: "seal", lineage: "a", generation: 1 }) };
-  t.deepEqual(CopyCluster.running({ durability: undefined, labels }).liveTasks().map(instructionIn), [undefined]);
-  t.is(instructionIn(CopyCluster.running({ labels }).liveTasks("/web")[0]!).action, "write");
+  t.throws(() => new CopyCluster(1).define({ labels }), { message: /are reserved/ });
 });
 
 test("a copy prefers another zone, and then a host with room for the instance", (t) => {

@@ -12,6 +12,7 @@ import { availabilityRule } from "../placement/rules.ts";
 import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { reservedScalar, volumeResources } from "../volumes/volume-resources.ts";
+import { RESOURCE_WAIT_MS } from "../volumes/volume-waits.ts";
 import type { CopyRecord, CopyTask, SetRecord, Writer } from "./set-records.ts";
 import { addressOf, COPY_AMOUNTS, isDue, isTransferring, isVerified, numberAfter, targetOf, updateCopy, volumeOf } from "./sets.ts";
 
@@ -48,7 +49,10 @@ export function reviewCopyTask(state: State, service: Service, writer: Writer, c
   requestCopyTask(state, writer, copy.token, signature!, {
     agentId: copy.agentId,
     resources: taskResources(volumeOf(writer, copy), app),
-    placement: (offer, planned, spend) => purpose !== "offers" && !state.isStoreFull && isStillWanted() && isAvailable(offer, planned, spend),
+    placement: (offer, planned, spend) => {
+      const awaitsRoom = purpose === "follow" && state.now < (watch.tooSmallSince ?? -Infinity) + RESOURCE_WAIT_MS;
+      return purpose !== "offers" && !awaitsRoom && !state.isStoreFull && isStillWanted() && isAvailable(offer, planned, spend);
+    },
     build,
   });
 

@@ -5,7 +5,7 @@ import type { App } from "../../definitions/app.ts";
 import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { portKey } from "../volumes/peers.ts";
-import { planReservation } from "../volumes/reservation-plan.ts";
+import { needsGrowth, planReservation } from "../volumes/reservation-plan.ts";
 import { offeredFor, reservedPorts, reservedScalar } from "../volumes/volume-resources.ts";
 import { dropWaiting } from "./copy-launches.ts";
 import { constraintProblem } from "./copy-placement.ts";
@@ -40,6 +40,8 @@ function prepare(state: State, service: Service, writer: Writer, copy: CopyRecor
   const scalars = { cpus: 0, mem: 0, disk: 0, gpus: 0, ...wanted.amounts };
   const plan = planReservation({ ...volumeOf(writer, copy), ...wanted }, { ...app, ...scalars }, offer, true);
   if (plan === undefined) return [];
+  const watch = state.copies.watch(copy.token);
+  watch.tooSmallSince = plan.lacksHeadroom || needsGrowth(plan.record, app) ? (watch.tooSmallSince ?? state.now) : undefined;
   const { amounts, ports, disks } = plan.record;
   if (!sameContent([amounts, ports, disks], [copy.amounts, copy.ports, copy.disks])) {
     updateCopy(state, writer, copy.token, { amounts, ports, disks });
@@ -48,7 +50,6 @@ function prepare(state: State, service: Service, writer: Writer, copy: CopyRecor
   }
   const operations = [...plan.operations, ...(isTarget || plan.operations.length > 0 ? [] : surplusOperations(plan.record, plan.spareDisk, offer))];
   if (!isTarget) return operations;
-  const watch = state.copies.watch(copy.token);
   const reason = constraintProblem(state, service, writer, offer) ?? missingRoom(plan.record, offer);
   watch.noRoom = reason === undefined ? undefined : { since: watch.noRoom?.since ?? state.now, reason };
   wakeSet(state, writer);

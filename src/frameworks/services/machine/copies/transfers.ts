@@ -2,7 +2,7 @@
 import type { CopyProblem } from "../../../../core/model/copy-tasks.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { forgetInstance, stopInstance } from "../instances/instances.ts";
-import { DrainCapacity } from "../placement/drain-capacity.ts";
+import { countReady, DrainCapacity } from "../placement/drain-capacity.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { dropWaiting, isSyncTask } from "./copy-launches.ts";
 import { requestCopy } from "./copy-placement.ts";
@@ -46,7 +46,7 @@ const STEPS: Readonly<Record<Exclude<TransferStage, "done" | "failed">, Step>> =
     const isSyncing = task !== undefined && isSyncTask(state, currentVersion(service).app, writer, task);
     const rounds = isSyncing && problem === undefined ? task.rounds : 0;
     if (rounds > 1 || (rounds === 1 && state.now < task!.launchedAt + RECENT_MS)) {
-      return void (mayStop(service, writer, transfer) && setStage(state, writer, "stopping"));
+      return mayStop(service, writer, transfer) ? advanceTransfer(state, service, setStage(state, writer, "stopping")) : undefined;
     }
     const isWorking = isSyncing && problem === undefined && (rounds > 0 || state.copies.watch(token).progress !== undefined);
     if (isWorking || !isOverdue(state, writer, transfer.since + STALL_TIMEOUT_MS)) return;
@@ -124,8 +124,8 @@ function obstacleOf(state: State, writer: Writer, { reason, stage, toAgentId, to
 /** A drain stops an instance only if the service can do without it. */
 function mayStop(service: Service, { index }: Writer, { reason }: Transfer): boolean {
   if (reason !== "drain") return true;
-  const { ready, minReady } = new DrainCapacity(service);
-  return ready - Number(launchedAt(service, index).some(({ isReady }) => isReady)) >= minReady;
+  const isLeaving = (other: number): boolean => other === index || service.volumes.get(other)?.set?.transfer?.stage === "stopping";
+  return countReady(service, ({ record }) => !isLeaving(record.index)) >= new DrainCapacity(service).minReady;
 }
 
 /** The time without a connection to the masters does not count. */

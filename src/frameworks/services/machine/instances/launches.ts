@@ -140,7 +140,8 @@ function onVolume(state: State, instance: Instance, volume: VolumeRecord): Requi
   const byRules = forOffers(volumeRules(state, instance.service, volume));
   const placement: Placement = (offer, planned, spend) => {
     if (isLaunchHeld(state, instance.service, volume.index)) return "the instance is being moved or recovered";
-    if (needsGrowth(volume, app) && state.now < (instance.volumeWait?.waitsUntil ?? 0)) return "it has no room to grow the volume";
+    const { lacksHeadroom = false, waitsUntil = 0 } = instance.volumeWait ?? {};
+    if ((needsGrowth(volume, app) || lacksHeadroom) && state.now < waitsUntil) return "it has no room to grow the volume";
     return byRules(offer, planned, spend);
   };
   awaitAgent(state, instance, volume.agentId);

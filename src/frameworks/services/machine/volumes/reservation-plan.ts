@@ -27,6 +27,8 @@ export interface ReservationPlan {
   readonly operations: readonly Offer_Operation[];
   /** The MiB of the root disk that are reserved, and that nothing needs. */
   readonly spareDisk: number;
+  /** Before these operations. */
+  readonly lacksHeadroom: boolean;
 }
 
 /** Returns undefined if the offer lacks one of the volumes. What does not fit the offer is left out of the plan. */
@@ -51,12 +53,16 @@ export function planReservation(stored: VolumeRecord, app: App, offer: Offer, ma
     return true;
   };
   for (const { name = "", scalar } of scalarsOf(app)) obtain(reservedScalar(record, name, Math.min(scalar!.value!, record.amounts[name] ?? 0)));
+  // The growth must not take the room that snapshots have already.
+  const headroom = headroomOf(disks, app);
+  const keptHeadroom = Math.min(headroom, (owned.get(kindOf(reservedScalar(record, "disk", 0))) ?? 0) / 1_000);
+  obtain(reservedScalar(record, "disk", keptHeadroom));
   const growths = missingSpace(record, app).flatMap((size, position) =>
     size > 0 && obtain(diskSpace(record, { ...disks[position]!, size })) ? [growVolumeOperation(volumes[position]!, size)] : [],
   );
-  const headroom = reservedScalar(record, "disk", headroomOf(disks, app));
-  const spareDisk = obtain(headroom) ? (owned.get(kindOf(headroom)) ?? 0) / 1_000 : 0;
-  return { record, spareDisk, operations: [...(toReserve.length > 0 ? [reserveOperation(toReserve)] : []), ...growths] };
+  obtain(reservedScalar(record, "disk", headroom - keptHeadroom));
+  const spareDisk = (owned.get(kindOf(reservedScalar(record, "disk", 0))) ?? 0) / 1_000;
+  return { record, spareDisk, lacksHeadroom: keptHeadroom < headroom, operations: [...(toReserve.length > 0 ? [reserveOperation(toReserve)] : []), ...growths] };
 }
 
 export function needsGrowth(record: VolumeRecord | undefined, app: App): boolean {

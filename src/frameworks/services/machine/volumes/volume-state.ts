@@ -23,6 +23,7 @@ export interface VolumeWait {
   absentSince?: number | undefined;
   /** Until when the instance waits for room to grow its volumes, and for the ports that it had. */
   waitsUntil?: number;
+  lacksHeadroom?: boolean;
   /** When offer operations may be sent again. */
   retryAt?: number;
 }

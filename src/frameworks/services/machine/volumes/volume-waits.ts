@@ -9,7 +9,7 @@ import { waitingOn } from "./volume-agents.ts";
 import { saveVolume } from "./volumes.ts";
 
 /** One offer may have only a part of what is free on its agent. So an instance waits this long for room to grow, and for its old ports. */
-const RESOURCE_WAIT_MS = 10_000;
+export const RESOURCE_WAIT_MS = 10_000;
 /** Operations that the masters reject must not use up every offer of the agent. */
 const RETRY_MS = 2_000;
 /** For a moment, another offer may hold a volume. */
@@ -26,6 +26,7 @@ export function prepareVolumes(state: State, offer: Offer): boolean {
     wait.agent = undefined;
     wait.absentSince = plan === undefined ? (wait.absentSince ?? state.now) : undefined;
     if (plan === undefined) continue;
+    wait.lacksHeadroom = plan.lacksHeadroom;
     wait.waitsUntil ??= state.now + RESOURCE_WAIT_MS;
     if (!sameContent(plan.record, volume)) {
       saveVolume(state, service, plan.record);
