@@ -89,9 +89,8 @@ test("a failed move fails the command with its cause", async (t) => {
 test("recover shows the loss, and acts only with the statement and a confirmation", async (t) => {
   const silent = service({ hostState: "silent" }, false);
   const views = [silent, silent, silent, silent, silent, service({ host: "h2", transfer: { ...RECOVERY, stage: "done" } })];
-  const respond = ({ searchParams }: URL) => (searchParams.has("hostIsOff") ? RECOVERY : { code: "conflict", message: "h1 may still run" });
-  const { run, answer, changes } = await start(t, views, respond);
-  t.regex((await run("recover", "db", "--yes")).err, /following 42s[^]*h1 may still run/);
+  const { run, answer, changes } = await start(t, views, () => RECOVERY);
+  t.regex((await run("recover", "db", "--yes")).err, /following 42s[^]*h1 is silent[^]*--host-is-off/);
   t.regex((await run("recover", "db", "--host-is-off")).err, /following 42s[^]*add --yes/);
   t.regex((await answer("n\n", "recover", "db", "--host-is-off")).err, /following 42s[^]*\[y\/N\][^]*nothing was changed/);
   t.regex((await run("recover", "db", "--dry-run")).out, /would continue on h2 with the data of 2026-01-01T10:00:00/);

@@ -53,15 +53,20 @@ export async function recover(client: Client, name: string, given: string | unde
     return followTransfer(client, { id, index, transfer }, options);
   if (hostState === "up" && options.from === undefined && copies.length > 0) return explainHostIsUp(client, { id, index, transfer }, host);
 
-  const request = { index, from: await snapshotFor(client, id, index, options.from) };
-  const preview = await startTransfer(client, "recover", id, { ...request, hostIsOff: true, dryRun: true });
+  // The statement is not passed on for a host that is evidently up.
+  const hostIsOff = options.hostIsOff === true && hostState !== "up";
+  const request = { index, from: await snapshotFor(client, id, index, options.from), hostIsOff };
+  const preview = await startTransfer(client, "recover", id, { ...request, dryRun: true });
   const plan = planText(id, index, preview);
   if (options.dryRun === true) return printResult(client, { id, index, transfer: preview }, plan);
   client.note(printable(plan));
-  // The framework decides whether the statement is needed. Its refusal comes before the question.
-  if (options.hostIsOff !== true) await startTransfer(client, "recover", id, { ...request, dryRun: true });
+  if (hostState === "silent" && !hostIsOff) {
+    throw new MesarchError("conflict", printable(`${host} is silent, so the instance may still run there; nothing was changed`), {
+      remedy: "Switch that host off, or cut it off from all clients. Then repeat the command with --host-is-off.",
+    });
+  }
   if (options.yes !== true) await confirmLoss(client);
-  const started = await startTransfer(client, "recover", id, { ...request, hostIsOff: options.hostIsOff });
+  const started = await startTransfer(client, "recover", id, request);
   await followTransfer(client, { id, index, transfer: started }, options);
 }
 

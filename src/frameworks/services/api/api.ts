@@ -6,6 +6,7 @@ import { SERVICE_ACCESS_PATH } from "../../common/service-access.ts";
 import { DeploymentConflictError } from "../services.ts";
 import type { ApiContext } from "./access.ts";
 import { appRoutes } from "./apps.ts";
+import { copyRoutes } from "./copies.ts";
 import { deploymentRoutes } from "./deployments.ts";
 import { eventStream } from "./events.ts";
 import { groupRoutes } from "./groups.ts";
@@ -33,6 +34,7 @@ const routes: Routes<ApiContext> = {
   ...deploymentRoutes,
   ...queueRoutes,
   ...nativeRoutes,
+  ...copyRoutes,
   ...healthRoutes,
   ...oneOffRoutes,
   ...pageRoutes,

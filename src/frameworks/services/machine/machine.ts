@@ -126,7 +126,9 @@ export class ServicesMachine {
     else if (event.type === "offers")
       state.tracker.handle({
         type: "offers",
-        offers: event.offers.filter((offer) => !declineIfSilent(state, offer) && !releaseOffered(state, offer) && !prepareVolumes(state, offer) && !prepareCopies(state, offer)),
+        offers: event.offers.filter(
+          (offer) => !declineIfSilent(state, offer) && !releaseOffered(state, offer) && !prepareVolumes(state, offer) && !prepareCopies(state, offer),
+        ),
       });
     else if (event.type === "failure") probeAgent(state, event.agentId ?? "");
     else if (event.type === "update" && isProbeAnswer(event.status)) receiveProbeAnswer(state, event.status);

@@ -144,7 +144,14 @@ export class CopyCluster extends SimulatedCluster {
     if (this.defects.has(task.agent.id)) progress.problem = { code: "unsupported", message: "it lacks Btrfs" };
     else if (starts && instruction.action === "write") progress.problem = this.#admit(set, instruction);
     const { snapshot, problem } = progress;
-    const report = { address: `${task.agent.id}:5051`, state: set.state, snapshots: [...set.snapshots.keys()], source: set.source, snapshot, problem };
+    const report = {
+      address: `${task.agent.id}:5051`,
+      state: set.state,
+      snapshots: [...set.snapshots.keys()],
+      source: set.source,
+      snapshot,
+      problem,
+    };
     const isRefused = starts && problem?.code === "outdated";
     super.report(task, { ...changes, ...(isRefused && { state: TaskState.TASK_FAILED }), labels: { labels: [copyLabel(report)] } });
   }
@@ -231,7 +238,8 @@ export function instructionIn({ info }: SimulatedTask): any {
 export function reservedOn({ total }: ScriptedAgent): Record<string, number> {
   const amounts: Record<string, number> = {};
   for (const { name, scalar, ranges, role, disk } of total.toMesos()) {
-    if (role !== undefined && role !== "*" && disk?.persistence === undefined) amounts[name!] = (amounts[name!] ?? 0) + (scalar?.value ?? ranges!.range.length);
+    if (role !== undefined && role !== "*" && disk?.persistence === undefined)
+      amounts[name!] = (amounts[name!] ?? 0) + (scalar?.value ?? ranges!.range.length);
   }
   return amounts;
 }
@@ -240,7 +248,12 @@ export function reservedOn({ total }: ScriptedAgent): Record<string, number> {
  * Repeats a scenario with a crash of the framework after each of its writes and calls. `act` begins what is interrupted, and is repeated
  * like a client's request. Returns the number of crashes.
  */
-export function withEachCrash(start: () => CopyCluster, act: (cluster: CopyCluster) => void, ms: number, check: (cluster: CopyCluster) => void): number {
+export function withEachCrash(
+  start: () => CopyCluster,
+  act: (cluster: CopyCluster) => void,
+  ms: number,
+  check: (cluster: CopyCluster) => void,
+): number {
   for (let effects = 0; ; effects++) {
     const cluster = start();
     const { machine } = cluster;

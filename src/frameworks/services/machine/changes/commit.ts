@@ -73,7 +73,8 @@ function commit(
   const { action, after, runVersion, edit } = proposed;
   const existing = state.services.get(proposed.id);
   if (action === "none") return confirm(state, existing!, requestId);
-  const service = existing ?? addService(state, { id: proposed.id, owner: creator!, version, createdAt: version, indexes: [], proven: [], seed: edit.seed });
+  const service =
+    existing ?? addService(state, { id: proposed.id, owner: creator!, version, createdAt: version, indexes: [], proven: [], seed: edit.seed });
   // The removal may not have stopped them yet, and they run on the volumes that it keeps.
   if (isRemoving(service)) for (const instance of service.instances.values()) stopInstance(state, instance, "removed");
   const previousVersion = existing?.record.version;

@@ -30,7 +30,10 @@ export function move(state: State, id: string, { index, requestId, to }: MoveReq
   const name = `instance ${index} of ${id}`;
   if (!wantsCopy(currentVersion(service).app)) throw noCopy(id);
   if (isWriterAway(state, writer)) {
-    throw conflict(`${name} cannot move, because ${writer.host} is out of contact`, `Wait for that host, or run mesarch service recover ${id} ${index}.`);
+    throw conflict(
+      `${name} cannot move, because ${writer.host} is out of contact`,
+      `Wait for that host, or run mesarch service recover ${id} ${index}.`,
+    );
   }
   if (writer.set.from !== undefined || writer.set.address === undefined) {
     throw conflict(`${name} has not started with snapshots on ${writer.host}`, `See mesarch service copies ${id}.`);
@@ -74,12 +77,15 @@ function moveCourse(state: State, writer: Writer, to: string | undefined): Cours
     if (!isCopyAvailable(state, copy)) throw unavailable(copy);
     return { reason: "move", stage: copy.isConfirmed ? "reserving" : "copying", toHost: copy.host, toAgentId: copy.agentId };
   }
-  if (to === undefined) throw conflict("the instance has no copy on a host that can take it", `Name a host, or see mesarch service copies ${writer.serviceId}.`);
+  if (to === undefined)
+    throw conflict("the instance has no copy on a host that can take it", `Name a host, or see mesarch service copies ${writer.serviceId}.`);
   const agent = state.roster.find(to);
-  if (agent === undefined) throw new MesarchError("not_found", `there is no agent ${JSON.stringify(to.slice(0, 256))}`, { remedy: "See mesarch agent list." });
+  if (agent === undefined)
+    throw new MesarchError("not_found", `there is no agent ${JSON.stringify(to.slice(0, 256))}`, { remedy: "See mesarch agent list." });
   const host = agent.hostname ?? to;
   if (agent.state !== "active") throw unavailable({ host });
-  if (copies.length >= MAX_COPIES) throw conflict(`the instance has ${copies.length} copies already`, "Move it to one of them, or wait until one is current.");
+  if (copies.length >= MAX_COPIES)
+    throw conflict(`the instance has ${copies.length} copies already`, "Move it to one of them, or wait until one is current.");
   return { reason: "move", stage: "copying", toHost: host, toAgentId: agent.agentId };
 }
 
@@ -100,7 +106,13 @@ function recoveryCourse(state: State, writer: Writer, { from, isHostOff }: Recov
   return isDeclared ? { ...places, reason: "declared", from } : { ...places, reason: "rewind", from: snapshot };
 }
 
-function recoverAs(state: State, service: Service, { index, requestId, from, isPreview }: RecoverRequest, id: string, options: ChangeOptions): TransferView {
+function recoverAs(
+  state: State,
+  service: Service,
+  { index, requestId, from, isPreview }: RecoverRequest,
+  id: string,
+  options: ChangeOptions,
+): TransferView {
   const { owner } = service.record;
   const existing = state.services.get(id);
   const created = existing?.volumes.get(0);
@@ -154,14 +166,19 @@ function checkIdle(state: State, writer: Writer, supersedes: boolean = false): v
       `Wait for the copy's host. If you know that it does, run mesarch service accept ${id} ${index}.`,
     );
   }
-  if (writer.isImporting === true) throw conflict(`instance ${index} of ${id} is stopped for an import`, `Finish it with mesarch service accept ${id} ${index}.`);
-  if (isTransferring(writer) && !supersedes) throw conflict(`instance ${index} of ${id} is being moved or recovered`, `See mesarch service copies ${id}.`);
+  if (writer.isImporting === true)
+    throw conflict(`instance ${index} of ${id} is stopped for an import`, `Finish it with mesarch service accept ${id} ${index}.`);
+  if (isTransferring(writer) && !supersedes)
+    throw conflict(`instance ${index} of ${id} is being moved or recovered`, `See mesarch service copies ${id}.`);
 }
 
 function noSnapshot(state: State, writer: Writer, from: string | undefined): MesarchError {
   const { serviceId: id, index } = writer;
   if (divergedOf(state, state.services.get(id)!, index).some(({ set }) => set.snapshots.includes(from ?? ""))) {
-    return conflict(`the snapshot ${from} belongs to a volume that a recovery has replaced`, "Recover it as a new service, or use mesarch service switch-back.");
+    return conflict(
+      `the snapshot ${from} belongs to a volume that a recovery has replaced`,
+      "Recover it as a new service, or use mesarch service switch-back.",
+    );
   }
   const what = from === undefined ? "snapshot" : `snapshot ${JSON.stringify(from.slice(0, 100))}`;
   return new MesarchError("not_found", `instance ${index} of ${id} has no ${what} on a host that is in contact`, {

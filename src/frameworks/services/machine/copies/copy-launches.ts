@@ -106,7 +106,13 @@ export function dropTask(state: State, taskId: string): void {
   state.tracker.remove(taskId);
 }
 
-export function taskOn(owner: Service["record"]["owner"], app: App, volume: VolumeRecord, taskId: string, instruction: CopyInstruction): LaunchPlan["task"] {
+export function taskOn(
+  owner: Service["record"]["owner"],
+  app: App,
+  volume: VolumeRecord,
+  taskId: string,
+  instruction: CopyInstruction,
+): LaunchPlan["task"] {
   return { ...forOwner(copyTaskOf(app, volume.index, taskId, instruction), owner), resources: taskResources(volume, app) };
 }
 
@@ -136,6 +142,7 @@ function purposeOf(state: State, app: App, writer: Writer, copy: CopyRecord): Pu
 function signatureOf(state: State, app: App, { token, set }: Writer, purpose: Purpose): string {
   const { everySeconds, keep } = app.durability ?? FALLBACK_SETTINGS;
   const sizes = persistentVolumes(app).map(({ persistent }) => persistent.size);
-  const details = purpose === "follow" ? [everySeconds, keep.hourly, keep.daily, set.launch?.leaseSeconds !== undefined, ...sizes] : [set.transfer!.id];
+  const details =
+    purpose === "follow" ? [everySeconds, keep.hourly, keep.daily, set.launch?.leaseSeconds !== undefined, ...sizes] : [set.transfer!.id];
   return [purpose, currentLineage(state), set.generation, token, set.address, ...details].join(" ");
 }

@@ -99,7 +99,8 @@ function applyEnd(state: State, writer: Writer, token: string, { task: { key, ha
   const isDropped = !hasStarted && (status?.state === TaskState.TASK_DROPPED || status?.state === TaskState.TASK_ERROR);
   const isOver = isDropped || STOPPED.has(status?.state) || (status?.state === TaskState.TASK_GONE && !showsNoRecord(status));
   const updated = updateCopy(state, writer, token, { task: undefined, problem }, isOver ? {} : abandoned(writer.set, [copy]));
-  if (copy.task.action === "handover") finishHandover(state, updated, copy.task, status?.state === TaskState.TASK_FINISHED ? undefined : (problem ?? failure));
+  if (copy.task.action === "handover")
+    finishHandover(state, updated, copy.task, status?.state === TaskState.TASK_FINISHED ? undefined : (problem ?? failure));
 }
 
 /** The tasks of these copies may still renew the lease, until the writer has seen a higher serial (21.6). */

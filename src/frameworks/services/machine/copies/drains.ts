@@ -14,7 +14,9 @@ const RETRY_MS = 60_000;
 export function drainTargetOf(state: State, service: Service, index: number, drained?: ReadonlySet<string>): CopyRecord | undefined {
   const writer = service.volumes.get(index);
   if (!isWriter(writer) || !wantsCopy(currentVersion(service).app) || !isVerified(state, writer) || isWriterAway(state, writer)) return undefined;
-  const usable = writer.set.copies.filter((copy) => copy.address !== undefined && isCopyAvailable(state, copy) && drained?.has(copy.agentId) !== true);
+  const usable = writer.set.copies.filter(
+    (copy) => copy.address !== undefined && isCopyAvailable(state, copy) && drained?.has(copy.agentId) !== true,
+  );
   return writer.set.from === undefined ? usable.sort(byNewest)[0] : undefined;
 }
 
@@ -53,6 +55,8 @@ export function holdDrains(state: State, calls: Call[]): Call[] {
 
 function isAwaited(state: State, { status }: Call & { type: "acknowledge" }): boolean {
   const awaits = ({ set: { launch, transfer } }: Writer): boolean =>
-    launch?.taskId === status.taskId?.value && ["reserving", "syncing", "stopping", "handover"].includes(transfer?.stage ?? "") && transfer!.reason === "drain";
+    launch?.taskId === status.taskId?.value &&
+    ["reserving", "syncing", "stopping", "handover"].includes(transfer?.stage ?? "") &&
+    transfer!.reason === "drain";
   return [...state.copies.byAgent.get(status.agentId?.value ?? "")].some((token) => awaits(state.copies.writers.get(token)!));
 }

@@ -30,7 +30,8 @@ const STAGES: Readonly<Record<TransferStage, readonly [shown: TransferView["stag
 
 export function indexViews(state: State, service: Service, withSnapshots: boolean): IndexCopiesView[] {
   const { seed } = service.record;
-  if (seed !== undefined && service.volumes.size === 0) return [{ index: 0, host: "", hostState: "up", copies: [], transfer: transferView(seed.transfer) }];
+  if (seed !== undefined && service.volumes.size === 0)
+    return [{ index: 0, host: "", hostState: "up", copies: [], transfer: transferView(seed.transfer) }];
   const volumes = [...service.volumes.values()].sort((a, b) => a.index - b.index);
   return volumes.map((volume) => ({
     index: volume.index,
@@ -51,7 +52,9 @@ export function transferView(transfer: Transfer): TransferView {
 
 /** The kept volumes of this index that a recovery has replaced. */
 export function divergedOf(state: State, { record: { id, owner } }: Service, index: number): Writer[] {
-  const own = [...state.volumes.removalsById.get(id)].filter(({ record }) => record.setAside !== undefined && record.owner.principal === owner.principal);
+  const own = [...state.volumes.removalsById.get(id)].filter(
+    ({ record }) => record.setAside !== undefined && record.owner.principal === owner.principal,
+  );
   return own.map(({ volumes }) => volumes.get(index)).filter((volume): volume is Writer => volume?.set?.isSealed === true);
 }
 
@@ -120,7 +123,8 @@ function whyNoCopy(state: State, service: Service, volume: VolumeRecord): string
 function whyBehind(state: State, writer: Writer, copy: CopyRecord): string | undefined {
   if (isWriterAway(state, writer)) return `${writer.host} is ${writer.set.isGone === true ? "gone" : "out of contact"}`;
   if (isCopyAway(state, copy)) return `${copy.host} is out of contact; the copy is replaced after ten minutes`;
-  if (copy.task === undefined && state.roster.stateOf(copy.agentId) !== "active") return `${copy.host} is drained; the copy is replaced after ten minutes`;
+  if (copy.task === undefined && state.roster.stateOf(copy.agentId) !== "active")
+    return `${copy.host} is drained; the copy is replaced after ten minutes`;
   return writer.isImporting === true ? "it is paused for an import" : copy.problem?.message;
 }
 

@@ -46,7 +46,8 @@ export function adoptReported(state: State, writer: Writer, copy: CopyRecord, { 
   const { lineage, generation } = writer.set;
   const service = state.services.get(writer.serviceId);
   if (service === undefined || found?.lineage !== lineage || found.generation <= generation) return;
-  if (found.role === "writer") return adopt(state, service, writer, { generation: found.generation, token: copy.token, agentId: copy.agentId, address });
+  if (found.role === "writer")
+    return adopt(state, service, writer, { generation: found.generation, token: copy.token, agentId: copy.agentId, address });
   if (found.role === "sealed" || source?.state.generation !== found.generation) return;
   const token = source.volumeId.slice(0, source.volumeId.lastIndexOf("-"));
   adopt(state, service, writer, { generation: found.generation, token, agentId: source.agentId, address: source.address });

@@ -43,7 +43,8 @@ export function reviewSets(state: State, service: Service): void {
 /** Has the services reviewed whose writers or copies the event may concern. */
 export function followSetHosts(state: State, event: SchedulerEvent): void {
   if (event.type === "agents") for (const { agentId } of event.agents) wakeSetsOn(state, agentId);
-  if (event.type === "subscribed" || (event.type === "agents" && event.endsList)) for (const writer of state.copies.writers.values()) wakeSet(state, writer);
+  if (event.type === "subscribed" || (event.type === "agents" && event.endsList))
+    for (const writer of state.copies.writers.values()) wakeSet(state, writer);
 }
 
 /** Call it when an agent is gone. */
@@ -74,8 +75,11 @@ function watchHosts(state: State, service: Service, writer: Writer): void {
   if (isGone === true && isEmpty && isVerified(state, writer)) return loseVolume(state, writer);
   const intervalMs = (currentVersion(service).app.durability?.everySeconds ?? 0) * 1_000;
   // Queries compare with the time of the last input.
-  for (const snapshot of copies.flatMap((copy) => newestOf(copy) ?? [])) isDue(state, writer, takenAtOf(snapshot) + OLD_AFTER_INTERVALS * intervalMs + 1);
-  const doubtful = copies.filter((copy) => isCopyAway(state, copy) || state.copies.watch(copy.token).waiting !== undefined).map(({ agentId }) => agentId);
+  for (const snapshot of copies.flatMap((copy) => newestOf(copy) ?? []))
+    isDue(state, writer, takenAtOf(snapshot) + OLD_AFTER_INTERVALS * intervalMs + 1);
+  const doubtful = copies
+    .filter((copy) => isCopyAway(state, copy) || state.copies.watch(copy.token).waiting !== undefined)
+    .map(({ agentId }) => agentId);
   if (isGone !== true && (isWriterAway(state, writer) || !isVerified(state, writer))) doubtful.push(writer.agentId);
   const watch = state.copies.watch(writer.token);
   if (doubtful.length === 0 || state.subscribedAt === undefined) return;

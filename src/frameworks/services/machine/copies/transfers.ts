@@ -91,7 +91,8 @@ export function advanceTransfer(state: State, service: Service, writer: Writer):
   const { transfer } = writer.set;
   if (transfer === undefined || transfer.stage === "done" || transfer.stage === "failed") return;
   if (transfer.stage !== "copying" && transfer.stage !== "starting") dropWaiting(state, writer.token);
-  const failure = (isTransferring(writer) ? obstacleOf(state, writer, transfer) : undefined) ?? STEPS[transfer.stage](state, service, writer, transfer);
+  const failure =
+    (isTransferring(writer) ? obstacleOf(state, writer, transfer) : undefined) ?? STEPS[transfer.stage](state, service, writer, transfer);
   if (typeof failure === "string") endTransfer(state, state.copies.writers.get(writer.token)!, "failed", failure);
 }
 

@@ -127,7 +127,12 @@ function needsOf(app: App, volume: VolumeRecord | undefined): Needs {
   const role = roleOf(app);
   if (volume === undefined) {
     const disks = persistentVolumes(app).flatMap(({ persistent: { type, size } }) => (type === "root" ? [scalarResource("disk", size)] : []));
-    return { role, priority: app.priority, scalars: [...scalarsOf(app), ...disks, ...scalarsOf({ disk: headroomOf([], app) })], ports: wantedHostPorts(app) };
+    return {
+      role,
+      priority: app.priority,
+      scalars: [...scalarsOf(app), ...disks, ...scalarsOf({ disk: headroomOf([], app) })],
+      ports: wantedHostPorts(app),
+    };
   }
   const excess = scalarsOf(app).map(({ name = "", scalar }) => [name, scalar!.value! - (volume.amounts[name] ?? 0)]);
   const reserved = new Set([0, ...Object.values(volume.ports ?? {})]);

@@ -62,7 +62,12 @@ export function planReservation(stored: VolumeRecord, app: App, offer: Offer, ma
   );
   obtain(reservedScalar(record, "disk", headroom - keptHeadroom));
   const spareDisk = (owned.get(kindOf(reservedScalar(record, "disk", 0))) ?? 0) / 1_000;
-  return { record, spareDisk, lacksHeadroom: keptHeadroom < headroom, operations: [...(toReserve.length > 0 ? [reserveOperation(toReserve)] : []), ...growths] };
+  return {
+    record,
+    spareDisk,
+    lacksHeadroom: keptHeadroom < headroom,
+    operations: [...(toReserve.length > 0 ? [reserveOperation(toReserve)] : []), ...growths],
+  };
 }
 
 export function needsGrowth(record: VolumeRecord | undefined, app: App): boolean {

@@ -47,7 +47,8 @@ export function probeWhileWaiting(state: State, agentId: string): void {
 }
 
 export function probeAgent(state: State, agentId: string): void {
-  if (state.volumes.byAgent.get(agentId).size + state.volumes.releasesByAgent.get(agentId).size + state.copies.byAgent.get(agentId).size === 0) return;
+  if (state.volumes.byAgent.get(agentId).size + state.volumes.releasesByAgent.get(agentId).size + state.copies.byAgent.get(agentId).size === 0)
+    return;
   state.calls.push({ type: "reconcile", tasks: [{ taskId: `${PROBE_PREFIX}${agentId}`, agentId }] });
 }
 

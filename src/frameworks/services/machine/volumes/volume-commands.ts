@@ -109,7 +109,9 @@ export function accept(state: State, id: string, index: number | undefined, { au
   const volume = index === undefined ? undefined : service.volumes.get(index);
   const isUnverified = isWriter(volume) && !isVerified(state, volume);
   if (isUnverified) markVerified(state, service, volume);
-  const accepted = [...candidates].filter((each) => isUnverified || service.lostVolumes.has(each) || isImporting(service, each)).sort((a, b) => a - b);
+  const accepted = [...candidates]
+    .filter((each) => isUnverified || service.lostVolumes.has(each) || isImporting(service, each))
+    .sort((a, b) => a - b);
   for (const each of accepted) {
     forgetLoss(state, service, each);
     if (isImporting(service, each)) saveVolume(state, service, { ...service.volumes.get(each)!, isImporting: undefined });

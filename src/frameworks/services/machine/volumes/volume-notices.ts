@@ -47,10 +47,11 @@ function keptNotices(state: State, { record: { id, owner } }: Service): Notice[]
         ? "for the return of that host"
         : `until ${expiry === undefined ? "it is purged" : new Date(expiry).toISOString()}`;
     const isReplaced = volumes.get(index)?.set?.replacedBy !== undefined;
-    const what = isReplaced ? `the volume that instance ${index} had before its recovery may have newer data, and` : `another volume of instance ${index}`;
+    const what = isReplaced
+      ? `the volume that instance ${index} had before its recovery may have newer data, and`
+      : `another volume of instance ${index}`;
     const message =
-      `${what} is kept on ${volumes.get(index)?.host} ${until}. ` +
-      `To use it, run mesarch service switch-back ${id} ${record.version}`;
+      `${what} is kept on ${volumes.get(index)?.host} ${until}. ` + `To use it, run mesarch service switch-back ${id} ${record.version}`;
     return { code: "volume_kept", message, indexes: [index] };
   });
 }

@@ -46,7 +46,8 @@ export function volumeProblem(state: State, { service, record, phase, volumeWait
   const host = service.volumes.get(record.index)?.host;
   if (host === undefined || (phase !== "waiting" && phase !== "unreachable")) return undefined;
   const wipe = `mesarch service wipe ${record.serviceId} ${record.index}`;
-  const advice = recoveryAdvice(service, service.volumes.get(record.index)!) ?? `To keep that volume, but start empty elsewhere now, run ${wipe} --keep`;
+  const advice =
+    recoveryAdvice(service, service.volumes.get(record.index)!) ?? `To keep that volume, but start empty elsewhere now, run ${wipe} --keep`;
   const remedy = `It continues with its data when that host returns. ${advice}`;
   if (phase === "unreachable" || volumeWait?.agent === "unreachable") return `waiting for its volume on ${host}, which is unreachable. ${remedy}`;
   if (volumeWait?.agent === "unknown") return `its volume is on ${host}, whose agent the masters no longer know. ${remedy}`;
