@@ -313,7 +313,7 @@ export class Ingress {
     const worker = this.#worker;
     if (worker === undefined) return;
     const current = await worker.drain(this.#options.now());
-    const old = await this.#oldWorkers.drain(processes?.oldWorkers ?? [], (server) => !serverNames(worker.plan).has(server));
+    const old = await this.#oldWorkers.drain(processes?.oldWorkers ?? [], (server) => !serverNames(worker.plan).has(server), worker.plan.primaries);
     this.#draining = [...new Set([...current, ...old].map(instanceOf))];
   }
 

@@ -13,8 +13,8 @@ export class OldWorkers {
     this.#control = control;
   }
 
-  /** Returns the names of the removed servers that still have connections. */
-  async drain(pids: readonly number[], isRemoved: (server: string) => boolean): Promise<string[]> {
+  /** Returns the names of the removed servers that still have connections. In the backends of `primaries`, it closes those. */
+  async drain(pids: readonly number[], isRemoved: (server: string) => boolean, primaries: ReadonlySet<string>): Promise<string[]> {
     for (const pid of this.#busy.keys()) if (!pids.includes(pid)) this.#busy.delete(pid);
     for (const pid of pids) {
       const known = this.#busy.get(pid) ?? (await this.#read(pid));
@@ -22,6 +22,9 @@ export class OldWorkers {
       const rows = known.filter(({ proxy }) => !awaited.has(proxy));
       for (const backend of awaited) rows.push(...(await this.#read(pid, backend)));
       this.#busy.set(pid, rows);
+      for (const { proxy, server } of rows) {
+        if (primaries.has(proxy) && isRemoved(server)) await this.#control.closeOldConnections(pid, proxy, server);
+      }
     }
     return [...this.#busy.values()].flatMap((rows) => rows.map(({ server }) => server).filter(isRemoved));
   }

@@ -35,6 +35,8 @@ export interface PlannedBackend {
 
 export interface Plan extends Layout {
   readonly backends: ReadonlyMap<string, PlannedBackend>;
+  /** The TCP backends whose only server is a primary. */
+  readonly primaries: ReadonlySet<string>;
   readonly maps: Readonly<Record<(typeof MAPS)[number], ReadonlyMap<string, string>>>;
   /** PEM, by host. */
   readonly certificates: ReadonlyMap<string, string>;
@@ -64,6 +66,7 @@ export function newLayout(table: RoutingTable, ports: ReadonlySet<number>, ownPo
 export function planFor(table: RoutingTable, { ports, tcpPorts, slotCount, slots: taken }: Layout): Plan {
   const slots = new Map(taken);
   const backends = new Map<string, PlannedBackend>();
+  const primaries = new Set<string>();
   const routes = new Map<string, string>();
   const hosts = new Map<string, string>();
   let isComplete = true;
@@ -71,6 +74,7 @@ export function planFor(table: RoutingTable, { ports, tcpPorts, slotCount, slots
     for (const pool of pools) {
       const backend = { serviceId, servers: serversOf(pool) };
       for (const port of pool.tcpPorts) if (tcpPorts.has(port)) backends.set(tcpBackend(port), backend);
+      if (pool.isPrimary === true) for (const port of pool.tcpPorts) primaries.add(tcpBackend(port));
       if (pool.httpRoutes.length === 0) continue;
       const key = `${serviceId} ${pool.name}`;
       const slot = slots.get(key) ?? slots.size;
@@ -88,5 +92,5 @@ export function planFor(table: RoutingTable, { ports, tcpPorts, slotCount, slots
   }
   const challenges = new Map(table.challenges.entries().map(([token, body]) => [`/.well-known/acme-challenge/${token}`, body]));
   const certificates = new Map(table.certificates.entries().map(([host, certificate]) => [host, pemOf(certificate)]));
-  return { ports, tcpPorts, slotCount, slots, backends, maps: { routes, hosts, challenges }, certificates, isComplete };
+  return { ports, tcpPorts, slotCount, slots, backends, primaries, maps: { routes, hosts, challenges }, certificates, isComplete };
 }

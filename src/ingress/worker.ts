@@ -34,6 +34,7 @@ export class Worker {
     for (const backend of new Set(pending.values().map((path) => path.split("/", 1)[0]))) {
       for (const { server, scur } of await this.#control.stats({ of: "servers", backend, columns: ["scur"] })) {
         if (!pending.has(`${backend}/${server}`)) continue;
+        if (scur > 0 && this.plan.primaries.has(backend!)) await this.#control.closeConnections(backend!, server);
         if (scur > 0) busy.push(server);
         else this.#disabled.set(`${backend}/${server}`, now);
       }

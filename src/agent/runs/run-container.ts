@@ -5,7 +5,8 @@ import { networksOf } from "../../core/agent/networks.ts";
 import { entryPointOf, withParameters } from "./docker-parameters.ts";
 import { capabilityNames, volumeSource } from "../../core/model/container-requests.ts";
 import { effectiveUser, unknownUserRule } from "../../core/model/run-user.ts";
-import { DOCKER_NETWORK_SYSCTLS } from "../../core/model/sysctls.ts";
+import { labelOf } from "../../core/model/labels.ts";
+import { DOCKER_NETWORK_SYSCTLS, SHORT_TCP_TIMEOUTS, SHORT_TCP_TIMEOUTS_LABEL } from "../../core/model/sysctls.ts";
 import type { RunCommand, RunSpec } from "../../core/interfaces/containers.ts";
 import type { ImageConfig, RootFileSystem, ImageRequest } from "../../core/interfaces/images.ts";
 import type { JoinedNetworks } from "../../core/interfaces/networks.ts";
@@ -112,6 +113,8 @@ export function asContainer(
   const secrets = volumes.flatMap(({ containerPath: target = "", mode, source }) =>
     source?.secret === undefined ? [] : [{ target, isReadOnly: mode === VolumeMode.RO, data: source.secret.value?.data ?? new Uint8Array() }],
   );
+  const hasShortTimeouts = container?.networkInfos.some((each) => labelOf(each, SHORT_TCP_TIMEOUTS_LABEL) === "true") === true;
+  const sysctls = [...(isDocker ? DOCKER_NETWORK_SYSCTLS : []), ...(hasShortTimeouts ? SHORT_TCP_TIMEOUTS : [])];
   const contained: RunContainer = {
     ...(root && { root }),
     sandbox,
@@ -123,7 +126,7 @@ export function asContainer(
     ...(secrets.length > 0 && { secrets }),
     ...(hostname !== undefined && { hostname }),
     ...(network && { network: { namespace: network.namespace } }),
-    ...(isDocker && network && { sysctls: DOCKER_NETWORK_SYSCTLS }),
+    ...(network && sysctls.length > 0 && { sysctls }),
     // Mesos' own containerizer ignores the volumes that an image declares.
     ...(isDocker && root?.config.volumes && { anonymousVolumes: root.config.volumes }),
     ...(linuxInfo?.sharePidNamespace === true && { sharesProcesses: true }),

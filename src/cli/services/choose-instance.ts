@@ -1,9 +1,10 @@
 import type { InstanceView } from "../../frameworks/services/views.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 
-/** Returns the running instance with this index, or with the lowest one. It prefers one that is ready, and then one that is not being stopped. */
+/** Returns the running instance with this index, or with the lowest one. It prefers the primary, then a ready one, and then one that is not being stopped. */
 export function chooseInstance(serviceId: string, instances: readonly InstanceView[], index: number | undefined): InstanceView {
-  const rank = ({ isReady, stopReason, hostState }: InstanceView): number => {
+  const rank = ({ isReady, isPrimary, stopReason, hostState }: InstanceView): number => {
+    if (isPrimary === true) return -1;
     if (hostState !== undefined) return 3;
     return isReady ? 0 : stopReason === undefined ? 1 : 2;
   };

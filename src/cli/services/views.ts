@@ -142,10 +142,11 @@ export function changesText({ changes, steps = [] }: ChangeReport): string {
   return lines.map((line) => `${printable(line)}\n`).join("");
 }
 
-function stateOf({ phase, stopReason, isReady, healthy, hostState, hold }: InstanceView): string {
+function stateOf({ phase, stopReason, isReady, isPrimary, healthy, hostState, hold }: InstanceView): string {
   if (stopReason === "reserving") return "creating its volumes";
   if (stopReason !== undefined) return `stopping (${stopReason})`;
   if (hostState !== undefined) return hostState === "silent" ? "host silent" : "agent overdue";
   if (hold !== undefined && phase === "running") return `${hold}, held without traffic`;
-  return phase !== "running" ? phase : isReady ? "ready" : healthy === false ? "unhealthy" : "not ready";
+  const state = phase !== "running" ? phase : isReady ? "ready" : healthy === false ? "unhealthy" : "not ready";
+  return isPrimary === true ? `${state}, primary` : state;
 }

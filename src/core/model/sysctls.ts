@@ -16,6 +16,8 @@ const HARMLESS: ReadonlySet<string> = new Set([
   "net.ipv4.tcp_keepalive_intvl",
   "net.ipv4.tcp_keepalive_probes",
   "net.ipv4.tcp_keepalive_time",
+  "net.ipv4.tcp_retries2",
+  "net.ipv4.tcp_syn_retries",
   "net.ipv4.tcp_syncookies",
   "net.ipv4.tcp_tw_reuse",
   "net.ipv6.conf.all.disable_ipv6",
@@ -31,6 +33,18 @@ export function namespaceOfSysctl(name: string): "ipc" | "network" | "uts" | und
 export function isHarmlessSysctl(name: string): boolean {
   return HARMLESS.has(name);
 }
+
+/** A label of a container's network. With the value `true`, the container gets `SHORT_TCP_TIMEOUTS`. Older agents ignore it. */
+export const SHORT_TCP_TIMEOUTS_LABEL = "mesarch.short_tcp_timeouts";
+
+/** A connection to a dead host ends after about 25 s instead of 15 minutes, and an attempt to connect after 15 to 20 s instead of 2 minutes. */
+export const SHORT_TCP_TIMEOUTS: readonly { readonly name: string; readonly value: string }[] = [
+  { name: "net.ipv4.tcp_retries2", value: "6" },
+  { name: "net.ipv4.tcp_syn_retries", value: "3" },
+  { name: "net.ipv4.tcp_keepalive_time", value: "10" },
+  { name: "net.ipv4.tcp_keepalive_intvl", value: "5" },
+  { name: "net.ipv4.tcp_keepalive_probes", value: "3" },
+];
 
 /** Docker sets these in a container's own network, so that a user other than root can listen on any port and use ping. */
 export const DOCKER_NETWORK_SYSCTLS: readonly { readonly name: string; readonly value: string }[] = [

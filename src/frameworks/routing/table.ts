@@ -28,6 +28,8 @@ export interface Pool {
   readonly tcpPorts: readonly number[];
   /** The instances that get new requests. One that leaves the list finishes the requests that it has. */
   readonly backends: readonly Backend[];
+  /** The only backend is the service's primary, so TCP connections to earlier backends are closed. */
+  readonly isPrimary?: true | undefined;
 }
 
 export interface HttpRoute {

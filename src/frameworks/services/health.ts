@@ -14,6 +14,7 @@ export function withHealth<View extends Facts>(view: View): View & { readonly he
     withoutInstances(view) ??
     awaitingOwner(view) ??
     crashLoop(view) ??
+    withoutPrimary(view) ??
     (view.status === "deploying" ? duringRollout(view) : outsideRollout(view));
   return { ...view, health };
 }
@@ -66,6 +67,11 @@ function crashLoop({ unstable: { crashing }, lastFailure, counts }: Facts): Heal
   const subject = crashing.length === 1 ? `instance #${crashing[0]} keeps` : `${crashing.length} instances keep`;
   const serving = counts.ready > counts.updated ? "; the earlier version is serving" : "";
   return { state: "failing", reason: `${subject} failing: ${causeOf(lastFailure)}${serving}` };
+}
+
+function withoutPrimary(view: Facts): Health | undefined {
+  const reason = noticeOf(view, "no_primary");
+  return reason === undefined ? undefined : { state: "down", reason };
 }
 
 function duringRollout(view: Facts): Health {

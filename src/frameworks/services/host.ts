@@ -81,7 +81,7 @@ function servicesFramework(
       if (!signal.aborted) current.services = services;
       signal.addEventListener("abort", () => (current.services = undefined), { once: true });
       services.subscribe(({ change }) => {
-        if (change === "silence") discovery.invalidate();
+        if (change === "silence" || change === "primary") discovery.invalidate();
       });
       signal.addEventListener("abort", () => (discovery.names = undefined), { once: true });
       startIssuer(services.routing, log, signal);

@@ -85,7 +85,7 @@ export interface UnstableIndexes {
 export interface HistoryEvent {
   /** For a repeated event, the last time. */
   readonly at: number;
-  readonly kind: "rollout" | "restart" | "check" | "move" | "health";
+  readonly kind: "rollout" | "restart" | "check" | "move" | "health" | "primary";
   readonly message: string;
   /** For `health`: the new state. */
   readonly state?: HealthState | undefined;
@@ -172,6 +172,7 @@ export interface Notice {
     | "image_volume"
     | "image_volume_kept"
     | "orphans"
+    | "no_primary"
     | "surplus";
   readonly message: string;
   readonly indexes: readonly number[];
@@ -250,6 +251,8 @@ export interface InstanceView {
   readonly checks?: readonly CheckResult[] | undefined;
   /** Whether clients should be sent to it. This turns false shortly before the instance is killed. */
   readonly isReady: boolean;
+  /** Set in a service with a primary check. Its name and routes then follow this field instead of `isReady`. */
+  readonly isPrimary?: boolean | undefined;
   /** Set while it gets no traffic, because its volume replaces a lost one and its owner has not accepted that. `ready`: it passes its checks. */
   readonly hold?: "starting" | "ready" | undefined;
   /** Why it is being stopped, if it is. */
@@ -318,9 +321,9 @@ export interface DeploymentView {
 
 /**
  * `status`: its task's state changed. `silence`: `state` changed because of a silent host. `health`: `healthy` changed.
- * `readiness`: it entered or left discovery.
+ * `readiness`: it entered or left discovery. `primary`: `isPrimary` changed.
  */
-export type InstanceChange = "status" | "silence" | "health" | "readiness";
+export type InstanceChange = "status" | "silence" | "primary" | "health" | "readiness";
 
 export type ServicesEvent =
   | { readonly type: "instance"; readonly change: InstanceChange; readonly owner: Owner; readonly instance: InstanceView }

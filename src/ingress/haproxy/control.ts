@@ -57,6 +57,16 @@ export class Control {
     if (!success.test(response)) throw new MesarchError("refused", `HAProxy refused "${line}": ${response.slice(0, 300)}`);
   }
 
+  async closeConnections(backend: string, server: string): Promise<void> {
+    await this.#send(`${CURRENT_WORKER} shutdown sessions server ${backend}/${server}`);
+  }
+
+  /** An old worker refuses commands that name a server, so its connections are closed one by one. */
+  async closeOldConnections(worker: number, backend: string, server: string): Promise<void> {
+    const sessions = (await this.#sendToOld(worker, "show sess")).split("\n").filter((line) => line.includes(` be=${backend} srv=${server} `));
+    for (const line of sessions) await this.#sendToOld(worker, `shutdown session ${line.split(":", 1)[0]}`);
+  }
+
   /** Returns undefined for a worker of an earlier release. */
   async readiness(): Promise<string | undefined> {
     return /^\S+ readiness (.+)$/m.exec(await this.#send(`${CURRENT_WORKER} show map ${FLAGS_FILE}`))?.[1];

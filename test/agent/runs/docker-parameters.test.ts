@@ -26,6 +26,22 @@ test("the stop signal comes from the image unless a parameter overrides it, and 
   for (const text of ["init maybe", "stop-signal SIGNOPE", "stop-timeout 1s"]) t.throws(() => specWith(text), { message: /does not accept/ });
 });
 
+test("a network's label shortens the TCP timeouts, and the parameter sysctl overrides them", (t) => {
+  const sysctlsWith = (labels, parameters = []) => {
+    const container = ContainerInfo.fromPartial({
+      type: 1,
+      docker: { image: "app", parameters },
+      networkInfos: [{ name: "cluster", labels: { labels } }],
+    });
+    const { sysctls } = asContainer(spec, { uris: [], arguments: [] }, container, { root, network: { namespace: "/ns" } }, new Set()).container;
+    return Object.fromEntries(sysctls.map(({ name, value }) => [name, value]));
+  };
+  const label = { key: "mesarch.short_tcp_timeouts", value: "true" };
+  t.is(sysctlsWith([])["net.ipv4.tcp_retries2"], undefined);
+  t.is(sysctlsWith([label])["net.ipv4.tcp_retries2"], "6");
+  t.is(sysctlsWith([label], [{ key: "sysctl", value: "net.ipv4.tcp_retries2=15" }])["net.ipv4.tcp_retries2"], "15");
+});
+
 test("`docker run` options are applied to the container", (t) => {
   const all = specWith(
     "env A=b=c",

@@ -71,6 +71,24 @@ test("WebSockets and TCP connections survive reloads and a restart of the daemon
   await rig.untilDraining();
 });
 
+test("TCP connections to a former primary are closed when it has a successor, also in an old worker", async (t) => {
+  const rig = await openRig(t);
+  const [first, second] = [await rig.instance("first"), await rig.instance("second")];
+  const [port, otherPort] = await freePorts(2);
+  const ledBy = (primary) => ({ pools: [{ ...service([port], primary).pools[0], isPrimary: true }] });
+  await rig.apply({ db: ledBy(first) });
+  const old = await rig.webSocket("any", port);
+  const other = service([otherPort], second);
+  await rig.apply({ db: ledBy(first), other });
+  const current = await rig.webSocket("any", port);
+  await rig.apply({ db: service([port]), other });
+  t.deepEqual([await old.echo("one"), await current.echo("two")], ["one", "two"], "one failed check closes nothing");
+  await rig.apply({ db: ledBy(second), other });
+  const next = await rig.webSocket("any", port);
+  await rig.untilDraining();
+  t.is(await next.echo("three"), "three");
+});
+
 test("an idle connection from before a reload stays open, and its next request uses the current routes", async (t) => {
   const rig = await openRig(t);
   const agent = keepAliveAgent(t);

@@ -77,6 +77,7 @@ function instanceEvents({ change, instance }: Extract<ServicesEvent, { type: "in
     "status_update_event",
     { slaveId: agentId, taskId, taskStatus, message, appId, host, ipAddresses: ipAddressesJson(instance), ports: hostPorts(instance), version },
   ];
+  if (change === "primary") return [];
   if (change === "status") return [status(state)];
   const health: MarathonEvent = ["health_status_changed_event", { appId, instanceId: taskId, version, alive: healthy !== false && isReady }];
   if (change === "health") return [health];

@@ -38,6 +38,8 @@ export interface App {
   readonly ports: readonly Port[];
   readonly healthChecks: readonly HealthCheck[];
   readonly readinessChecks: readonly ReadinessCheck[];
+  /** The service's name and routes lead only to the instance that passes it. Marathon has no such check. */
+  readonly primaryCheck?: PrimaryCheck | undefined;
   /** Absolute ids of services and groups. */
   readonly dependencies: readonly string[];
   /** The services among `dependencies` that need only run, and not be ready. */
@@ -198,6 +200,9 @@ export interface ReadinessCheck {
   readonly timeoutSeconds: number;
   readonly httpStatusCodesForReady: readonly number[];
 }
+
+/** It has either `command` or `path`. */
+export type PrimaryCheck = Pick<HealthCheck, "command" | "path" | "portIndex" | "port" | "intervalSeconds" | "timeoutSeconds">;
 
 export interface Group {
   readonly id: string;

@@ -32,6 +32,7 @@ const FIELDS: Readonly<Record<keyof App, FieldTraits>> = {
   ports: { restarts: true, inMarathon: true },
   healthChecks: { restarts: true, inMarathon: true },
   readinessChecks: { restarts: true, inMarathon: true },
+  primaryCheck: { restarts: true, inMarathon: false },
   dependencies: { restarts: false, inMarathon: true },
   awaitOnlyStartOf: { restarts: false, inMarathon: false },
   upgradeStrategy: { restarts: false, inMarathon: true },

@@ -1,13 +1,13 @@
-/** Reads health and readiness checks. The agent runs them, and it runs two checks for a task. */
+/** Reads health, readiness and primary checks. The agent runs them, and it runs two checks for a task. */
 import type { Field, Fields } from "../../common/documents/field.ts";
-import { type App, HEALTH_PROTOCOLS, type HealthCheck, type Port, type ReadinessCheck } from "./app.ts";
+import { type App, HEALTH_PROTOCOLS, type HealthCheck, type Port, type PrimaryCheck, type ReadinessCheck } from "./app.ts";
 import { limits } from "./limits.ts";
 import { PORT_RANGE, SECONDS } from "./read-values.ts";
 
 const POSITIVE_SECONDS = { ...SECONDS, min: 0.1 } as const;
 const MAX_LISTED = 16;
 
-export function readChecks(fields: Fields, ports: readonly Port[]): Pick<App, "healthChecks" | "readinessChecks"> {
+export function readChecks(fields: Fields, ports: readonly Port[]): Pick<App, "healthChecks" | "readinessChecks" | "primaryCheck"> {
   const health = fields.get("healthChecks")?.list(MAX_LISTED) ?? [];
   const readiness = fields.get("readinessChecks")?.list(MAX_LISTED) ?? [];
   const excess = readiness[1] ?? [...readiness, ...health][2];
@@ -16,7 +16,16 @@ export function readChecks(fields: Fields, ports: readonly Port[]): Pick<App, "h
   if (healthChecks.length === 2 && healthChecks.every(needsHealthCheckSlot)) {
     health[1]!.refuse("only one health check can use HTTPS or IPv6", "Use a COMMAND check for the other.");
   }
-  return { healthChecks, readinessChecks: readiness.map((check) => check.object((each) => readReadinessCheck(each, ports))) };
+  const primary = fields.get("primaryCheck");
+  if (readiness.length > 0 || health.length > 1) {
+    const remedy = "Keep one health check. With maxConsecutiveFailures: 0 it decides readiness, and restarts nothing.";
+    primary?.refuse("cannot be combined with a readiness check or a second health check", remedy);
+  }
+  return {
+    healthChecks,
+    readinessChecks: readiness.map((check) => check.object((each) => readReadinessCheck(each, ports))),
+    primaryCheck: primary?.object((each) => readPrimaryCheck(each, ports)),
+  };
 }
 
 /** A task's `check` supports neither HTTPS nor IPv6; its `health_check` does. */
@@ -48,6 +57,18 @@ function readHealthCheck(fields: Fields, ports: readonly Port[]): HealthCheck {
     ...readTarget(fields, ports),
     ipProtocol: fields.nonEmpty("ipProtocol")?.oneOf(["IPv4", "IPv6"]),
     ...timing,
+  };
+}
+
+function readPrimaryCheck(fields: Fields, ports: readonly Port[]): PrimaryCheck {
+  const [command, path] = [fields.nonEmpty("command"), fields.nonEmpty("path")];
+  const remedy = "Give a path that only the primary answers with 200, or a command that succeeds only there.";
+  if (!command && !path) fields.self.refuse("has neither path nor command", remedy);
+  if (command) path?.refuse("cannot be combined with command", remedy);
+  return {
+    ...(command ? { command: readCommand(command) } : { path: readPath(fields), ...readTarget(fields, ports) }),
+    intervalSeconds: fields.get("intervalSeconds")?.number(POSITIVE_SECONDS) ?? 2,
+    timeoutSeconds: fields.get("timeoutSeconds")?.number(POSITIVE_SECONDS) ?? 10,
   };
 }
 

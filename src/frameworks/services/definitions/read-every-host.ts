@@ -27,6 +27,9 @@ export function checkEveryHost(fields: Fields, app: App): void {
   if (isStateful(app)) {
     fields.require("everyHost").refuse("cannot be combined with persistent volumes", "Keep each host's data in a volume with a hostPath.");
   }
+  if (app.primaryCheck !== undefined) {
+    fields.require("primaryCheck").refuse("cannot be combined with everyHost", "Set instances, with the constraint hostname:UNIQUE.");
+  }
   const relative = app.constraints.find(dependsOnOtherInstances);
   if (relative !== undefined) {
     const message = `${describeConstraint(relative)} cannot be combined with everyHost`;

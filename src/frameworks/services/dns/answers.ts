@@ -3,6 +3,7 @@
  *
  *     web.shop               A and AAAA of the ready instances; SRV of their first port
  *     0.web.shop             the same of instance 0, also before it is ready, so that peers can find each other
+ *     standby.web.shop       with a primary check, `web.shop` is only the primary, and this is the other ready instances
  *     _http._tcp.web.shop    SRV of the port named `http`
  *     _web.shop._tcp         SRV of all TCP ports, and `_http._web.shop._tcp` of one, as in Mesos-DNS
  *     web-shop               stands for `web.shop` in the domains of Mesos-DNS, except after an index
@@ -34,6 +35,7 @@ export interface Resolution extends Sections {
 
 /** A larger service is answered with a different sample each time. */
 const MAX_RECORDS = 100;
+const STANDBY = "standby.";
 
 /** The meaning of a name without its domain. */
 interface Query {
@@ -102,7 +104,11 @@ function withinTenant(lookUp: LookUp, tenant: string): LookUp {
 
 /** While no instance is ready, all are listed. Programs that were written for Docker look up their own name in order to become ready. */
 function listedUnderAlias(instances: readonly DiscoveredInstance[]): readonly DiscoveredInstance[] {
-  return instances.some(({ isReady }) => isReady) ? instances : instances.map((instance) => ({ ...instance, isReady: true }));
+  return instances.some(({ isReady }) => isReady) ? instances : instances.map((instance) => ({ ...instance, isReady: !hasPrimaryCheck(instance) }));
+}
+
+function hasPrimaryCheck({ isStandby }: DiscoveredInstance): boolean {
+  return isStandby !== undefined;
 }
 
 function parse(local: string): Query {
@@ -119,9 +125,11 @@ async function listedInstances(name: string, domain: string, lookUp: LookUp): Pr
   const replicas = service === undefined ? undefined : (await lookUp(service)).instances?.filter((instance) => instance.index === Number(index));
   if (replicas !== undefined) {
     // During a rolling update, an instance and its replacement have the same index.
-    const ready = replicas.filter(({ isReady }) => isReady);
+    const ready = replicas.filter(({ isReady, isStandby }) => isReady || isStandby === true);
     return { instances: ready.length > 0 ? ready : replicas.slice(-1) };
   }
+  const members = name.startsWith(STANDBY) ? (await lookUp(name.slice(STANDBY.length))).instances : undefined;
+  if (members?.some(hasPrimaryCheck) === true) return { instances: members.filter(({ isStandby }) => isStandby) };
   const { instances, mesosDnsInstances = instances, hasDescendants } = await lookUp(name);
   return { instances: (isMesosDnsDomain(domain) ? mesosDnsInstances : instances)?.filter(({ isReady }) => isReady), hasDescendants };
 }

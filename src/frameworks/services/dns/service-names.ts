@@ -6,7 +6,7 @@ import type { Network } from "../definitions/app.ts";
 import { taskName } from "../launch/task-info.ts";
 import { tenantOf } from "../launch/tenant.ts";
 import type { Services } from "../services.ts";
-import type { OrphanView } from "../views.ts";
+import type { InstanceView, OrphanView } from "../views.ts";
 import { AliasIndex } from "./alias-index.ts";
 import { AnswerLog } from "./answer-log.ts";
 import { type Claim, holderOf, mesosDnsLabel } from "./mesos-dns-names.ts";
@@ -29,7 +29,10 @@ export interface NameEntry {
 
 export interface DiscoveredInstance {
   readonly index: number;
+  /** The service's name leads to it. With a primary check, that is true only of the primary. */
   readonly isReady: boolean;
+  /** Set in a service with a primary check: whether it is ready, and not the primary. */
+  readonly isStandby?: boolean | undefined;
   /** The task's own address on a named container network, and otherwise its host's. */
   readonly address: string;
   readonly ports: readonly DiscoveredPort[];
@@ -42,7 +45,7 @@ export interface DiscoveredPort {
   readonly port: number;
 }
 
-type Located = Omit<OrphanView, "owner" | "mode"> & { readonly hostAddress?: string | undefined };
+type Located = Omit<OrphanView, "owner" | "mode"> & Partial<Pick<InstanceView, "hostAddress" | "hostState" | "isPrimary">>;
 
 export class ServiceNames {
   readonly answers: AnswerLog = new AnswerLog();
@@ -181,7 +184,9 @@ export class ServiceNames {
   }
 }
 
-function discovered({ index, isReady, host, hostAddress, addresses: [own], ports }: Located, mode: Network["mode"]): DiscoveredInstance[] {
+function discovered(instance: Located, mode: Network["mode"]): DiscoveredInstance[] {
+  const { index, isReady, isPrimary, host, hostAddress, hostState, ports } = instance;
+  const [own] = instance.addresses;
   // An agent may advertise a name instead of an address. A task on the host's network still reports the agent's address as its own.
   const onHost = [hostAddress, host, mode === "host" ? own : undefined].find((each) => each !== undefined && isIP(each) !== 0);
   const address = mode === "container" ? own : onHost;
@@ -190,5 +195,6 @@ function discovered({ index, isReady, host, hostAddress, addresses: [own], ports
     const [at, port] = hostPort === undefined ? [own, containerPort] : [onHost, hostPort];
     return at === undefined || isIP(at) === 0 ? [] : [{ name, protocols: protocol.split(","), address: at, port }];
   });
-  return [{ index, isReady, address, ports: reachable }];
+  const role = isPrimary === undefined ? { isReady } : { isReady: isPrimary, isStandby: isReady && !isPrimary && hostState === undefined };
+  return [{ index, ...role, address, ports: reachable }];
 }

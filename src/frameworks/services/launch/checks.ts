@@ -1,6 +1,6 @@
 /** Maps a service's checks to the two that an agent runs for a task: `health_check` and `check`. */
 import { CheckInfo_Type, HealthCheck_Type, NetworkInfo_Protocol, type TaskInfo, type TaskStatus } from "../../../sdk/index.ts";
-import type { App, HealthCheck } from "../definitions/app.ts";
+import type { App, HealthCheck, PrimaryCheck } from "../definitions/app.ts";
 import { needsHealthCheckSlot } from "../definitions/read-checks.ts";
 import { containerPortOf, type Launch } from "./launch.ts";
 
@@ -14,9 +14,11 @@ export function healthChecksOf({ healthChecks: [first, second] }: App): { primar
 
 export function checksOf(launch: Launch): Pick<TaskInfo, "healthCheck" | "check"> {
   const { primary, secondary } = healthChecksOf(launch.app);
+  const { primaryCheck } = launch.app;
+  const check = primaryCheck ? { ...primaryCheck, delaySeconds: Math.min(primaryCheck.intervalSeconds, 5) } : secondary;
   return {
     healthCheck: primary && healthCheckInfo(launch, primary),
-    check: secondary ? secondaryCheckInfo(launch, secondary) : readinessCheckInfo(launch),
+    check: check ? secondaryCheckInfo(launch, check) : readinessCheckInfo(launch),
   };
 }
 
@@ -38,7 +40,7 @@ function healthCheckInfo(launch: Launch, check: HealthCheck): TaskInfo["healthCh
   return { ...timing, type: HealthCheck_Type.HTTP, http: { ...target, scheme, path: check.path, statuses: [] } };
 }
 
-function secondaryCheckInfo(launch: Launch, check: HealthCheck): TaskInfo["check"] {
+function secondaryCheckInfo(launch: Launch, check: PrimaryCheck & Pick<HealthCheck, "delaySeconds">): TaskInfo["check"] {
   const timing = { delaySeconds: check.delaySeconds, intervalSeconds: check.intervalSeconds, timeoutSeconds: check.timeoutSeconds };
   if (check.command !== undefined) return { ...timing, type: CheckInfo_Type.COMMAND, command: { command: commandOf(check.command) } };
   const port = portOf(launch, check);
@@ -57,7 +59,7 @@ function readinessCheckInfo(launch: Launch): TaskInfo["check"] {
   return { type: CheckInfo_Type.HTTP, http: { port, path }, delaySeconds: Math.min(intervalSeconds, 5), intervalSeconds, timeoutSeconds };
 }
 
-function portOf(launch: Launch, { port, portIndex }: HealthCheck): number {
+function portOf(launch: Launch, { port, portIndex }: Pick<HealthCheck, "port" | "portIndex">): number {
   return port ?? containerPortOf(launch, portIndex!);
 }
 

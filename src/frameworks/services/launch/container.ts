@@ -1,5 +1,6 @@
 /** Builds the ContainerInfo of an instance. */
 import { fileAccessAnnotation } from "../../../core/model/docker-annotations.ts";
+import { SHORT_TCP_TIMEOUTS_LABEL } from "../../../core/model/sysctls.ts";
 import { type TaskInfo, Volume_Mode, Volume_Source_Type } from "../../../sdk/index.ts";
 import { type ContainerInfo, containerInfoOf, type NetworkInfo } from "../../common/task-parts.ts";
 import { type Labels, type MountedFile, usesHostNetwork, type Volume } from "../definitions/app.ts";
@@ -20,9 +21,10 @@ export function containerOf(launch: Launch): ContainerInfo | undefined {
   }
   if (image === undefined && volumes.length === 0 && usesHostNetwork(app) && !app.tty) return undefined;
   const type = app.container?.type === "DOCKER" && image !== undefined ? "DOCKER" : "MESOS";
+  const timeouts = launch.hasShortTcpTimeouts === true ? { [SHORT_TCP_TIMEOUTS_LABEL]: "true" } : undefined;
   const networks = (usesHostNetwork(app) ? [] : app.networks).map(({ name, labels }, index) => ({
     name,
-    labels: labels && labelsOf(labels),
+    labels: (labels ?? timeouts) && labelsOf({ ...timeouts, ...labels }),
     portMappings: index === 0 ? portMappingsOf(launch) : [],
   }));
   const pullConfig = type === "MESOS" ? image?.pullConfig && secretOf(launch, image.pullConfig.secret) : undefined;

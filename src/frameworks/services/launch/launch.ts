@@ -17,6 +17,8 @@ export interface Launch {
   readonly dnsServer?: string | undefined;
   /** The domain of the short names in its group. */
   readonly searchDomain?: string | undefined;
+  /** Its connections to a dead host end soon, because a primary may have moved from there. */
+  readonly hasShortTcpTimeouts?: boolean | undefined;
   /** One for each of the service's ports; null if it has no host port. */
   readonly hostPorts: readonly (number | null)[];
   /** The agent does not start the task if its image has a `VOLUME` at which nothing is mounted. */

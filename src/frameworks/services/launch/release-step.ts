@@ -35,6 +35,7 @@ function besideInstances(app: App): App {
     everyHost: undefined,
     healthChecks: [],
     readinessChecks: [],
+    primaryCheck: undefined,
     imageHealthCheck: undefined,
   };
 }

@@ -189,6 +189,8 @@ export interface InstanceRecord {
   readonly origin?: LaunchOrigin | undefined;
   readonly startedAt?: number | undefined;
   readonly stopReason?: StopReason | undefined;
+  /** Set while its primary check passes; see routing/primary.ts. */
+  readonly primaryRank?: number | undefined;
   /** Its agent is being drained. */
   readonly isDisplaced?: boolean | undefined;
   /** Its index gets another instance, because its host went silent. Also set when a lost instance returns; see surplus.ts. */

@@ -35,6 +35,8 @@ export interface Service extends VolumeHolder {
   readyCount: number;
   /** At the last convergence, a ready instance did not await its port; see listing.ts. */
   hasListener?: boolean;
+  /** See routing/primary.ts. */
+  primary?: Instance | undefined;
   lastFailure: Failure | undefined;
   /** By index; see stability.ts. */
   failureSeries: Map<number, FailureSeries>;

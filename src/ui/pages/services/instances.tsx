@@ -15,6 +15,7 @@ import { links } from "../../links.ts";
 function stateOf({
   phase,
   isReady,
+  isPrimary,
   stopReason,
   hostState,
   hold,
@@ -23,6 +24,7 @@ function stateOf({
   if (hostState !== undefined)
     return [hostState === "silent" ? "Host silent" : "Agent overdue", "warn"];
   if (phase === "running" && hold !== undefined) return ["Held: data lost", "bad"];
+  if (isPrimary === true) return isReady ? ["Primary", "good"] : ["Primary, not ready", "warn"];
   if (phase === "running") return isReady ? ["Ready", "good"] : ["Not ready", "info"];
   return [
     formatEnum(phase),

@@ -1,6 +1,7 @@
 /** Adds and removes services, versions and groups, and keeps the indexes and the usage in step with them. */
 import type { App } from "../../definitions/app.ts";
 import { type GroupRecord, keys, type ServiceRecord, type VersionRecord } from "../records.ts";
+import { neighborhoodOf } from "../routing/primary.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 
 /** The caller adds its versions, and then calls `countCurrent`. */
@@ -49,6 +50,7 @@ export function countCurrent(state: State, service: Service, sign: 1 | -1): void
   const { app } = currentVersion(service);
   state.usage.add(service.record.owner.principal, { instances: sign * app.instances, everyHost: app.everyHost ? sign : 0 });
   for (const { servicePort } of app.ports) state.servicePorts.add(servicePort, sign);
+  if (app.primaryCheck !== undefined) state.routing.primaryChecks.add(neighborhoodOf(service), sign);
 }
 
 export function addVersion(state: State, service: Service, record: VersionRecord, bytes: number): void {

@@ -24,8 +24,11 @@ export function indexesFor(service: Service | undefined, app: App, dropped: read
   for (const index of dropped) indexes.delete(index);
   for (let index = 0; indexes.size < app.instances; index++) indexes.add(index);
   const ascending = [...indexes].sort((a, b) => a - b);
-  if (service === undefined || isStateful(app) || indexes.size === app.instances) return ascending.slice(0, app.instances);
-  return byWorth(service, app, ascending)
+  if (service === undefined || indexes.size === app.instances) return ascending.slice(0, app.instances);
+  // The other instances may lack the primary's latest data.
+  const isPrimary = (index: number): number => Number(index === service.primary?.record.index);
+  return (isStateful(app) ? ascending : byWorth(service, app, ascending))
+    .sort((a, b) => isPrimary(b) - isPrimary(a))
     .slice(0, app.instances)
     .sort((a, b) => a - b);
 }

@@ -53,6 +53,8 @@ export interface Instance {
   isLost: boolean;
   /** When it is killed, if it is being stopped and has not been killed yet. */
   killAt: number | undefined;
+  /** With a primary check: until when its agent may still deliver results from the time without contact. */
+  backlogUntil?: number;
   drain?: Drain;
   volumeWait?: VolumeWait;
   /** With `everyHost`: the agent for which this term created it. */

@@ -9,6 +9,7 @@ import { type InstanceRecord, keys } from "../records.ts";
 import { availableAt } from "../rollout/rollout-rules.ts";
 import { backendsChanged } from "../routing/claims.ts";
 import { beginDrain, DRAIN_CHECK_MS, isDraining } from "../routing/ingresses.ts";
+import { reviewPrimary } from "../routing/primary.ts";
 import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
 import { recordInstanceEvent } from "../views/history.ts";
 import { healthOf, instanceView } from "../views/instance-view.ts";
@@ -63,6 +64,7 @@ export function forgetInstance(state: State, instance: Instance): void {
   instance.isPassing = false;
   setReady(state, instance, false);
   publishListing(state, instance);
+  publishPrimary(state, instance);
   service.instances.delete(record.taskId);
   state.instances.byTaskId.delete(record.taskId);
   state.instances.unconfirmed.delete(instance);
@@ -84,7 +86,9 @@ export function stopInstance(state: State, instance: Instance, stopReason: StopR
   const earlier = instance.record.stopReason;
   // A user's reason replaces any other, because it also gives up an unreachable instance.
   if (earlier === stopReason || earlier === "removed") return;
-  const mayHaveClients = instance.wasReady || instance.isPassing || instance.phase === "unconfirmed";
+  // No other instance becomes primary before this one has ended, so waiting for its clients would only prolong the outage.
+  const handsOver = instance === instance.service.primary && stopReason !== "removed" && instance.service.record.indexes.length > 0;
+  const mayHaveClients = !handsOver && (instance.wasReady || instance.isPassing || instance.phase === "unconfirmed");
   if (earlier === undefined) instance.killAt = state.now + (mayHaveClients ? state.settings.deregistrationMs : 0);
   updateInstance(state, instance, { stopReason });
   state.dirty.add(instance.service);
@@ -113,6 +117,7 @@ export function reviewInstance(state: State, instance: Instance): void {
   // Whether a silent or failing instance is listed depends on the others, so `converge` publishes that.
   if (isSilent || hasRetriesLeft(instance)) state.dirty.add(instance.service);
   else publishListing(state, instance);
+  publishPrimary(state, instance);
   setAvailable(state, instance, isDue(availableAt(instance)));
   if (isDue(instance.killAt) && isDraining(state, instance)) instance.killAt = state.now + DRAIN_CHECK_MS;
   if (isDue(instance.killAt)) {
@@ -152,6 +157,10 @@ export function publishListing(state: State, instance: Instance): void {
   instance.wasReady = true;
   backendsChanged(state, instance.service);
   emitInstance(state, instance, "readiness");
+}
+
+function publishPrimary(state: State, instance: Instance): void {
+  for (const changed of reviewPrimary(state, instance)) emitInstance(state, changed, "primary");
 }
 
 function recordLoss(state: State, instance: Instance): void {

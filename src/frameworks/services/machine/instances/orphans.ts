@@ -8,7 +8,7 @@ import { isCheckPassed } from "../../launch/checks.ts";
 import { keys, type OrphanRecord } from "../records.ts";
 import { backendsChangedFor, noteSurvivor } from "../routing/claims.ts";
 import { DRAIN_CHECK_MS, isAwaitingIngresses, newDrain } from "../routing/ingresses.ts";
-import type { State } from "../state.ts";
+import { currentVersion, type State } from "../state.ts";
 import { orphanLaunchOf } from "./orphan-launches.ts";
 import type { DescribedOrphan, Orphan } from "./orphan-state.ts";
 import { parseTaskId, predatesRestore } from "./task-ids.ts";
@@ -101,6 +101,15 @@ export function isServing(orphan: Orphan): boolean {
   if (launch === undefined || launch.wasHeld === true || !mayServe(orphan)) return false;
   const mayHaveHealthCheck = launch.hasHealthCheck || (launch.usesImageCheck === true && orphan.hasImageCheck !== false);
   return (!mayHaveHealthCheck || healthy !== undefined) && (!launch.hasCheck || checkStatus !== undefined);
+}
+
+/** Returns the orphans to which the name and routes of their service lead. Only the primary passes a primary check, but a result can be stale. */
+export function withTraffic<Each extends Orphan>(state: State, serviceId: string, orphans: readonly Each[]): Each[] {
+  const service = state.services.get(serviceId);
+  if (service?.primary !== undefined) return [];
+  const serving = orphans.filter(isServing);
+  if (service === undefined || currentVersion(service).app.primaryCheck === undefined) return serving;
+  return serving.filter(({ record }) => state.instances.silentHosts.get(record.launch!.agentId) === undefined);
 }
 
 export function orphansOf(state: State, serviceId: string): Orphan[] {

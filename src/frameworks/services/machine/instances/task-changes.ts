@@ -86,7 +86,8 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
     ? (instance.unreachableSince ?? Math.min(state.now, millisecondsOf(status.unreachableTime) ?? state.now))
     : undefined;
   const addresses = status.containerStatus?.networkInfos.flatMap(({ ipAddresses }) => ipAddresses.flatMap(({ ipAddress }) => ipAddress ?? [])) ?? [];
-  if (instance.published.isListed && addresses.length > 0 && addresses[0] !== instance.addresses[0]) backendsChanged(state, instance.service);
+  const isBackend = instance.published.isListed || instance === instance.service.primary;
+  if (isBackend && addresses.length > 0 && addresses[0] !== instance.addresses[0]) backendsChanged(state, instance.service);
   if (addresses.length > 0) instance.addresses = addresses;
   followHostAddress(state, instance, labelOf(status, HOST_ADDRESS_LABEL));
   recordImage(state, instance, status);

@@ -16,6 +16,7 @@ import { readSecret } from "../changes/secrets.ts";
 import { locationOf, placementOf } from "../placement/placement.ts";
 import { needRole } from "../placement/roles.ts";
 import type { Location } from "../records.ts";
+import { mayUsePrimary } from "../routing/primary.ts";
 import type { Service, State } from "../state.ts";
 import { readPeer } from "../volumes/peers.ts";
 
@@ -75,13 +76,14 @@ export function launchContextOf(
   state: State,
   service: Service,
   { host, hostAddress }: Location,
-): Pick<Launch, "host" | "hostAddress" | "dnsServer" | "searchDomain" | "readSecret"> {
+): Pick<Launch, "host" | "hostAddress" | "dnsServer" | "searchDomain" | "hasShortTcpTimeouts" | "readSecret"> {
   const { id, owner } = service.record;
   return {
     host,
     hostAddress,
     dnsServer: state.settings.dnsServer,
     searchDomain: searchDomainOf(id, owner, (group) => state.groups.get(group)?.owner, state.settings.dnsDomain),
+    hasShortTcpTimeouts: mayUsePrimary(state, service),
     readSecret: (source) => readSecret(state, owner, source),
   };
 }

@@ -123,7 +123,7 @@ function stopSpare(state: State, service: Service, instances: readonly Instance[
   // As in a rollout, a new instance counts only once it has stayed ready.
   const ready = countReady(service, ({ isAvailable, record }) => isAvailable || record.isDisplaced === true);
   let spare = ready - new DrainCapacity(service).minReady;
-  for (const instance of instances) {
+  for (const instance of instances.toSorted((a, b) => Number(a === service.primary) - Number(b === service.primary))) {
     const cost = instance.isReady ? 1 : 0;
     if (cost > spare) continue;
     spare -= cost;

@@ -161,6 +161,7 @@ function memberOf(instance: Instance): InstanceMember {
     isOutOfContact: isOutOfContact(instance),
     isStopping: lifecycle === "stopping",
     isDisplaced,
+    isPrimary: instance === instance.service.primary,
   };
 }
 

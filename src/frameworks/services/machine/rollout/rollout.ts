@@ -26,6 +26,8 @@ export interface Member {
   readonly isOutOfContact: boolean;
   readonly isStopping: boolean;
   readonly isDisplaced: boolean;
+  /** It is replaced last, so that the service changes its primary only once. */
+  readonly isPrimary?: boolean;
 }
 
 /**
@@ -103,7 +105,7 @@ class Planner<M extends Member> {
     // An index without a working instance comes first. Then the highest index is replaced first, as in Kubernetes.
     const open = slots.filter((slot) => !restoring.has(slot));
     const failed = open.filter(({ outdated }) => outdated?.isReady !== true);
-    const working = open.filter(({ outdated }) => outdated?.isReady === true).reverse();
+    const working = open.filter((slot) => slot.outdated?.isReady === true && !this.#awaitsOthers(slot)).reverse();
     this.#stopFailed(failed, Math.max(0, this.#minReady - ready - restoring.size));
     this.#stopSpare(working, Math.max(0, ready - this.#minReady));
     this.#fill([...failed, ...working], restoring);
@@ -114,12 +116,32 @@ class Planner<M extends Member> {
   #assign(member: M): void {
     const slot = this.#slots.get(member.index);
     if (member.isStopping) return void (slot && (slot.hasStopping = true));
-    if (slot === undefined) return this.#stop(member, "scaled");
+    if (slot === undefined) return this.#awaitsScaling(member) ? undefined : this.#stop(member, "scaled");
     const place = this.#mayKeepVersion(member) && !member.isDisplaced ? "current" : "outdated";
     const other = slot[place];
     const isBetter = other === undefined || this.#rank(member) > this.#rank(other);
     if (other !== undefined) this.#stop(isBetter ? other : member, place === "current" ? "duplicate" : "updated");
     if (isBetter) slot[place] = member;
+  }
+
+  /** Whether this is the primary, and another instance that must go could still be promoted. */
+  #awaitsScaling(member: M): boolean {
+    const isLeaving = (other: M): boolean => other !== member && !other.isOutOfContact && !this.#slots.has(other.index);
+    return member.isPrimary === true && this.#situation.members.some(isLeaving);
+  }
+
+  /** Whether the slot has the primary, and the others come first. In an update they must also be ready, so that one can take over. */
+  #awaitsOthers({ index, outdated }: Slot<M>): boolean {
+    if (outdated?.isPrimary !== true) return false;
+    const isUpdate = !this.#mayKeepVersion(outdated);
+    const { members } = this.#situation;
+    const occupied = new Set(members.map((member) => member.index));
+    if (isUpdate && this.#slots.keys().some((each) => !occupied.has(each))) return true;
+    return members.some((other) => {
+      if (other.index === index || other.isOutOfContact) return false;
+      const isLeaving = other.isStopping || other.isDisplaced || !this.#mayKeepVersion(other) || !this.#slots.has(other.index);
+      return isLeaving || (isUpdate && !other.isReady);
+    });
   }
 
   /** Stops the outdated instances whose successors are ready. */

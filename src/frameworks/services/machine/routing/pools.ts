@@ -4,13 +4,13 @@ import type { Backend, Pool, RoutedService } from "../../../routing/table.ts";
 import { type App, usesHostNetwork } from "../../definitions/app.ts";
 import { hasOwnAddress, portIndexOf, type Route, routeKey, routesOf } from "../../definitions/routes.ts";
 import type { Instance } from "../instances/instance-state.ts";
-import { isListed } from "../instances/listing.ts";
 import type { DescribedOrphan } from "../instances/orphan-state.ts";
-import { isServing, mayServe, orphansOf, ownedOrphans } from "../instances/orphans.ts";
+import { mayServe, orphansOf, ownedOrphans, withTraffic } from "../instances/orphans.ts";
 import { parseTaskId, predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { isInEffect } from "./claims.ts";
 import { backendId } from "./ingresses.ts";
+import { getsTraffic } from "./primary.ts";
 
 export function routedService(state: State, id: string): RoutedService | undefined {
   const { claimsByService, names } = state.routing;
@@ -18,19 +18,20 @@ export function routedService(state: State, id: string): RoutedService | undefin
   if (inEffect === undefined) return undefined;
   const service = state.services.get(id)!;
   const owner = service.record.owner.principal;
-  const orphans = ownedOrphans(state, id, owner).filter(isServing);
+  const orphans = withTraffic(state, id, ownedOrphans(state, id, owner));
   const poolOf = ([name, routes]: [string, Route[]]): Pool => ({
     name,
     httpRoutes: routes.flatMap(({ host, path = "/" }) => (host === undefined ? [] : [{ host, path, tls: names.get(host)!.tls !== undefined }])),
     tcpPorts: routes.flatMap(({ publicPort }) => publicPort ?? []),
     backends: [...backendsOf(service, routes), ...orphans.flatMap((orphan) => orphanBackend(orphan, currentVersion(service).app, routes[0]!) ?? [])],
+    ...(service.primary && { isPrimary: true }),
   });
   return { owner, pools: Array.from(Map.groupBy(inEffect, poolName), poolOf) };
 }
 
 /** Returns the backend ids of the instances with this service id that serve, and were launched before a restore. */
 export function survivorsOf(state: State, id: string): string[] {
-  const listed = [...(state.services.get(id)?.instances.values() ?? [])].filter(isListed);
+  const listed = [...(state.services.get(id)?.instances.values() ?? [])].filter(getsTraffic);
   const taskIds = [...listed, ...orphansOf(state, id).filter(mayServe)].map(({ record }) => record.taskId);
   return taskIds.filter((taskId) => predatesRestore(state, parseTaskId(taskId).uuid)).map(backendId);
 }
@@ -44,7 +45,7 @@ function poolName({ port, portIndex }: Route): string {
 function backendsOf({ versions, instances }: Service, routes: readonly Route[]): Backend[] {
   const keys = new Set(routes.map(routeKey));
   const byRunVersion = new Map(versions.values().map(({ runVersion, app }) => [runVersion, routesOf(app).find((each) => keys.has(routeKey(each)))]));
-  return [...instances.values()].filter(isListed).flatMap((each) => backendOf(each, byRunVersion.get(each.record.runVersion) ?? routes[0]!) ?? []);
+  return [...instances.values()].filter(getsTraffic).flatMap((each) => backendOf(each, byRunVersion.get(each.record.runVersion) ?? routes[0]!) ?? []);
 }
 
 function backendOf(instance: Instance, route: Route): Backend | undefined {

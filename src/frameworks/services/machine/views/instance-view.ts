@@ -3,6 +3,7 @@ import { containerPortOf } from "../../launch/launch.ts";
 import type { InstancePort, InstanceView } from "../../views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { appearsUnreachable, isListed } from "../instances/listing.ts";
+import { isPrimary } from "../routing/primary.ts";
 import { persistenceId } from "../volumes/volume-resources.ts";
 import { checkResultsOf } from "./check-results.ts";
 
@@ -27,6 +28,7 @@ export function instanceView(instance: Instance): InstanceView {
     restarts: instance.service.history.restartsByIndex.get(index) ?? 0,
     stagedAt: launch?.stagedAt,
     ...(hold && { hold }),
+    ...(isPrimary(instance) !== undefined && { isPrimary: isPrimary(instance) }),
     healthy: shownHealthOf(instance),
     ...(checks.length > 0 && { checks }),
     volumes: volume?.disks.map(({ containerPath }, position) => ({ containerPath, persistenceId: persistenceId(volume, position) })) ?? [],

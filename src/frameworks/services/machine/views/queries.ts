@@ -28,7 +28,7 @@ import type {
 import { jobAccess } from "../changes/job-access.ts";
 import { copyWaits, indexViews } from "../copies/index-views.ts";
 import { describeHostWait, hostNotices } from "../every-host/notices.ts";
-import { appearsUnreachable, isListed } from "../instances/listing.ts";
+import { appearsUnreachable } from "../instances/listing.ts";
 import { unstableIndexes } from "../instances/stability.ts";
 import { type Finding, tryChange, tryReplacements, tryStep, tryWaiting } from "../placement/demands.ts";
 import { drainImpact, orphanImpacts, servicesOn } from "../placement/drain-impact.ts";
@@ -37,6 +37,7 @@ import { keys, type RemovalRecord } from "../records.ts";
 import { blockerOf, dependenciesOf, deploymentView } from "../rollout/deployments.ts";
 import { failureOf, rolloutView, servingVersion, stepView } from "../rollout/rollout-view.ts";
 import { acmeCounts, routeViews } from "../routing/route-views.ts";
+import { getsTraffic, primaryNotices } from "../routing/primary.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
 import { unplacedPeers } from "../volumes/peers.ts";
 import { removalView } from "../volumes/removals.ts";
@@ -89,6 +90,7 @@ export class Queries {
       notices: [
         ...hostNotices(this.#state, service),
         ...silenceNotices(this.#state, service),
+        ...primaryNotices(this.#state, service),
         ...orphanNotices(this.#state, id),
         ...noticesOf(service),
         ...volumeNotices(this.#state, service),
@@ -145,7 +147,7 @@ export class Queries {
   /** The instances that discovery lists. Undefined if there is no such service. */
   readyInstances(id: string): InstanceView[] | undefined {
     const service = this.#state.services.get(id);
-    return service && [...service.instances.values()].filter(isListed).map(instanceView);
+    return service && [...service.instances.values()].filter(getsTraffic).map(instanceView);
   }
 
   /** The running instances with this service id that a restore of etcd has left without records. They may have different owners. */

@@ -2,8 +2,8 @@
 import type { Notice } from "../../views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { lifecycleOf } from "../instances/lifecycle.ts";
-import { isListed } from "../instances/listing.ts";
 import { beyondLimit, type Exclusivity, exclusivityOf, MAX_REPLACED_PER_INDEX, silentInstances } from "../instances/replacements.ts";
+import { getsTraffic } from "../routing/primary.ts";
 import type { Service, State } from "../state.ts";
 
 const NOT_REPLACED: Readonly<Record<Exclusivity, string>> = {
@@ -28,7 +28,7 @@ export function silenceNotices(state: State, service: Service): Notice[] {
     return `${cause}; ${outlookOf(state, instance, excluded.has(instance))}`;
   });
   for (const [message, instances] of byMessage) add("host_silent", instances, message);
-  add("listed_while_silent", silent.filter(isListed), "still in discovery, because no instance on another host is ready");
+  add("listed_while_silent", silent.filter(getsTraffic), "still in discovery, because no instance on another host is ready");
   if (exclusivityOf(service) !== undefined) return notices;
   add(
     "surplus",
