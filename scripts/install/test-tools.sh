@@ -16,6 +16,7 @@ install_programs() {
     haproxy:usr/sbin/haproxy unbound:usr/sbin/unbound keepalived:usr/sbin/keepalived redis-server:usr/bin/redis-server wrk:usr/bin/wrk \
     btrfs-progs:bin/btrfs btrfs-progs:sbin/mkfs.btrfs
   [ -x /usr/lib/postgresql/15/bin/initdb ] || scripts/install/common-programs.sh postgresql-15:usr/lib/postgresql/15/bin/initdb
+  scripts/install/patroni.sh
 }
 
 install_browser() {

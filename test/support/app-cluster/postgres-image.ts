@@ -24,8 +24,8 @@ export function pushPostgres(cluster: AppCluster, name: string): Promise<string>
   return cluster.pushImage(name, layers, config);
 }
 
-export function postgresLayers(): { layers: string[]; config: object } {
-  const libraries = ["plpgsql", "dict_snowball"].map((library) => find(`${HOME}/lib/${library}.so`));
+export function postgresLayers(...moreLibraries: readonly string[]): { layers: string[]; config: object } {
+  const libraries = ["plpgsql", "dict_snowball", ...moreLibraries].map((library) => find(`${HOME}/lib/${library}.so`));
   const files = `mkdir -p usr/lib .${SHARE} .${DATA} etc usr/share/zoneinfo
     cp ${libraries.join(" ")} usr/lib
     cp -r ${find(`${SHARE}/postgres.bki`)!.replace("postgres.bki", ".")} .${SHARE}
