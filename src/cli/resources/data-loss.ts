@@ -19,7 +19,8 @@ export async function noteDataLoss({ note, operator }: Client, agentId: string):
   }
   if (volumes.every(({ service }) => service === "")) return;
   note("If the host may return, wait for it: its services then continue with their data.");
+  note("An instance with a copy on another host waits for mesarch service recover, and a lost copy is made again; see mesarch service copies ID.");
   note(
-    "Otherwise they start empty elsewhere, and get no traffic until their owners run mesarch service accept or import, unless they refill themselves.",
+    "The others start empty elsewhere, and get no traffic until their owners run mesarch service accept or import, unless they refill themselves.",
   );
 }

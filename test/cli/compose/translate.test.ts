@@ -75,6 +75,12 @@ test("x-mesarch declares that a service refills its volumes", (t) => {
   t.true(apps.db.refillsVolumes);
 });
 
+test("x-mesarch asks for a copy of named volumes, or of those of the image", (t) => {
+  const line = "x-mesarch: { durability: { copies: 1 } }";
+  const { apps } = translate(`services: { a: { image: a, volumes: [data:/data], ${line} }, b: { image: b, ${line} } }\nvolumes: { data: }`);
+  t.like(apps, { a: { durability: { copies: 1 } }, b: { durability: { copies: 1 } } });
+});
+
 test("the order of named volumes in the file does not change the definition", (t) => {
   const volumes = "volumes: { a:, b: { x-mesarch: { size: 2g } } }";
   const app = web("volumes: [b:/b:nocopy, a:/a/]", volumes);

@@ -7,6 +7,7 @@ import { MAX_MEASURED } from "../../../src/frameworks/common/workload-metrics.ts
 import { measureServices } from "../../../src/frameworks/services/metrics.ts";
 import { protectionOf, surveyProtection } from "../../../src/frameworks/services/protection.ts";
 import { idle, startApi } from "./api/in-process.ts";
+import { CopyCluster } from "./copies/copy-cluster.ts";
 import { app } from "./definitions.ts";
 
 const VOLUMES = { container: { volumes: [{ containerPath: "data", persistent: { size: 100 } }] } };
@@ -92,4 +93,12 @@ test("durability survives updates through /v2, and returns with a rollback", asy
   t.is(stored(), undefined);
   await succeed(`POST /mesarch/v1/rollback/db?force=true&version=${version}`);
   t.deepEqual(stored(), expected);
+});
+
+test("while its host is silent, an instance with a copy is told to wait or to recover", (t) => {
+  const cluster = CopyCluster.running();
+  cluster.connection.inbox.push({ type: "hosts", hosts: [{ agentId: cluster.writerHost.id, state: "silent", seconds: 0 }], isComplete: false });
+  cluster.run(0);
+  const { message } = cluster.service().notices.find(({ code }) => code === "host_silent");
+  t.regex(message, /with all its data if the host returns.*mesarch service recover \/web 0/);
 });

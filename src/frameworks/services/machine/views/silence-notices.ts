@@ -1,5 +1,6 @@
 /** Explains what happens to a service's instances on silent hosts, and why. */
 import type { Notice } from "../../views.ts";
+import { recoveryAdvice } from "../copies/index-views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { lifecycleOf } from "../instances/lifecycle.ts";
 import { beyondLimit, type Exclusivity, exclusivityOf, MAX_REPLACED_PER_INDEX, silentInstances } from "../instances/replacements.ts";
@@ -42,6 +43,9 @@ function outlookOf({ settings, isStoreFull, now }: State, { service, record, sil
   if (record.stopReason !== undefined) return "the instance stops when the agent returns";
   if (record.isReplaced === true) return "another instance takes over the index";
   const exclusivity = exclusivityOf(service);
+  const volume = service.volumes.get(record.index);
+  const advice = volume && recoveryAdvice(service, volume);
+  if (advice !== undefined) return `the instance continues with all its data if the host returns. ${advice}`;
   if (exclusivity !== undefined) return NOT_REPLACED[exclusivity];
   if (isBeyondLimit) {
     return `no further replacement starts, because the hosts of ${MAX_REPLACED_PER_INDEX} replacements went silent too. Check whether the program takes its host down`;
