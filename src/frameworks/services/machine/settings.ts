@@ -31,6 +31,8 @@ export interface Settings {
   readonly maintenanceLeadMs: number;
   /** How long the volumes of a removed service are kept. */
   readonly volumeRetentionMs: number;
+  /** A copy that has been out of service for this long is replaced. A reboot of its host takes less. */
+  readonly copyReplacementMs: number;
   /** The versions that a service keeps, in addition to those in use. */
   readonly keptVersions: number;
   readonly capacity: Capacity;
@@ -56,6 +58,7 @@ export const defaultSettings: Omit<Settings, "idPrefix" | "principal"> = {
   hostStableMs: 30_000,
   maintenanceLeadMs: 300_000,
   volumeRetentionMs: 86_400_000,
+  copyReplacementMs: 600_000,
   keptVersions: 10,
   capacity: { objects: 10_000, instances: 40_000, bytes: 48 * MIB, everyHost: 200 },
   capacityPerOwner: { objects: 5_000, instances: 20_000, bytes: 24 * MIB, everyHost: 50 },

@@ -63,6 +63,15 @@ test("without room on the target, the instance is not stopped, and what was rese
   t.deepEqual(reservedOn(cluster.copyHost), { cpus: 0.01, mem: 32, disk: 356 });
 });
 
+test("a move that has failed for lack of room does not make the next one fail", (t) => {
+  const cluster = CopyCluster.running({}, [{}, { resources: "cpus:4;mem:256;disk:8192;ports:[31000-31999]" }]);
+  cluster.move();
+  cluster.run(30 * SECOND);
+  cluster.move();
+  cluster.run(SECOND);
+  t.is(cluster.view().transfer!.stage, "copying");
+});
+
 for (const when of ["before", "after"] as const) {
   test(`a handover that fails ${when} the writer has become a copy returns the instance to its host`, (t) => {
     const cluster = CopyCluster.running();

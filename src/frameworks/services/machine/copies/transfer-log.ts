@@ -12,6 +12,7 @@ export function isMove({ reason }: Transfer): boolean {
 
 export function beginTransfer(state: State, writer: Writer, transfer: Transfer): Writer {
   const { transfer: last, earlierTransfers = [] } = writer.set;
+  for (const { token } of writer.set.copies) state.copies.watch(token).noRoom = undefined;
   const ended = last === undefined ? [] : [last.stage === "done" ? last : superseded(last)];
   return updateSet(state, writer, { transfer, earlierTransfers: [...ended, ...earlierTransfers].slice(0, KEPT_TRANSFERS) });
 }

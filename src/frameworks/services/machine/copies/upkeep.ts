@@ -10,8 +10,6 @@ import { abandoned } from "./copy-reports.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
 import { byNewest, isCopyAway, isDue, isWriterUp, updateSet, volumeOf } from "./sets.ts";
 
-/** A copy that has been out of service for this long is replaced. A reboot of its host takes less. */
-const REPLACEMENT_MS = 600_000;
 /** An agent of release 0.3.0 runs the task, and never reports. */
 const FIRST_REPORT_MS = 30_000;
 const AVOIDED_MS = 3_600_000;
@@ -70,7 +68,7 @@ function isViable(state: State, writer: Writer, copy: CopyRecord): boolean {
   // A task that starts again after each failure has not ended the outage.
   if (isGood(state, writer, copy) || (isInService(state, copy) && watch.progress !== undefined)) watch.outSince = undefined;
   else watch.outSince ??= state.now;
-  return watch.outSince === undefined || !isDue(state, writer, watch.outSince + REPLACEMENT_MS);
+  return watch.outSince === undefined || !isDue(state, writer, watch.outSince + state.settings.copyReplacementMs);
 }
 
 function surplusOf(state: State, writer: Writer, viable: readonly CopyRecord[]): CopyRecord[] {
