@@ -68,6 +68,7 @@ function ordered(tally: Tally, evidence: Evidence, id: string, event: HistoryEve
   const launch = evidence.registry.launches.get(id);
   if (launch === undefined) return; // of a launch without a row: its framework may have been removed long since
   if (mayBeOrdered(evidence, launch, event.t)) return;
+  if (evidence.of("leaseExpired").some(({ t, value }) => value.task === launch.task && t <= event.t)) return; // I73
   tally.violated(`${event.actor} was ordered to kill ${launch.task}, and nobody had asked for it`, event);
 }
 

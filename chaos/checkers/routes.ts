@@ -57,6 +57,8 @@ function drains(evidence: Evidence): Verdict {
     const { task, isUnreachable, isServiceDown, waitedMs, termMs, polledMsAgo = Infinity } = kill.value;
     const isIngressAwaited = polledMsAgo < INGRESS_EXPIRY_MS || termMs < RECONNECT_MS;
     if (isUnreachable || isServiceDown || waitedMs >= MAX_WAIT_MS || !isIngressAwaited) continue;
+    // A recovery kills an instance whose host is off, or whose lease has ended.
+    if (evidence.of("writerEnd").some(({ t, value }) => value.task === task && t <= kill.t)) continue;
     const listing = evidence.of("ingressTable").findLast(({ t, value }) => t <= kill.t && Object.values(value.backends).flat().includes(task));
     if (listing === undefined) continue;
     tally.tested();

@@ -1,5 +1,6 @@
 /** I47 and I48: the services framework destroys only the volumes, and starts only the versions, that its users' changes allow. */
 import type { EventOf } from "../history/event.ts";
+import { Writers } from "./copies/writers.ts";
 import type { Evidence } from "./evidence.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 import { volumeOf } from "./volumes.ts";
@@ -54,13 +55,14 @@ function destroyedAt(evidence: Evidence, volume: string, removedAt: number): num
 /** I48. Tested: starts. Each is judged at the time of its launch, because an agent may start a task much later. */
 function versions(evidence: Evidence): Verdict {
   const tally = new Tally("I48");
+  const writers = new Writers(evidence);
   for (const process of evidence.of("serviceProcess")) {
     const { task, service, release } = process.value;
     const launchedAt = evidence.attempts(task)[0]?.invokedAt ?? process.t;
     const changes = changesOf(evidence.historyAt(launchedAt)).filter(({ t, value }) => value.service === service && t <= launchedAt);
     if (changes.length === 0) continue;
     tally.tested();
-    const problem = launchProblem(evidence, process, changes, launchedAt);
+    const problem = launchProblem(evidence, writers, process, changes, launchedAt);
     if (problem !== undefined) tally.violated(`${task} started release ${release}, although ${problem}`, process, changes.at(-1));
   }
   return tally.verdict();
@@ -71,7 +73,7 @@ function versions(evidence: Evidence): Verdict {
  * Release 1 may start as a fallback in index 0, until one of them is deployed or has used the volume of that index.
  * If release 2 or 3 is scaled and has no volumes, release 1 may start in any index.
  */
-function launchProblem(evidence: Evidence, process: Process, changes: readonly Change[], launchedAt: number): string | undefined {
+function launchProblem(evidence: Evidence, writers: Writers, process: Process, changes: readonly Change[], launchedAt: number): string | undefined {
   const { task, service, release, index } = process.value;
   const lastStored = changes.findLastIndex(({ storedAt }) => storedAt < launchedAt);
   const current = changes.slice(Math.max(0, lastStored));
@@ -89,7 +91,10 @@ function launchProblem(evidence: Evidence, process: Process, changes: readonly C
   const wasScaled = volume === undefined && changes.some(({ t, value }) => t >= firstStart && value.isScaling === true && value.release !== release);
   if (!wasScaled && !earlier.some(({ value }) => value.release === release)) return `it is not current, and never ran in index ${index}`;
   const known = new Set(evidence.historyAt(launchedAt).of("serviceProcess"));
-  const writer = earlier.findLast((other) => known.has(other) && volume !== undefined && volumeOf(evidence, other.value.task) === volume);
+  // The data may have moved to another volume, or have been set back by a recovery.
+  const found = writers.of(task)?.start.value.found;
+  const hasWritten = ({ value }: Process): boolean => (found === undefined ? volumeOf(evidence, value.task) === volume : value.task in found);
+  const writer = earlier.findLast((other) => known.has(other) && volume !== undefined && hasWritten(other));
   if (writer !== undefined && writer.value.release !== release) return `release ${writer.value.release} had used its volume`;
   return undefined;
 }

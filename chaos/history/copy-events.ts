@@ -46,6 +46,8 @@ export interface CopyObservations {
     readonly snapshot?: string | undefined;
     readonly as?: string | undefined;
   };
+  /** A user has asked for an index to return to one of these kept volumes. */
+  readonly returnRequested: { readonly volumes: readonly string[] };
   /** The framework shows a new or changed move or recovery. The times of `lost` are those of the run. */
   readonly transferShown: {
     readonly service: string;

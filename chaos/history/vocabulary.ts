@@ -115,6 +115,7 @@ const observations: Readonly<Record<ObservationName, true>> = {
   setChanged: true,
   leaseExpired: true,
   recoveryRequested: true,
+  returnRequested: true,
   transferShown: true,
   copiesWanted: true,
   copyExpected: true,

@@ -2,6 +2,7 @@
 import { Agent } from "../../src/agent/agent.ts";
 import { type Epoch, epochText, NO_EPOCH } from "../../src/util/base/epoch.ts";
 import { defaultAgentTimings } from "../../src/core/agent/settings.ts";
+import { instructionOf } from "../../src/core/model/copy-labels.ts";
 import { Resources } from "../../src/core/model/resources/resources.ts";
 import { stateName } from "../../src/core/model/task-state.ts";
 import type { TaskStateName } from "../../src/sdk/index.ts";
@@ -12,6 +13,9 @@ import { reservedAmountsOf } from "../history/reservations.ts";
 import { Chance } from "./chance.ts";
 import { SimChecks } from "./checks.ts";
 import { SimContainers, SimHost } from "./containers.ts";
+import type { HostData } from "./copies/host-data.ts";
+import { SimLeases } from "./copies/leases.ts";
+import { SimCopyTransport } from "./copies/transport.ts";
 import { SimDisk } from "./disk.ts";
 import { SimMasterDialer } from "./master-dialer.ts";
 import type { Network } from "./network.ts";
@@ -31,6 +35,7 @@ export interface AgentsWorld {
   readonly write: (event: Unrecorded) => void;
   readonly syncMs: number;
   readonly hasClusterNetwork?: boolean;
+  readonly hasCopies?: boolean;
 }
 
 /** A supervisor starts an agent that was sent away again after this. */
@@ -49,6 +54,7 @@ export class AgentHost {
   /** The last one of each task. */
   readonly #launches = new Map<string, string>();
   readonly #volumes: SimVolumes;
+  readonly #leases: SimLeases;
   /** The uuids of the operations that its journal has held. */
   readonly #operations = new Set<string>();
   readonly #chance: Chance;
@@ -56,6 +62,7 @@ export class AgentHost {
   #process: SimProcess | undefined;
   #agent: Agent | undefined;
   #boots = 1;
+  #isOff: boolean = false;
   #starts = 0;
   #told: readonly string[];
   /** What its disk has of the masters that others named. */
@@ -73,8 +80,21 @@ export class AgentHost {
     this.#domain = zone === undefined ? undefined : { faultDomain: { region: { name: "r1" }, zone: { name: zone } } };
     this.#told = world.masters.slice(0, world.told);
     this.disk = new SimDisk(time, new Chance(seed, `disk/${name}`), syncMs);
-    this.#volumes = new SimVolumes(name, this.disk, new Chance(seed, `volumes/${name}`), write);
-    this.host = new SimHost({ seed, name, time, chance: new Chance(seed, `host/${name}`), write, launchOf: (task) => this.#launches.get(task) ?? "", onTaskStarted: (runId, task) => this.#volumes.taskStarted(runId, task) });
+    this.#volumes = new SimVolumes(name, this.disk, new Chance(seed, `volumes/${name}`), write, world.hasCopies === true);
+    this.host = new SimHost({
+      seed,
+      name,
+      time,
+      chance: new Chance(seed, `host/${name}`),
+      write,
+      launchOf: (task) => this.#launches.get(task) ?? "",
+      onTaskStarted: (runId, task, environment) => {
+        this.#volumes.taskStarted(runId, task, environment);
+        this.#leases.runStarted(runId);
+      },
+      onTaskEnded: (task) => this.data?.taskEnded(task),
+    });
+    this.#leases = new SimLeases(time, this.host, (runId) => this.#say("leaseExpired", { task: this.#tasks.get(runId), host: name }));
     this.#chance = new Chance(seed, `care/${name}`);
     this.#networkHost = world.hasClusterNetwork === true ? new SimNetworkHost(name) : undefined;
     const parsed = Resources.parse(resources);
@@ -84,6 +104,16 @@ export class AgentHost {
 
   get process(): SimProcess | undefined {
     return this.#process?.alive ? this.#process : undefined;
+  }
+
+  /** Only in plans with copies. */
+  get data(): HostData | undefined {
+    return this.#volumes.copied;
+  }
+
+  /** Whether the host has no power. */
+  get isOff(): boolean {
+    return this.#isOff;
   }
 
   /** The registry's name for it; empty before it is known. */
@@ -100,6 +130,7 @@ export class AgentHost {
     this.#cancelRestart();
     if (this.#sentAway && this.mayBeNew && this.#chance.happens(SET_UP_ANEW)) this.#setUpAnew();
     this.#sentAway = false;
+    this.#isOff = false;
     this.#starts += 1;
     const { seed, time, network } = this.#world;
     const process = new SimProcess(time, `agent/${this.name}`, this.name);
@@ -112,6 +143,7 @@ export class AgentHost {
     this.#say("agentStarted", { agent: this.id || this.name, starts: checkpoint.starts });
     const containers = new SimContainers(this.host, process, time, (order, launch) => this.#say("agentOrdered", { agent: this.id || this.name, order, launch }, this.#epoch));
     const telemetry = silentTelemetry(`agent/${this.name}`, this.#world.write);
+    const transport = new SimCopyTransport(network, process);
     void Agent.start(
       {
         ...defaultAgentTimings,
@@ -127,6 +159,7 @@ export class AgentHost {
         checkpoint,
         containers,
         ...this.#volumes.open(process),
+        copies: this.data && { store: this.data.open(process), transport, watchdog: this.#leases.open(process) },
         checks: new SimChecks({ time, process, host: this.host, chance: new Chance(seed, `checks/${this.name}/${this.#starts}`) }),
         fetcher: { fetch: async () => {} },
         sandboxes: { path: (launchId) => `/sandbox/${launchId}`, showTask: async () => {}, forgotten: async () => {}, collect: async () => {} },
@@ -144,6 +177,7 @@ export class AgentHost {
       (agent) => {
         if (!process.alive) return;
         this.#agent = agent;
+        if (agent.copies !== undefined) transport.serve(agent.copies);
         const hasPendingEvents = (runId: string): boolean =>
           [...(agent.state.runs.get(runId)?.members.values() ?? [])].some(({ ended, given, killGraceMs }) => !ended && (given === false || killGraceMs !== undefined));
         this.host.door = { process, sessions: agent.executors, hasPendingEvents };
@@ -181,6 +215,8 @@ export class AgentHost {
   powerOff(): void {
     this.kill();
     this.host.reboot();
+    this.#leases.reboot();
+    this.#isOff = true;
     this.#boots += 1;
   }
 
@@ -236,6 +272,8 @@ export class AgentHost {
   #accepted({ launchId, task }: TaskAccepted): void {
     const id = task?.taskId?.value;
     if (id === undefined) return;
+    const instruction = this.#tasks.has(launchId) ? undefined : instructionOf(task);
+    if (instruction?.ok === true) this.#say("copyTask", { task: id, host: this.name, instruction: instruction.value });
     this.#tasks.set(launchId, id);
     this.#launches.set(id, launchId);
   }

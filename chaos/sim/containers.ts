@@ -16,7 +16,8 @@ export interface SimHostOptions {
   /** The launch behind a task that an executor was given: only the agent knows. */
   readonly launchOf: (task: string) => string;
   /** A task with a process of its own has started. */
-  readonly onTaskStarted: (runId: string, task: string) => void;
+  readonly onTaskStarted: (runId: string, task: string, environment: RunSpec["environment"]) => void;
+  readonly onTaskEnded?: (task: string) => void;
 }
 
 /** From the start of a monitor to its command. */
@@ -95,7 +96,7 @@ export class SimHost extends SimulatedHost {
     this.environments.set(runId, spec?.environment ?? {});
     this.#begun.set(runId, time.now);
     this.#nonces.set(runId, this.#began(taskOf(spec), runId, pid));
-    this.#options.onTaskStarted(runId, taskOf(spec));
+    this.#options.onTaskStarted(runId, taskOf(spec), spec?.environment ?? {});
     const ms = lengthOf(spec?.command.value ?? "");
     if (ms !== undefined) time.after(ms, () => this.runs.has(runId) && this.finish(runId, exitStatusOf(spec!.command.value)));
   }
@@ -111,6 +112,7 @@ export class SimHost extends SimulatedHost {
         runId,
       );
     }
+    this.#options.onTaskEnded?.(taskOf(this.runs.get(runId)?.spec));
     const nonce = this.#nonces.get(runId) ?? "";
     const status = state.kind === "exited" ? state.status : -1;
     this.#say({ op: "witnessExit", value: { task: taskOf(this.runs.get(runId)?.spec), nonce, status } }, runId);

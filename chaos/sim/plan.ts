@@ -5,6 +5,7 @@
 import { agentsNeeded, type Broken, drawBroken, drawLostGuide, drawStranger, isSufficient } from "./broken.ts";
 import type { BuiltInFaultName, BuiltInPlan } from "./built-in/plan.ts";
 import { Chance } from "./chance.ts";
+import type { CopyFaultName } from "./copies/plan.ts";
 import type { FrameworkPlan } from "./frameworks.ts";
 import { meddlingNames, type MeddlingName } from "./meddling.ts";
 import { drawOrders, isResourceOrder, type Order } from "./orders.ts";
@@ -55,7 +56,7 @@ export const faultNames = [
   "lowerStoreLimit",
 ] as const;
 
-export type FaultName = (typeof faultNames)[number] | BuiltInFaultName | "cutAgentOneWay";
+export type FaultName = (typeof faultNames)[number] | BuiltInFaultName | CopyFaultName | "cutAgentOneWay";
 
 /** What frameworks do to their executors. */
 const dealingNames = ["shutdown", "message", "killUnheard"] as const;

@@ -6,6 +6,7 @@ import * as resourceBugs from "../planted-resource-bugs.ts";
 import { agentBugs } from "./bugs/agents.ts";
 import { builtInBugs } from "./bugs/built-in.ts";
 import { clientBugs } from "./bugs/clients.ts";
+import { copyBugs } from "./bugs/copies.ts";
 import { everyHostBugs } from "./bugs/every-host.ts";
 import { executorBugs } from "./bugs/executors.ts";
 import { hostBugs } from "./bugs/hosts.ts";
@@ -30,6 +31,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...releaseBugs,
   ...everyHostBugs,
   ...routeBugs,
+  ...copyBugs,
   { ...resourceBugs.reservationLost, plan: "volumes", seeds: 5 },
   { ...resourceBugs.operationAppliedTwice, plan: "volumes", seeds: 5, inRotation: true },
   { ...resourceBugs.volumeDestroyedInUse, plan: "volumes", seeds: 5 },

@@ -26,12 +26,13 @@ export type StoreCall = "create" | "dissolve" | "saveState" | "takeSnapshot" | "
 
 const CHUNKS = 3;
 const TOTAL_BYTES = 1024 ** 3;
+export const FREE_BYTES = TOTAL_BYTES / 2;
 
 export class MemorySnapshots<State extends SetState = SetState> {
   /** If set, the host cannot keep snapshots. */
   obstacle: string | undefined;
   /** At 0, no set can be created and no snapshot can be added. */
-  freeBytes = TOTAL_BYTES / 2;
+  freeBytes: number = FREE_BYTES;
   /** Called after each call that has taken effect. For `send`, that is before the first chunk. */
   onCall: (call: StoreCall, set: MemorySet<State>, id?: SnapshotId) => void = () => {};
   readonly #volumes: MemoryVolumes;

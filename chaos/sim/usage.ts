@@ -18,6 +18,7 @@ export const USAGE = `usage:
   --hosts loses hosts and zones under running services in every seed, instead of in every eighth from 256 on
   --priorities fills the cluster with batch tasks in every seed, instead of in every eighth from 256 on
   --releases runs services with release steps in every seed, instead of in every sixteenth from 256 on
+  --copies runs services with standby copies in every seed, instead of in every 32nd from 256 on
 
 Exit code 0: all is well. 1: a seed is red, or the simulation failed. 2: usage.`;
 
@@ -70,6 +71,7 @@ export function parseSimulation(args: readonly string[]): Simulation {
       hosts: { type: "boolean", default: false },
       priorities: { type: "boolean", default: false },
       releases: { type: "boolean", default: false },
+      copies: { type: "boolean", default: false },
       "tasks-only": { type: "boolean", default: false },
       help: { type: "boolean", short: "h", default: false },
     },
@@ -86,7 +88,10 @@ export function parseSimulation(args: readonly string[]): Simulation {
   if (values.priorities && (values.releases || values.hosts || values.frameworks || values["tasks-only"] || values.plan !== undefined)) {
     throw new Error("--priorities cannot be combined with --releases, --hosts, --frameworks, --tasks-only or --plan");
   }
-  const planKind = values.priorities ? "priorities" : values.releases ? "releases" : values.hosts ? "hosts" : values.frameworks ? "builtIn" : values["tasks-only"] ? "tasksOnly" : "mixed";
+  if (values.copies && (values.priorities || values.releases || values.hosts || values.frameworks || values["tasks-only"] || values.plan !== undefined)) {
+    throw new Error("--copies cannot be combined with --priorities, --releases, --hosts, --frameworks, --tasks-only or --plan");
+  }
+  const planKind = values.copies ? "copies" : values.priorities ? "priorities" : values.releases ? "releases" : values.hosts ? "hosts" : values.frameworks ? "builtIn" : values["tasks-only"] ? "tasksOnly" : "mixed";
   if (values.seed !== undefined) return { kind: "one", plan: planOfSeed(whole("seed", values.seed, 0), planKind, durationMs), trace: values.trace };
   return {
     kind: "many",

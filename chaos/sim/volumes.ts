@@ -6,6 +6,7 @@ import { MesarchError } from "../../src/util/base/errors.ts";
 import type { Unrecorded } from "../history/event.ts";
 import { MemoryVolumes } from "../twins/memory-volumes.ts";
 import type { Chance } from "./chance.ts";
+import { HostData } from "./copies/host-data.ts";
 import type { SimDisk } from "./disk.ts";
 import type { SimProcess } from "./virtual-time.ts";
 
@@ -13,6 +14,8 @@ import type { SimProcess } from "./virtual-time.ts";
 const DESTROY_MS = 700;
 
 export class SimVolumes {
+  /** Only in plans with copies. */
+  readonly copied: HostData | undefined;
   readonly #host: string;
   readonly #disk: SimDisk;
   readonly #chance: Chance;
@@ -20,8 +23,11 @@ export class SimVolumes {
   readonly #data = new MemoryVolumes();
   /** By run. */
   readonly #mounted = new Map<string, readonly VolumeSpec[]>();
+  /** By task. A volume that was moved here also has the files of tasks that ran elsewhere. */
+  readonly #used = new Map<string, readonly VolumeSpec[]>();
 
-  constructor(host: string, disk: SimDisk, chance: Chance, write: (event: Unrecorded) => void) {
+  constructor(host: string, disk: SimDisk, chance: Chance, write: (event: Unrecorded) => void, hasCopies: boolean) {
+    this.copied = hasCopies ? new HostData(host, this.#data, disk, chance, write) : undefined;
     this.#host = host;
     this.#disk = disk;
     this.#chance = chance;
@@ -34,11 +40,15 @@ export class SimVolumes {
   }
 
   clear(): void {
+    for (const { spec } of this.#data.stored.values()) this.copied?.removing(spec, "erase");
     this.#data.stored.clear();
   }
 
-  taskStarted(runId: string, task: string): void {
-    for (const volume of this.#mounted.get(runId) ?? []) {
+  taskStarted(runId: string, task: string, environment: Readonly<Record<string, string>>): void {
+    const volumes = this.#mounted.get(runId) ?? [];
+    this.#used.set(task, volumes);
+    if (this.copied !== undefined && volumes.length > 0) return this.copied.instanceStarted(task, environment, volumes);
+    for (const volume of volumes) {
       const files = this.#data.find(volume)?.files;
       this.#write({ actor: `witness/${runId}`, kind: "observe", op: "witnessVolume", value: { task, found: [...(files?.keys() ?? [])] } });
       files?.set(task, "");
@@ -83,7 +93,9 @@ export class SimVolumes {
   }
 
   #destroy(volume: VolumeSpec): Promise<void> {
-    const writers = [...(this.#data.find(volume)?.files.keys() ?? [])];
+    const hasUsedIt = (task: string): boolean => this.#used.get(task)?.some(({ id }) => id === volume.id) === true;
+    const writers = [...(this.#data.find(volume)?.files.keys() ?? [])].filter((task) => this.copied === undefined || hasUsedIt(task));
+    this.copied?.removing(volume, "destroy");
     if (writers.length > 0) this.#write({ actor: `agent/${this.#host}`, kind: "observe", op: "volumeRemoved", value: { writers } });
     return this.#data.destroy(volume);
   }

@@ -65,6 +65,7 @@ const LATE = 1.2;
 
 /** Commands are `run <ms>`, which ends by itself, and `serve`, which does not. */
 export function lengthOf(command: string): number | undefined {
+  if (command === "true") return 0;
   const ms = /^run (\d+)( \d+)?$/.exec(command)?.[1];
   return ms === undefined ? undefined : Number(ms);
 }

@@ -1,4 +1,5 @@
 /** I71 and I72: replaced data is neither started nor sent, and neither a write nor the last copy is deleted, without a request. */
+import { generationOf } from "../../../src/core/model/copy-tasks.ts";
 import type { Data } from "../../history/copy-events.ts";
 import type { EventOf } from "../../history/event.ts";
 import type { Evidence } from "../evidence.ts";
@@ -28,17 +29,21 @@ function replacedData(evidence: Evidence, writers: Writers): Verdict {
         t <= start.t && (value.as === service || (value.service === service && value.index === index && value.snapshot !== undefined)),
     );
     const [foreign] = writers.gaps(found, previous === undefined ? {} : leftBy(previous, start.t));
-    if (foreign !== undefined && !isRequested) tally.violated(`${task} started on replaced or foreign writes of ${foreign.task}`, start);
+    if (foreign !== undefined && !isRequested && !writer.hasReturned)
+      tally.violated(`${task} started on replaced or foreign writes of ${foreign.task}`, start);
 
     const lost = writers.lostBy(writer);
     if (lost.length === 0) continue;
     tally.tested();
-    const next = writers.all.find(
-      (other) => other.previous === writer && writers.gaps(other.start.value.found, leftBy(writer, other.start.t)).length > 0,
-    );
     for (const send of sends) {
       const { data = {}, snapshot } = send.value;
-      if (send.t <= start.t || send.t >= (next?.start.t ?? Infinity) || writers.familyOf(send.value.volume) !== writers.familyOf(volume)) continue;
+      // A later generation has begun with data that the first clause checks.
+      if (
+        send.t <= start.t ||
+        generationOf(snapshot!) > (start.value.state?.generation ?? 0) ||
+        writers.familyOf(send.value.volume) !== writers.familyOf(volume)
+      )
+        continue;
       const isReplaced = lost.some((gap) => (data[gap.task] ?? -1) > (found[gap.task] ?? -1));
       if (isReplaced && !requests.some(({ t, value }) => t <= send.t && value.snapshot === snapshot)) {
         tally.violated(`snapshot ${snapshot} was sent, although ${task} had replaced its data`, start, send);
@@ -70,8 +75,7 @@ function deletions(evidence: Evidence, writers: Writers): Verdict {
     const isNowhere = ({ task, last }: { readonly task: string; readonly last: number }): boolean =>
       family.every((other) => (holds.get(other)![task] ?? -1) < last);
     const lost = writers.gaps(held, event.value.holds).find(isNowhere);
-    const isCopy = (other: string): boolean => sets.get(other)?.value.state?.role === "copy" && sets.get(other)!.value.snapshots > 0;
-    const wasLastCopy = state?.role === "copy" && before?.value.state?.role === "copy" && before.value.snapshots > 0 && !family.some(isCopy);
+    const wasLastCopy = state?.role === "copy" && isCopy(before) && !family.some((other) => isCopy(sets.get(other)));
     if ((lost === undefined && !wasLastCopy) || (change === "destroy" && isReleased(evidence, writers, event))) continue;
     if (lost !== undefined && !mayDropReplaced(evidence, writers, event)) {
       tally.violated(`${change} on volume ${volume} removed the last writes of ${lost.task}, without a request`, before, event);
@@ -80,6 +84,12 @@ function deletions(evidence: Evidence, writers: Writers): Verdict {
     }
   }
   return tally.verdict();
+}
+
+/** A set that is being filled for a new service has the generation 0. */
+function isCopy(change: Change | undefined): boolean {
+  const { state, snapshots = 0 } = change?.value ?? {};
+  return state?.role === "copy" && state.generation > 0 && snapshots > 0;
 }
 
 /** What a user has replaced by an older snapshot goes when the set is full, or no longer has snapshots. Diverged data never does. */

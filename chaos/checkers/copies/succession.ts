@@ -60,7 +60,7 @@ function losses(evidence: Evidence, writers: Writers): Verdict[] {
     if (previous === undefined) continue;
     silent.tested();
     const gaps = writers.lostBy(writer);
-    if (gaps.length === 0) continue;
+    if (gaps.length === 0 || writer.hasReturned) continue;
     const [first, last] = [Math.min(...gaps.map((gap) => gap.first)), Math.max(...gaps.map((gap) => gap.last))];
     const what = `${start.value.task} did not find the writes from ${Math.round(first)} to ${Math.round(last)} ms`;
     const recoveries = recoveriesBefore(evidence, writer);

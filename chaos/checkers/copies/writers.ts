@@ -9,6 +9,8 @@ export interface Writer {
   readonly endedAt: number;
   /** The writer that started before it on the same data. */
   readonly previous: Writer | undefined;
+  /** A user has switched back to its volume, which a recovery had replaced. */
+  readonly hasReturned: boolean;
 }
 
 /** The writes of one task that some data lacks. */
@@ -32,7 +34,11 @@ export class Writers {
     const latest = new Map<string, Writer>();
     for (const start of evidence.of("writerStart")) {
       const family = this.familyOf(start.value.volume);
-      const writer = { start, endedAt: ends.get(start.value.task) ?? Infinity, previous: latest.get(family) };
+      const { task, volume } = start.value;
+      const previous = latest.get(family);
+      const leftAt = this.all.findLast((other) => other.start.value.volume === volume)?.start.t ?? 0;
+      const isRequested = evidence.of("returnRequested").some(({ t, value }) => leftAt < t && t <= start.t && value.volumes.includes(volume));
+      const writer = { start, endedAt: ends.get(task) ?? Infinity, previous, hasReturned: isRequested && previous?.start.value.volume !== volume };
       latest.set(family, writer);
       this.#byTask.set(start.value.task, writer);
       this.all.push(writer);

@@ -64,5 +64,5 @@ function untilRestart(end: (instance: Instance) => void): Strike {
 }
 
 function frameworkOf({ builtIn }: SimCluster, { target }: Fault): Instances {
-  return builtIn!.frameworks[target % 2]!;
+  return builtIn!.frameworks[target % builtIn!.frameworks.length]!;
 }

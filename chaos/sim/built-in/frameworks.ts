@@ -1,6 +1,8 @@
 /** Services and cron in a simulated cluster, from their start to their teardown. */
 import { Evidence } from "../../checkers/evidence.ts";
 import type { SimCluster } from "../cluster.ts";
+import { COPY_SERVICES } from "../copies/services.ts";
+import { CopiesWorkload } from "../copies/workload.ts";
 import { HOST_SERVICES, HostServices } from "../hosts/services.ts";
 import { healAt } from "../plan.ts";
 import type { OperatorsWorld } from "../watchers.ts";
@@ -29,6 +31,7 @@ export class BuiltInFrameworks {
   readonly #services: ServicesWorkload;
   readonly #hostServices: HostServices | undefined;
   readonly #releases: ReleasesWorkload | undefined;
+  readonly #copies: CopiesWorkload | undefined;
   readonly #cron: CronWorkload;
   readonly #workloads: readonly BuiltInWorkload[];
   #stopPolling = (): void => {};
@@ -37,14 +40,16 @@ export class BuiltInFrameworks {
     this.#cluster = cluster;
     this.#plan = plan;
     const hasEpisodes = cluster.plan.zones !== undefined;
-    this.#services = new ServicesWorkload(world, cluster, hasEpisodes ? HOST_SERVICES : SERVICES, plan.volumeRetentionMs);
+    const definitions = hasEpisodes ? HOST_SERVICES : plan.copies === undefined ? SERVICES : COPY_SERVICES;
+    this.#services = new ServicesWorkload(world, cluster, definitions, plan.volumeRetentionMs);
+    this.#copies = plan.copies && new CopiesWorkload(cluster, this.#services);
     this.#hostServices = hasEpisodes ? new HostServices(cluster, this.#services) : undefined;
     this.#cron = new CronWorkload(world, cluster.plan);
     this.#releases = plan.releases && new ReleasesWorkload(this.#services.framework, cluster);
-    const hasEveryHost = !hasEpisodes && plan.releases === undefined && cluster.plan.seed % 3 === 2;
+    const hasEveryHost = definitions === SERVICES && plan.releases === undefined && cluster.plan.seed % 3 === 2;
     const everyHost = hasEveryHost ? [new EveryHostWorkload(this.#services.framework, cluster)] : [];
-    this.#workloads = [this.#releases ?? this.#services, this.#cron, ...everyHost];
-    this.frameworks = [this.#services.framework, this.#cron.framework];
+    this.#workloads = [this.#releases ?? this.#services, this.#copies ?? this.#cron, ...everyHost];
+    this.frameworks = [...new Set(this.#workloads.map(({ framework }) => framework))];
     this.instances = this.frameworks.flatMap(({ all }) => all);
   }
 
@@ -54,6 +59,7 @@ export class BuiltInFrameworks {
     for (const workload of this.#workloads) time.after(BEGIN_MS, () => workload.begin());
     for (const command of this.#plan.commands) time.after(command.at, () => this.#give(command));
     for (const command of this.#plan.releases ?? []) time.after(command.at, () => this.#releases!.give(command));
+    for (const command of this.#plan.copies ?? []) time.after(command.at, () => this.#copies!.give(command));
     time.after(BEGIN_MS + POLL_MS, () => this.#poll());
     this.#services.ingress.start();
     this.#hostServices?.start();

@@ -1,10 +1,12 @@
 /** Adds the services and cron frameworks to a drawn plan: their users' commands, and faults of their instances. */
 import { Chance } from "../chance.ts";
+import { type CopyCommand, withCopies } from "../copies/plan.ts";
 import { withHostEpisodes } from "../hosts/plan.ts";
 import type { Order } from "../orders.ts";
 import { drawPlan, type Fault, healAt, type Plan, QUIET_MS, tasksOnly } from "../plan.ts";
 import { withBatchLoad, withClaimants } from "../priority-plans.ts";
 import { BACKUP_EVERY_MS } from "../store.ts";
+import { byTime, drawTimes } from "../timing.ts";
 
 export const builtInFaultNames = [
   "killInstance",
@@ -54,12 +56,14 @@ export interface ReleaseCommand extends Omit<UserCommand, "name"> {
 export interface BuiltInPlan {
   /** If this is set, services with release steps take the place of the others. */
   readonly releases?: readonly ReleaseCommand[];
+  /** If this is set, services with standby copies take the place of the others. */
+  readonly copies?: readonly CopyCommand[];
   readonly volumeRetentionMs: number;
   readonly commands: readonly UserCommand[];
 }
 
 /** `mixed` leaves it to the seed whether services and cron run, and whether hosts are checked. */
-export type PlanKind = "mixed" | "tasksOnly" | "builtIn" | "hosts" | "releases" | "priorities";
+export type PlanKind = "mixed" | "tasksOnly" | "builtIn" | "hosts" | "releases" | "priorities" | "copies";
 
 /** The tests pin lower seeds for what they do without these frameworks. */
 const FIRST_MIXED_SEED = 256;
@@ -74,6 +78,7 @@ export function planOfSeed(seed: number, kind: PlanKind = "mixed", durationMs?: 
   if (kind === "priorities") return seed % 3 === 0 ? withBatchLoad(withBuiltIn(plan)) : withClaimants(plan);
   if (kind === "hosts" || (isMixed && seed % 8 === 5)) return withHostEpisodes(plan);
   if (kind === "releases" || (isMixed && seed % 16 === 11)) return withReleases(withBuiltIn(plan));
+  if (kind === "copies") return withCopies(withBuiltIn(plan));
   if (kind === "builtIn" || (isMixed && seed % 4 === 3)) return withBuiltIn(plan);
   return isMixed && seed % 2 === 0 ? { ...plan, hostChecks: true } : plan;
 }
@@ -152,17 +157,4 @@ function drawRestore(plan: Plan): Fault[] {
 function drawDrains(plan: Plan): Order[] {
   const chance = new Chance(plan.seed, "builtIn/drain");
   return drawTimes(plan, chance, 0.3, [70_000]).map((at) => ({ at, name: "drain", target: chance.integer(0, 99), forMs: 20_000, safe: true }));
-}
-
-/** Returns no times, except in the given share of the seeds. */
-function drawTimes(plan: Plan, chance: Chance, share: number, intervalsMs: readonly number[]): number[] {
-  if (!chance.happens(share)) return [];
-  const intervalMs = chance.pick(intervalsMs);
-  const times: number[] = [];
-  for (let at = QUIET_MS + chance.between(0, intervalMs); at < healAt(plan); at += chance.between(0.3, 1.7) * intervalMs) times.push(Math.floor(at));
-  return times;
-}
-
-function byTime<T extends { readonly at: number }>(items: readonly T[]): T[] {
-  return items.toSorted((a, b) => a.at - b.at);
 }

@@ -4,15 +4,11 @@ import type { Services } from "../../../src/frameworks/services/services.ts";
 import type { ChangeResult, ServicesEvent, VolumeView } from "../../../src/frameworks/services/views.ts";
 import type { Instances } from "./instances.ts";
 import type { ServiceCommandName } from "./plan.ts";
-import { BROKEN, definitionOf, SERVICES, type SimService } from "./service-definitions.ts";
+import { BROKEN, definitionOf, type SimService } from "./service-definitions.ts";
 
 type Handler = (services: Services, target: number) => Promise<unknown> | undefined;
 
 const FORCE = { force: true, owner: { principal: "" } };
-const UNBOUNDED = SERVICES.filter(({ capacity }) => capacity === undefined);
-const STATEFUL = SERVICES.filter(({ hasVolume }) => hasVolume);
-/** A crashing release would make a service lose its capacity without the framework's fault. */
-const BREAKABLE = SERVICES.filter(({ capacity, hasCheck }) => capacity === undefined || hasCheck);
 const DATABASE = "/db";
 
 export class ServiceCommands {
@@ -20,27 +16,32 @@ export class ServiceCommands {
   volumeMb = 8;
   readonly #framework: Instances<Services>;
   readonly #now: () => number;
+  readonly #services: readonly SimService[];
   readonly #updatable: readonly SimService[];
+  readonly #unbounded: readonly SimService[];
+  readonly #stateful: readonly SimService[];
+  /** A crashing release would make a service lose its capacity without the framework's fault. */
+  readonly #breakable: readonly SimService[];
   /** The change that began each deployment of a new release. */
   readonly #updates = new Map<string | undefined, number>();
   #changes = 0;
 
   readonly #handlers: Readonly<Record<ServiceCommandName, Handler>> = {
     update: (services, target) => this.update(services, pick(this.#updatable, target)!),
-    updateBroken: (services, target) => this.update(services, pick(BREAKABLE, target)!, BROKEN),
+    updateBroken: (services, target) => this.update(services, pick(this.#breakable, target)!, BROKEN),
     grow: (services, target) => {
       this.volumeMb += 1;
-      return this.update(services, pick(STATEFUL, target)!);
+      return this.update(services, pick(this.#stateful, target)!);
     },
-    scale: (services, target) => this.scale(services, pick(UNBOUNDED, target)!.id, target % 3),
+    scale: (services, target) => this.scale(services, pick(this.#unbounded, target)!.id, target % 3),
     // The minimum capacity of five instances is more than the working release has.
     scaleBroken: async (services, target) => {
-      const service = pick(UNBOUNDED, target)!;
+      const service = pick(this.#unbounded, target)!;
       await this.update(services, service, BROKEN);
       return this.scale(services, service.id, service.hasVolume ? 3 : 5);
     },
     rollback: (services, target) => {
-      const { id } = pick(SERVICES, target)!;
+      const { id } = pick(this.#services, target)!;
       return this.#change(services, id, () => services.rollback(id, undefined, FORCE), true);
     },
     cancel: (services, target) => {
@@ -49,25 +50,20 @@ export class ServiceCommands {
     },
     halt: (services, target) => services.endDeployment(pick(services.queries.deployments(), target)?.id ?? ""),
     kill: (services, target) => {
-      const instances = UNBOUNDED.flatMap(({ id }) => services.queries.instances(id));
+      const instances = this.#unbounded.flatMap(({ id }) => services.queries.instances(id));
       return services.kill([pick(instances, target)?.taskId ?? ""]);
     },
-    remove: (services, target) => {
-      const id = target % 3 === 0 ? "/web" : DATABASE;
-      return this.#change(services, id, () => services.remove(id, FORCE));
-    },
+    remove: (services, target) => this.remove(services, target % 3 === 0 ? "/web" : DATABASE),
     restore: (services, target) => {
       const removal = pick(services.queries.removals(DATABASE), target);
+      const volumes = removal && services.queries.removal(DATABASE, removal.version)!.volumes.map(tokenOf);
+      if (volumes !== undefined) this.#framework.observe("returnRequested", { volumes });
       if (removal?.setAside !== undefined && services.queries.service(DATABASE) !== undefined) return this.#switchBack(services, removal);
       return removal && this.#change(services, DATABASE, () => services.restore(DATABASE, removal.version));
     },
-    purge: (services, target) => {
-      const version = pick(services.queries.removals(DATABASE), target)?.version ?? "";
-      this.#release(services.queries.removal(DATABASE, version)?.volumes ?? [], 0);
-      return services.purge(DATABASE, version);
-    },
+    purge: (services, target) => this.purge(services, DATABASE, pick(services.queries.removals(DATABASE), target)?.version ?? ""),
     wipe: (services, target) => {
-      const held = STATEFUL.find(({ id }) => isHeld(services, id));
+      const held = this.#stateful.find(({ id }) => isHeld(services, id));
       if (held !== undefined && target % 3 === 0) return this.accept(services, held.id);
       const volumes = services.queries.volumes(DATABASE);
       const volume = volumes.find((each) => isOutOfContact(services, DATABASE, each)) ?? pick(volumes, target);
@@ -78,6 +74,10 @@ export class ServiceCommands {
   constructor(framework: Instances<Services>, services: readonly SimService[], now: () => number) {
     this.#now = now;
     this.#updatable = services.filter(({ steady }) => steady === undefined);
+    this.#services = services;
+    this.#unbounded = services.filter(({ capacity }) => capacity === undefined);
+    this.#stateful = services.filter(({ hasVolume }) => hasVolume);
+    this.#breakable = services.filter(({ capacity, hasCheck }) => capacity === undefined || hasCheck);
     this.#framework = framework;
   }
 
@@ -109,6 +109,15 @@ export class ServiceCommands {
     this.#release([volume], isKept ? retentionMs : 0);
     await services.wipe(id, volume.persistenceId, { keeps });
     if (isKept) this.#framework.observe("volumeKept", { volume: tokenOf(volume), sentAt });
+  }
+
+  purge(services: Services, id: string, version: string): Promise<void> {
+    this.#release(services.queries.removal(id, version)?.volumes ?? [], 0);
+    return services.purge(id, version);
+  }
+
+  remove(services: Services, id: string): Promise<ChangeResult> {
+    return this.#change(services, id, () => services.remove(id, FORCE));
   }
 
   accept(services: Services, service: string): Promise<unknown> {
@@ -177,7 +186,7 @@ function isOutOfContact({ queries }: Services, id: string, volume: VolumeView): 
 }
 
 /** The history names a volume by the label of its reservation. */
-function tokenOf({ persistenceId }: Pick<VolumeView, "persistenceId">): string {
+export function tokenOf({ persistenceId }: Pick<VolumeView, "persistenceId">): string {
   return persistenceId.slice(0, persistenceId.lastIndexOf("-"));
 }
 

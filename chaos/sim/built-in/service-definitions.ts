@@ -6,6 +6,8 @@ export interface SimService {
   readonly id: string;
   readonly instances: number;
   readonly fields: object;
+  /** Further fields, which depend on the number of the release. */
+  readonly fieldsOf?: (release: number, volumeMb: number) => object;
   /** Written out, not computed by the framework's own code. A service with it is never scaled, killed or removed. */
   readonly capacity?: { readonly minReady: number; readonly maxTotal: number; readonly replacesEarly?: true };
   /** The service is not changed during the faults. Only a replaceable one may get early replacements. */
@@ -36,7 +38,7 @@ export const SERVICES: readonly SimService[] = [
 /** The suffix of a release that never becomes ready. */
 export const BROKEN = "-broken";
 
-export function definitionOf({ id, instances, fields, hasVolume, hasCheck }: SimService, release: string, volumeMb: number): Definitions {
+export function definitionOf({ id, instances, fields, fieldsOf, hasVolume, hasCheck }: SimService, release: string, volumeMb: number): Definitions {
   const isBroken = release.endsWith(BROKEN);
   const check = {
     protocol: "COMMAND",
@@ -60,6 +62,7 @@ export function definitionOf({ id, instances, fields, hasVolume, hasCheck }: Sim
     ...(hasCheck && { healthChecks: [check] }),
     ...(hasVolume && { container: { volumes: [{ containerPath: "data", persistent: { size: volumeMb } }] } }),
     ...fields,
+    ...fieldsOf?.(Number.parseInt(release), volumeMb),
   };
   return readDefinitions(documentOf(app));
 }

@@ -1,5 +1,6 @@
 /** Runs the services framework, and compares it with the hosts once the cluster is healed. */
 import { acceptRestore, restoreView } from "../../../src/frameworks/services/machine/routing/restores.ts";
+import type { Queries } from "../../../src/frameworks/services/machine/views/queries.ts";
 import { Services, servicesInfo } from "../../../src/frameworks/services/services.ts";
 import { TaskView } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { AgentRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
@@ -11,18 +12,20 @@ import { SimIngress } from "./ingress.ts";
 import { Instances } from "./instances.ts";
 import type { TaskProcess } from "./processes.ts";
 import { RoutingTableCopy } from "./routing-table.ts";
-import { isHeld, ServiceCommands } from "./service-commands.ts";
+import { isHeld, ServiceCommands, tokenOf } from "./service-commands.ts";
 import { BROKEN, type SimService } from "./service-definitions.ts";
 import { type BuiltInWorkload, writeKeys } from "./workload.ts";
 
-/** Scaled down, so that a small cluster reaches the limit. */
-const REPLACEMENTS_PER_SECOND = 2;
+/** Scaled down, so that a small cluster and a short run reach these limits. */
+const SETTINGS = { replacementsPerSecond: 2, copyReplacementMs: 25_000 };
 const LOOKUP_MS = 5;
 
 export class ServicesWorkload implements BuiltInWorkload {
   readonly framework: Instances<Services>;
   readonly commands: ServiceCommands;
   readonly ingress: SimIngress;
+  /** Called when the machine has made writes. */
+  onWrites: (queries: Queries) => void = () => {};
   readonly #cluster: SimCluster;
   readonly #services: readonly SimService[];
   /** The times at which each service was seen fully deployed. */
@@ -42,8 +45,11 @@ export class ServicesWorkload implements BuiltInWorkload {
         log,
         clock,
         newUuid,
-        onWrites: (writes, queries) => decisions.record(this.framework, term, writes, queries),
-        settings: { volumeRetentionMs, replacementsPerSecond: REPLACEMENTS_PER_SECOND },
+        onWrites: (writes, queries) => {
+          decisions.record(this.framework, term, writes, queries);
+          if (writes.length > 0) this.onWrites(queries);
+        },
+        settings: { volumeRetentionMs, ...SETTINGS },
         findTask: (taskId) => new Promise<void>((resolve) => clock.after(LOOKUP_MS, resolve)).then(() => this.#findTask(taskId)),
       });
       this.ingress.watchKills(services);
@@ -169,11 +175,12 @@ export class ServicesWorkload implements BuiltInWorkload {
   }
 
   /** Only a restore may leave volumes that the framework has no record of. */
-  #leakedVolumes({ queries }: Services): string[] {
+  #leakedVolumes({ queries, routing }: Services): string[] {
     if (this.#restoredAt !== Infinity) return [];
     const kept = queries.removals().flatMap(({ app, version }) => queries.removal(app.id, version)!.volumes);
     const known = new Set([...kept, ...this.#services.flatMap(({ id }) => queries.volumes(id))].map(({ persistenceId }) => persistenceId));
-    return this.#storedVolumes().flatMap((id) => (known.has(id) ? [] : [`volume ${id} belongs to no service`]));
+    const isCopy = (persistenceId: string): boolean => routing.machine.read(({ copies }) => copies.writers.has(tokenOf({ persistenceId })));
+    return this.#storedVolumes().flatMap((id) => (known.has(id) || isCopy(id) ? [] : [`volume ${id} belongs to no service`]));
   }
 
   /** The ids of the volumes that the registry has for the agents that exist now. */
