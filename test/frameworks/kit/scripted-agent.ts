@@ -18,6 +18,8 @@ export interface AgentOptions {
   readonly resources?: string;
   /** The attribute `region` also puts the agent into zone "1" of that region. */
   readonly attributes?: Readonly<Record<string, string>>;
+  /** A zone of the masters' region. */
+  readonly zone?: string;
 }
 
 export interface SimulatedTask {
@@ -49,10 +51,10 @@ export class ScriptedAgent extends AgentDouble {
   #inbox: MasterMessage[] = [];
 
   constructor(scenario: Scenario, id: string, script: TaskScript, options: AgentOptions) {
-    const { resources = "cpus:8;mem:8192;disk:8192;ports:[31000-31999]", attributes = {} } = options;
+    const { resources = "cpus:8;mem:8192;disk:8192;ports:[31000-31999]", attributes = {}, zone } = options;
     const info = {
       attributes: Object.entries(attributes).map(([name, value]) => ({ name, type: Value_Type.TEXT, text: { value } })),
-      domain: attributes["region"] === undefined ? undefined : domainOf(attributes["region"]),
+      domain: attributes["region"] === undefined && zone === undefined ? undefined : domainOf(attributes["region"] ?? "home", zone),
     };
     super(scenario, { resources, hostname: id, info, protocol: SESSION_PROTOCOL });
     this.id = id;
@@ -171,8 +173,8 @@ export class ScriptedAgent extends AgentDouble {
   }
 }
 
-export function domainOf(region: string): DomainInfo {
-  return { faultDomain: { region: { name: region }, zone: { name: "1" } } };
+export function domainOf(region: string, zone: string = "1"): DomainInfo {
+  return { faultDomain: { region: { name: region }, zone: { name: zone } } };
 }
 
 function valueOf<T>(checked: { ok: true; value: T } | { ok: false; error: string }): T {

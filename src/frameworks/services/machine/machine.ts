@@ -9,6 +9,7 @@ import { requestSeal } from "./copies/kept-sets.ts";
 import { noteRenewal } from "./copies/leases.ts";
 import { followSetHosts } from "./copies/review.ts";
 import { wakeSet } from "./copies/sets.ts";
+import { lowerFormat } from "./copies/store-format.ts";
 import { fillOfferedHost } from "./every-host/launches.ts";
 import { receiveAgents, selectHosts } from "./every-host/selection.ts";
 import { reviewInstance } from "./instances/instances.ts";
@@ -165,6 +166,7 @@ export class ServicesMachine {
     this.#drainTracker();
     reviewHealth(state, this.queries);
     pruneCertificates(state);
+    lowerFormat(state);
     const settledAt = settleRestore(state);
     if (this.isReconciled && state.routing.servingSince === undefined) {
       state.routing.servingSince = now;

@@ -30,7 +30,7 @@ import type { Action, GrantView, HistoryEvent, InstancePort, RolloutFailure, Ste
 import type { SeedRecord, SetRecord } from "./copies/set-records.ts";
 
 export const RECORD_FORMAT = 1;
-/** Of a store in which a volume has had snapshots. Release 0.3.0 would start such an instance without its lease, or empty beside its copy. */
+/** Of a store in which a volume has snapshots. Release 0.3.0 would start such an instance without its lease, or empty beside its copy. */
 export const COPIES_FORMAT = 2;
 
 export interface GroupRecord extends Group {

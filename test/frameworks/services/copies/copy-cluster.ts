@@ -20,6 +20,7 @@ interface VolumeSet {
   writes: number;
   readonly snapshots: Map<string, number>;
   source?: CopyReport["source"];
+  leaseSerial?: number;
 }
 
 export class CopyCluster extends SimulatedCluster {
@@ -204,6 +205,10 @@ export class CopyCluster extends SimulatedCluster {
     if (set.state !== undefined && (set.state.role !== "copy" || set.state.lineage !== lineage || set.state.generation > generation)) return OUTDATED;
     if (!task.agent.isReachable || !this.agentOn(source.agentId).isReachable) return UNREACHABLE;
     if (writer.state?.role !== "writer" || writer.state.generation !== generation) return OUTDATED;
+    if (instruction.action === "follow" && instruction.leaseSerial !== undefined) {
+      if (instruction.leaseSerial < (writer.leaseSerial ?? 0)) return OUTDATED;
+      writer.leaseSerial = instruction.leaseSerial;
+    }
     if (action === "handover") {
       assert(!this.tasksWith("write").some((each) => this.setOf(each) === writer && this.#runs(each)), "the instance runs during a handover");
       if (this.handoverFails === "before") return UNREACHABLE;

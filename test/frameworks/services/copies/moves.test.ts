@@ -2,7 +2,7 @@
 import test from "ava";
 import * as commands from "../../../../src/frameworks/services/machine/commands.ts";
 import { restore } from "../../../../src/frameworks/services/machine/volumes/volume-commands.ts";
-import { CopyCluster, MINUTE, reservedOn, SECOND, withEachCrash } from "./copy-cluster.ts";
+import { CopyCluster, instructionIn, MINUTE, reservedOn, SECOND, withEachCrash } from "./copy-cluster.ts";
 
 const outcome = (cluster: CopyCluster) => {
   const { host, transfer, copies } = cluster.view();
@@ -131,4 +131,28 @@ test("a safe drain moves one instance at a time", (t) => {
     Array(2).fill(["agent1", true]),
   );
   t.deepEqual(cluster.liveTasks().filter(({ agent }) => agent.id === "agent0").length, 0);
+});
+
+test("with a lease, the copy that stays after a move to a third host renews it", (t) => {
+  const cluster = CopyCluster.running({ durability: { everySeconds: 10, onHostLoss: "recover" } });
+  const renewers = () => cluster.tasksWith("follow").filter((task) => instructionIn(task).leaseSerial !== undefined && task.killedAt === undefined);
+  cluster.onStep = () => t.true(renewers().length <= 1);
+  cluster.move({ to: "agent2" });
+  cluster.run(MINUTE);
+  t.deepEqual([outcome(cluster), renewers().length], [["agent2", "done", ["agent1 current"], 0], 1]);
+});
+
+test("a move that waits for the service's capacity ends with its drain", (t) => {
+  const cluster = CopyCluster.running({
+    instances: 2,
+    cmd: "sick",
+    healthChecks: [{ protocol: "COMMAND", command: { value: "true" }, maxConsecutiveFailures: 0 }],
+  });
+  const host = cluster.writerHost;
+  cluster.drain(host, "safe");
+  cluster.run(20 * SECOND);
+  t.is(cluster.view().transfer!.stage, "copying");
+  cluster.undrain(host);
+  cluster.run(20 * SECOND);
+  t.like(cluster.view(), { host: host.id, transfer: { stage: "failed", message: "the drain was cancelled" } });
 });

@@ -1,6 +1,13 @@
 /** Tests recoveries by command (21.5), behind a lease (21.6), and after a restore of etcd (21.7). */
 import test from "ava";
-import { accept, purge, switchVolumes, wipe } from "../../../../src/frameworks/services/machine/volumes/volume-commands.ts";
+import * as commands from "../../../../src/frameworks/services/machine/commands.ts";
+import {
+  accept,
+  purge,
+  restore as restoreRemoval,
+  switchVolumes,
+  wipe,
+} from "../../../../src/frameworks/services/machine/volumes/volume-commands.ts";
 import { TaskState } from "../../../../src/sdk/index.ts";
 import { CopyCluster, instructionIn, MINUTE, SECOND, withEachCrash } from "./copy-cluster.ts";
 
@@ -251,3 +258,45 @@ test("after a restore of etcd, an unchanged index continues once its copy has re
     t.deepEqual(readyOn(cluster), ["agent0"]);
   }
 });
+
+test("a replaced volume is not started while its successor's instance may be running", (t) => {
+  const start = (): [CopyCluster, string] => {
+    const cluster = recovered();
+    cluster.setReachable(cluster.agents[0]!, true);
+    cluster.run(5 * SECOND);
+    return [cluster, removals(cluster)[0]!];
+  };
+  const [switched, version] = start();
+  switched.command((state) => switchVolumes(state, "/web", version, {}));
+  switched.setReachable(switched.agents[1]!, false);
+  switched.run(MINUTE);
+  t.deepEqual(readyOn(switched), []);
+  switched.setReachable(switched.agents[1]!, true);
+  switched.run(20 * SECOND);
+  t.deepEqual(readyOn(switched), ["agent0"]);
+
+  const [forced] = start();
+  forced.powerOff(forced.agents[1]!);
+  t.throws(() => forced.act(switchVolumes, version), { message: /may still be running/ });
+  forced.act(switchVolumes, version, { force: true });
+  t.deepEqual(readyOn(forced), ["agent0"]);
+  forced.setReachable(forced.agents[0]!, false);
+  forced.act(commands.remove);
+  t.throws(() => forced.act(restoreRemoval, removals(forced)[0]), { message: /may still be running on agent0/ });
+});
+
+for (const host of ["agent0", "agent1"]) {
+  test(`after a restore of etcd from before the first copy, the definition finds its data on ${host}`, (t) => {
+    const cluster = CopyCluster.running({ durability: undefined });
+    const restore = cluster.backUp();
+    cluster.define();
+    cluster.run(30 * SECOND);
+    if (host === "agent1") cluster.move();
+    cluster.run(30 * SECOND);
+    cluster.crash(cluster.liveTasks("/web")[0]!);
+    restore();
+    cluster.define();
+    cluster.run(4 * MINUTE);
+    t.deepEqual([readyOn(cluster), cluster.dataOf(), cluster.view().copies[0]!.state], [[host], cluster.writes, "current"]);
+  });
+}

@@ -31,7 +31,13 @@ test("a takeover at any step of the first copy leaves exactly one", (t) => {
 
 test("only a store with copies gets the format that release 0.3.0 refuses", (t) => {
   t.false(CopyCluster.running({ durability: undefined }).store.has("format"));
-  t.is(new TextDecoder().decode(CopyCluster.running().store.get("format")), "2");
+  const cluster = CopyCluster.running();
+  const format = () => new TextDecoder().decode(cluster.store.get("format"));
+  t.is(format(), "2");
+  cluster.define({ durability: undefined });
+  cluster.takeOver();
+  cluster.run(20 * SECOND);
+  t.is(format(), "1");
 });
 
 test("a label of a definition cannot give the agent an instruction", (t) => {
@@ -40,6 +46,8 @@ test("a label of a definition cannot give the agent an instruction", (t) => {
 });
 
 test("a copy prefers another zone, and then a host with room for the instance", (t) => {
+  const zoned = (zone: string, resources?: string) => ({ zone, ...(resources && { resources }) });
+  t.is(CopyCluster.running({}, [zoned("a"), zoned("a"), zoned("b", "cpus:0.5;mem:256;disk:8192")]).copyHost.id, "agent2");
   const small = "cpus:0.5;mem:256;disk:8192;ports:[31000-31999]";
   t.is(CopyCluster.running({}, [{}, { resources: small }, {}]).copyHost.id, "agent2");
   t.is(CopyCluster.running({}, [{}, { resources: small }]).copyHost.id, "agent1");
@@ -181,4 +189,14 @@ test("a copy takes no snapshot during an import", (t) => {
   t.throws(() => cluster.move(), { message: /stopped for an import/ });
   cluster.act(accept, 0);
   t.is(cluster.view().copies[0]!.state, "current");
+});
+
+test("after a rollback, a new copy is as large as the grown volume", (t) => {
+  const cluster = CopyCluster.running();
+  cluster.define({ container: { volumes: [{ containerPath: "data", persistent: { size: 300 } }] } });
+  cluster.run(MINUTE);
+  cluster.act(commands.rollback, undefined);
+  cluster.markGone(cluster.copyHost);
+  cluster.run(20 * SECOND);
+  t.is(cluster.tasksWith("follow")[0]!.info.resources.find(({ disk }) => disk?.persistence)!.scalar!.value, 300);
 });

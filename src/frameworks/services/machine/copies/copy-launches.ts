@@ -14,7 +14,19 @@ import { currentVersion, type Service, type State } from "../state.ts";
 import { reservedScalar, volumeResources } from "../volumes/volume-resources.ts";
 import { RESOURCE_WAIT_MS } from "../volumes/volume-waits.ts";
 import type { CopyRecord, CopyTask, SetRecord, Writer } from "./set-records.ts";
-import { addressOf, COPY_AMOUNTS, isDue, isTransferring, isVerified, numberAfter, targetOf, updateCopy, volumeOf } from "./sets.ts";
+import {
+  addressOf,
+  COPY_AMOUNTS,
+  historyStart,
+  isCopyAway,
+  isDue,
+  isTransferring,
+  isVerified,
+  numberAfter,
+  targetOf,
+  updateCopy,
+  volumeOf,
+} from "./sets.ts";
 
 /** `offers` launches nothing. It keeps the offers coming, with which copy-offers.ts reserves room. */
 type Purpose = "follow" | "sync" | "handover" | "offers";
@@ -27,12 +39,12 @@ const FALLBACK_SETTINGS = { everySeconds: 60, keep: { hourly: 168, daily: 366 } 
 export function reviewCopyTask(state: State, service: Service, writer: Writer, copy: CopyRecord): void {
   const { app } = currentVersion(service);
   const purpose = purposeOf(state, app, writer, copy);
-  const signature = purpose && signatureOf(state, app, writer, purpose);
+  const signature = purpose && signatureOf(state, app, writer, copy.token, purpose);
   const watch = state.copies.watch(copy.token);
   if (watch.waiting?.signature !== signature) dropWaiting(state, copy.token);
   if (copy.task !== undefined) {
     // The writer lets only the highest serial renew its lease.
-    const isOutranked = writer.set.copies.length === 1 && (copy.task.leaseSerial ?? Infinity) < (writer.set.lastSerial ?? 0);
+    const isOutranked = (copy.task.leaseSerial ?? Infinity) < (writer.set.lastSerial ?? 0);
     if (copy.task.signature !== signature || isOutranked) state.tracker.kill(copy.task.taskId);
     return;
   }
@@ -40,7 +52,7 @@ export function reviewCopyTask(state: State, service: Service, writer: Writer, c
   if (purpose !== "handover" && purpose !== "offers" && !isDue(state, writer, watch.retryAt)) return;
   const build = ({ key, offer }: LaunchContext): LaunchPlan => {
     const current = state.copies.writers.get(copy.token)!;
-    const { task, instruction, serials } = newTask(state, currentVersion(service).app, current, purpose, key, offer);
+    const { task, instruction, serials } = newTask(state, currentVersion(service).app, current, copy.token, purpose, { key, offer });
     updateCopy(state, current, copy.token, { task }, serials);
     watch.waiting = undefined;
     return { operations: [], task: taskOn(service.record.owner, app, volumeOf(current, copy), key, instruction) };
@@ -59,7 +71,7 @@ export function reviewCopyTask(state: State, service: Service, writer: Writer, c
   /** An offer can arrive between a change and the next review. */
   function isStillWanted(): boolean {
     const [current, latest] = [state.copies.writers.get(copy.token)!, currentVersion(service).app];
-    return purposeOf(state, latest, current, copy) === purpose && signatureOf(state, latest, current, purpose!) === signature;
+    return purposeOf(state, latest, current, copy) === purpose && signatureOf(state, latest, current, copy.token, purpose!) === signature;
   }
 }
 
@@ -68,18 +80,18 @@ export function newTask(
   state: State,
   app: App,
   writer: Writer,
+  token: string,
   purpose: Purpose,
-  taskId: string,
-  offer: LaunchContext["offer"],
+  { key: taskId, offer }: Pick<LaunchContext, "key" | "offer">,
 ): { task: CopyTask; instruction: CopyInstruction; serials: Partial<SetRecord> } {
-  const { lineage, generation, address, lastSerial, launch } = writer.set;
+  const { lineage, generation, address, lastSerial } = writer.set;
   const common = { lineage, generation, source: addressOf(writer, address!) };
-  const leaseSerial = purpose !== "handover" && launch?.leaseSeconds !== undefined ? numberAfter(state, lastSerial) : undefined;
+  const leaseSerial = purpose !== "handover" && isRenewer(state, writer, token) ? numberAfter(state, lastSerial) : undefined;
   const { everySeconds, keep } = app.durability ?? FALLBACK_SETTINGS;
   const seconds = purpose === "sync" ? Math.min(everySeconds, SYNC_SECONDS) : everySeconds;
   const instruction: CopyInstruction =
     purpose === "handover" ? { ...common, action: "handover" } : { ...common, action: "follow", everySeconds: seconds, keep, leaseSerial };
-  const signature = signatureOf(state, app, writer, purpose);
+  const signature = signatureOf(state, app, writer, token, purpose);
   const task = { taskId, action: instruction.action, signature, generation, leaseSerial, launchedAt: state.now, origin: originOf(offer), rounds: 0 };
   return { task, instruction, serials: { lastSerial: leaseSerial ?? lastSerial } };
 }
@@ -116,8 +128,8 @@ export function taskOn(
   return { ...forOwner(copyTaskOf(app, volume.index, taskId, instruction), owner), resources: taskResources(volume, app) };
 }
 
-export function isSyncTask(state: State, app: App, writer: Writer, task: CopyTask): boolean {
-  return task.signature === signatureOf(state, app, writer, "sync");
+export function isSyncTask(state: State, app: App, writer: Writer, { token, task }: CopyRecord): boolean {
+  return task?.signature === signatureOf(state, app, writer, token, "sync");
 }
 
 function taskResources(volume: VolumeRecord, app: App): Resource[] {
@@ -138,11 +150,17 @@ function purposeOf(state: State, app: App, writer: Writer, copy: CopyRecord): Pu
   return wantsCopy(app) && from === undefined && isGone !== true && writer.isImporting !== true ? "follow" : undefined;
 }
 
+/** The writer refuses a task whose serial is not the highest, so only one copy gets serials: the one that stays if there are two. */
+function isRenewer(state: State, { set }: Writer, token: string): boolean {
+  const [first] = set.copies.filter((copy) => !isCopyAway(state, copy)).sort((a, b) => historyStart(a) - historyStart(b));
+  return set.launch?.leaseSeconds !== undefined && (first ?? set.copies[0] ?? { token }).token === token;
+}
+
 /** The sizes are part of it, because a volume grows only between two tasks. */
-function signatureOf(state: State, app: App, { token, set }: Writer, purpose: Purpose): string {
+function signatureOf(state: State, app: App, writer: Writer, token: string, purpose: Purpose): string {
+  const { generation, address, transfer } = writer.set;
   const { everySeconds, keep } = app.durability ?? FALLBACK_SETTINGS;
   const sizes = persistentVolumes(app).map(({ persistent }) => persistent.size);
-  const details =
-    purpose === "follow" ? [everySeconds, keep.hourly, keep.daily, set.launch?.leaseSeconds !== undefined, ...sizes] : [set.transfer!.id];
-  return [purpose, currentLineage(state), set.generation, token, set.address, ...details].join(" ");
+  const details = purpose === "follow" ? [everySeconds, keep.hourly, keep.daily, isRenewer(state, writer, token), ...sizes] : [transfer!.id];
+  return [purpose, currentLineage(state), generation, writer.token, address, ...details].join(" ");
 }

@@ -10,7 +10,7 @@ import { offeredFor, reservedPorts, reservedScalar } from "../volumes/volume-res
 import { dropWaiting } from "./copy-launches.ts";
 import { constraintProblem } from "./copy-placement.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
-import { COPY_AMOUNTS, copyOf, isTransferring, isVerified, targetOf, updateCopy, volumeOf, wakeSet } from "./sets.ts";
+import { COPY_AMOUNTS, copyOf, isTransferring, isVerified, sizedFor, targetOf, updateCopy, volumeOf, wakeSet } from "./sets.ts";
 import { noteRoom } from "./transfers.ts";
 
 /** Operations that the masters reject must not use up every offer of the agent. */
@@ -33,7 +33,7 @@ export function prepareCopies(state: State, offer: Offer): boolean {
 }
 
 function prepare(state: State, service: Service, writer: Writer, copy: CopyRecord, offer: Offer): Offer_Operation[] {
-  const { app } = currentVersion(service);
+  const app = sizedFor(currentVersion(service).app, writer);
   const isTarget = isVerified(state, writer) && isTransferring(writer) && targetOf(writer) === copy;
   if (isTarget && writer.set.transfer!.stage !== "reserving") return [];
   const wanted = isTarget ? roomFor(app, writer, copy) : { amounts: COPY_AMOUNTS, ports: undefined };

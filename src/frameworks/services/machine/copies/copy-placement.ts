@@ -15,20 +15,23 @@ import { createOperations, headroomOf } from "../volumes/volume-resources.ts";
 import { dropWaiting, newTask, requestCopyTask, taskOn } from "./copy-launches.ts";
 import { isWriter } from "./copy-state.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
-import { COPY_AMOUNTS, isDue, isTransferring, targetOf, updateSet, volumeOf } from "./sets.ts";
+import { COPY_AMOUNTS, isDue, isTransferring, sizedFor, targetOf, updateSet, volumeOf } from "./sets.ts";
 import { isMove } from "./transfer-log.ts";
 
 /** The search gives up one preference after each of these: first room for the instance, and then another zone. */
 const PREFERENCE_MS = 1_500;
+/** By then every host has been tried without preferences. */
+export const SEARCH_MS = 3 * PREFERENCE_MS;
 
 /** Has a task wait for the offer of a new copy. With `agentId`, only that agent is accepted. */
 export function requestCopy(state: State, service: Service, writer: Writer, agentId: string | undefined): void {
-  const { app, version } = currentVersion(service);
+  const { app: defined, version } = currentVersion(service);
+  const app = sizedFor(defined, writer);
   const watch = state.copies.watch(writer.token);
   const age = state.now - (watch.waiting?.since ?? state.now);
   const strictness = agentId === undefined ? Math.max(0, 2 - Math.floor(age / PREFERENCE_MS)) : 0;
   const signature = `${version} ${agentId} ${strictness}`;
-  if (strictness > 0) isDue(state, writer, state.now + PREFERENCE_MS - (age % PREFERENCE_MS));
+  if (age < SEARCH_MS) isDue(state, writer, state.now + PREFERENCE_MS - (age % PREFERENCE_MS));
   if (watch.waiting?.signature === signature || !isDue(state, writer, watch.retryAt)) return;
   dropWaiting(state, writer.token);
   const disk = persistentVolumes(app).reduce((sum, { persistent }) => sum + (persistent.type === "root" ? persistent.size : 0), 0);
@@ -66,8 +69,9 @@ function obstacleOf(state: State, app: App, writer: Writer, offer: Offer, strict
 
 function createCopy(state: State, service: Service, app: App, writer: Writer, { key, offer }: LaunchContext): LaunchPlan {
   const { disks, claim } = chooseDisks(app, offer)!;
-  const { task, instruction, serials } = newTask(state, app, writer, "follow", key, offer);
-  const copy: CopyRecord = { ...locationOf(app, offer), token: state.newId(), amounts: COPY_AMOUNTS, disks, isConfirmed: false, snapshots: [], task };
+  const token = state.newId();
+  const { task, instruction, serials } = newTask(state, currentVersion(service).app, writer, token, "follow", { key, offer });
+  const copy: CopyRecord = { ...locationOf(app, offer), token, amounts: COPY_AMOUNTS, disks, isConfirmed: false, snapshots: [], task };
   claim();
   state.copies.watch(writer.token).waiting = undefined;
   state.copies.tasks.set(key, copy.token);

@@ -52,7 +52,10 @@ function applyStatus(state: State, writer: Writer, token: string, status: TaskSt
   if (report === undefined) return;
   const watch = state.copies.watch(token);
   watch.progress = report.progress;
-  if (task.rounds > 0) watch.failures = 0;
+  if (task.rounds > 0) {
+    watch.failures = 0;
+    Object.assign(state.copies.watch(writer.token), { failures: 0, creationFailure: undefined });
+  }
   adoptReported(state, current, updated, report);
 }
 
@@ -88,13 +91,14 @@ function applyEnd(state: State, writer: Writer, token: string, { task: { key, ha
   if (copy.task?.taskId !== key) return;
   const writerWatch = state.copies.watch(writer.token);
   writerWatch.renewedAt = state.now;
+  const cause = ((error instanceof Error ? error.message : status?.message) ?? "no reason was given").slice(0, MAX_MESSAGE_LENGTH).toWellFormed();
   if (!copy.isConfirmed) {
+    writerWatch.creationFailure = `a copy could not be created on ${copy.host}: ${cause}`;
     // The volumes may not exist, so no offer of them can be awaited.
     writerWatch.retryAt = state.now + backoffMs(writerWatch.failures++, FIRST_RETRY_MS, MAX_RETRY_MS);
     return void dropCopy(state, writer, copy);
   }
-  const cause = (error instanceof Error ? error.message : status?.message) ?? "no reason was given";
-  const failure = { code: "failed", message: `its task failed: ${cause.slice(0, MAX_MESSAGE_LENGTH).toWellFormed()}` } as const;
+  const failure = { code: "failed", message: `its task failed: ${cause}` } as const;
   const problem = hasFailed ? (reportIn(status)?.problem ?? failure) : copy.problem;
   const isDropped = !hasStarted && (status?.state === TaskState.TASK_DROPPED || status?.state === TaskState.TASK_ERROR);
   const isOver = isDropped || STOPPED.has(status?.state) || (status?.state === TaskState.TASK_GONE && !showsNoRecord(status));

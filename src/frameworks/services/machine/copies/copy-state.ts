@@ -16,6 +16,8 @@ export interface Watch {
   progress?: CopyReport["progress"];
   /** Since when a writer's host has been out of contact, or a copy out of service. */
   outSince?: number | undefined;
+  /** Of a writer: why the first task of its last new copy did not start. */
+  creationFailure?: string | undefined;
   /** Of a writer: the last event that may have renewed its lease, and when to ask the masters about its agents again. */
   renewedAt: number;
   probeAt: number;

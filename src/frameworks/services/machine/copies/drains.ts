@@ -9,6 +9,8 @@ import { byNewest, isCopyAvailable, isDue, isTransferring, isVerified, isWriterA
 import { beginTransfer } from "./transfer-log.ts";
 
 const RETRY_MS = 60_000;
+/** A new subscription has the inverse offers again by then. */
+const RENEWAL_MS = 5_000;
 
 /** The copy to which a drain of these agents would move the index. */
 export function drainTargetOf(state: State, service: Service, index: number, drained?: ReadonlySet<string>): CopyRecord | undefined {
@@ -36,6 +38,11 @@ export function moveForDrain(state: State, service: Service, index: number): boo
   return true;
 }
 
+export function isDrainCancelled(state: State, writer: Writer): boolean {
+  if (state.placement.vacatedAgents.has(writer.agentId) || state.roster.stateOf(writer.agentId) !== "active") return false;
+  return state.subscribedAt !== undefined && isDue(state, writer, state.subscribedAt + RENEWAL_MS);
+}
+
 /**
  * A drain is not finished while the end of a task is unacknowledged (17.4). So that acknowledgement waits for the handover, and nobody
  * is told to switch off the host that has the last writes. Returns the calls to make now.
@@ -53,10 +60,12 @@ export function holdDrains(state: State, calls: Call[]): Call[] {
   return [...others, ...released.map(([, call]) => call)];
 }
 
+/** A drain may begin at any time, so every handover holds the acknowledgement. */
 function isAwaited(state: State, { status }: Call & { type: "acknowledge" }): boolean {
-  const awaits = ({ set: { launch, transfer } }: Writer): boolean =>
-    launch?.taskId === status.taskId?.value &&
-    ["reserving", "syncing", "stopping", "handover"].includes(transfer?.stage ?? "") &&
-    transfer!.reason === "drain";
-  return [...state.copies.byAgent.get(status.agentId?.value ?? "")].some((token) => awaits(state.copies.writers.get(token)!));
+  return [...state.copies.byAgent.get(status.agentId?.value ?? "")].some((token) => {
+    const writer = state.copies.writers.get(token)!;
+    const { launch, transfer } = writer.set;
+    const handsOver = isTransferring(writer) && transfer!.reason !== "declared" && transfer!.reason !== "automatic";
+    return handsOver && launch?.taskId === status.taskId?.value;
+  });
 }

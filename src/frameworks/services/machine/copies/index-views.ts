@@ -6,6 +6,7 @@ import { leaseSecondsOf, wantsCopy } from "../../definitions/durability.ts";
 import type { Waiting } from "../../views.ts";
 import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
+import { SEARCH_MS } from "./copy-placement.ts";
 import { isWriter } from "./copy-state.ts";
 import { whyNotAutomatic } from "./leases.ts";
 import { OLD_AFTER_INTERVALS } from "./review.ts";
@@ -40,14 +41,16 @@ export function indexViews(state: State, service: Service, withSnapshots: boolea
     copies: copyViews(state, service, volume),
     divergedOn: divergedOf(state, service, volume.index).map(({ host }) => host),
     ...(withSnapshots && { snapshots: snapshotViews(state, service, volume) }),
-    ...(volume.set?.transfer && { transfer: transferView(volume.set.transfer) }),
+    ...(volume.set?.transfer && { transfer: transferView(volume.set.transfer, volume.set.problem?.message) }),
   }));
 }
 
-export function transferView(transfer: Transfer): TransferView {
+/** `problem` is what the agent of the writer has reported. */
+export function transferView(transfer: Transfer, problem?: string): TransferView {
   const { id, fromHost, toHost, startedAt, lost, message } = transfer;
   const [stage, waitsFor] = STAGES[transfer.stage];
-  return { id, kind: isMove(transfer) ? "move" : "recovery", stage, fromHost, toHost, startedAt, lost, message: message ?? waitsFor };
+  const shown = message ?? (stage === "starting" ? problem : undefined) ?? waitsFor;
+  return { id, kind: isMove(transfer) ? "move" : "recovery", stage, fromHost, toHost, startedAt, lost, message: shown };
 }
 
 /** The kept volumes of this index that a recovery has replaced. */
@@ -113,8 +116,9 @@ function whyNoCopy(state: State, service: Service, volume: VolumeRecord): string
     return isRunning ? `the agent on ${host} is too old for copies. Upgrade it, and run mesarch service restart ${serviceId}` : undefined;
   }
   if (isWriterAway(state, volume)) return `${host} is out of contact`;
-  const reason = briefReason(state.tracker, state.copies.watches.get(volume.token)?.waiting?.taskId ?? "");
-  if (reason === undefined || reason.message.includes("is preferred")) return undefined;
+  const { waiting, creationFailure } = state.copies.watches.get(volume.token) ?? {};
+  const reason = briefReason(state.tracker, waiting?.taskId ?? "");
+  if (reason === undefined || state.now < waiting!.since + SEARCH_MS) return creationFailure;
   const avoided = [...state.copies.unsupported.values()].filter(({ until }) => until > state.now).slice(0, MAX_NAMED_HOSTS);
   const causes = [reason.message, ...avoided.map((each) => each.reason).filter((each) => !reason.message.includes(each))];
   return `no other host can take a copy: ${causes.join("; ")}. Add a host with enough disk that meets the constraints`;

@@ -7,12 +7,13 @@ import { currentLineage } from "../instances/task-ids.ts";
 import type { VolumeRecord } from "../records.ts";
 import type { State } from "../state.ts";
 import { volumeResources } from "../volumes/volume-resources.ts";
+import type { Removal } from "../volumes/volume-state.ts";
 import { beginRelease, retireRecord } from "../volumes/volumes.ts";
 import { requestCopyTask } from "./copy-launches.ts";
 import { abandoned } from "./copy-reports.ts";
 import { isWriter } from "./copy-state.ts";
 import type { Writer } from "./set-records.ts";
-import { COPY_AMOUNTS, copyVolumes, isTransferring, numberAfter, updateSet } from "./sets.ts";
+import { COPY_AMOUNTS, copyVolumes, isTransferring, isWriterAway, numberAfter, updateSet } from "./sets.ts";
 import { afterFailure } from "./transfer-log.ts";
 import { endWatch } from "./upkeep.ts";
 
@@ -37,14 +38,20 @@ export function watchKeptSet(state: State, volume: VolumeRecord): void {
 export function resumeSet(state: State, volume: VolumeRecord, serviceId: string): VolumeRecord {
   if (!isWriter(volume)) return volume;
   endWatch(state, volume);
-  const { lineage, replacedBy } = volume.set;
+  const { replacedBy } = volume.set;
   if (replacedBy === undefined) return volume;
-  const kept = [...state.volumes.removalsById.get(serviceId)].flatMap(({ volumes }) => [...volumes.values()]).filter(isWriter);
-  const others = kept.filter(({ token, set }) => set.lineage === lineage && token !== volume.token);
+  const others = relativesOf(state, volume, serviceId);
   const generation = numberAfter(state, Math.max(replacedBy, ...others.map(({ set }) => set.generation)));
   for (const other of others) requestSeal(state, updateSet(state, other, { replacedBy: generation }).token);
   const cleared = { replacedBy: undefined, isSealed: undefined, fetchedSerial: undefined, problem: undefined };
   return { ...volume, set: { ...volume.set, ...cleared, generation, from: "latest", verifiedIn: currentLineage(state) } };
+}
+
+/** A kept volume that has replaced one of this removal, and on which an instance may still be running. */
+export function awaySuccessorOf(state: State, { record, volumes }: Removal): Writer | undefined {
+  const replaced = [...volumes.values()].filter(isWriter).filter(({ set }) => set.replacedBy !== undefined);
+  const relatives = replaced.flatMap((volume) => relativesOf(state, volume, record.app.id));
+  return relatives.find((each) => each.set.replacedBy === undefined && each.set.isGone !== true && isWriterAway(state, each));
 }
 
 /** Call it before the writer itself is retired. */
@@ -82,4 +89,10 @@ export function applySealEnd(state: State, writer: Writer, status: TaskStatus | 
   if (!isOver) return state.deadlines.set(`seal:${writer.token}`, Math.max(state.now + 1_000, state.copies.watch(writer.token).retryAt));
   const isOurs = report?.state?.lineage === writer.set.lineage;
   updateSet(state, writer, { isSealed: true, ...(isOurs && { address: report.address, snapshots: report.snapshots, replaced: report.replaced }) });
+}
+
+/** The other kept volumes with the same lineage. */
+function relativesOf(state: State, { token, set }: Writer, serviceId: string): Writer[] {
+  const kept = [...state.volumes.removalsById.get(serviceId)].flatMap(({ volumes }) => [...volumes.values()]).filter(isWriter);
+  return kept.filter((other) => other.set.lineage === set.lineage && other.token !== token);
 }

@@ -7,6 +7,7 @@ import { isWriter } from "./copy-state.ts";
 import { watchKeptSet } from "./kept-sets.ts";
 import { keepReplaced } from "./promotion.ts";
 import { copyOf, updateSet } from "./sets.ts";
+import { raiseFormat } from "./store-format.ts";
 
 /** Returns false if the index has a later writer of the same data. Of two writers, the earlier one is noted for `finishLoadingSets`. */
 export function isLatestWriter(state: State, holder: VolumeHolder, record: VolumeRecord): boolean {
@@ -19,6 +20,7 @@ export function isLatestWriter(state: State, holder: VolumeHolder, record: Volum
 
 /** Call it before anything else changes the loaded volumes. */
 export function finishLoadingSets(state: State): void {
+  if (state.copies.writers.size > 0) raiseFormat(state);
   for (const loaded of new Set(state.copies.writers.values())) {
     const copies = loaded.set.copies.filter(({ token }) => state.volumes.releases.get(token)?.record.isRetired !== true);
     const dropped = { copies, abandonedSerial: loaded.set.lastSerial };

@@ -73,7 +73,8 @@ export function lostSince({ now }: State, snapshot: SnapshotId): NonNullable<Tra
 
 function nextGeneration(state: State, { set }: Writer, from: SnapshotId | "latest", recovered = set.transfer!.from): Partial<SetRecord> {
   const lost = recovered === undefined ? undefined : lostSince(state, recovered);
-  return { generation: numberAfter(state, set.generation), from, transfer: { ...set.transfer!, stage: "starting", since: state.now, lost } };
+  const transfer: Transfer = { ...set.transfer!, stage: "starting", since: state.now, lost };
+  return { generation: numberAfter(state, set.generation), from, fetchedSerial: undefined, transfer };
 }
 
 function announce(state: State, writer: Writer): void {

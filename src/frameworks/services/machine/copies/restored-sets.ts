@@ -2,10 +2,10 @@
 import type { CopyReport } from "../../../../core/model/copy-tasks.ts";
 import { zoneOf } from "../../../../sdk/index.ts";
 import { wantsCopy } from "../../definitions/durability.ts";
+import { forgetInstance } from "../instances/instances.ts";
 import { ownedOrphans } from "../instances/orphans.ts";
-import { currentLineage } from "../instances/task-ids.ts";
+import { currentLineage, predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
-import { stopIndex } from "../volumes/set-aside.ts";
 import { keepReplaced, promote } from "./promotion.ts";
 import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
 import { copyOf, isTransferring, isWriterAway, launchedAt, updateSet } from "./sets.ts";
@@ -41,25 +41,31 @@ export function markVerified(state: State, service: Service, writer: Writer): vo
   if (isTransferring(verified)) endTransfer(state, verified, "failed", "etcd was restored");
 }
 
-/** Call it with each report of a copy. */
-export function adoptReported(state: State, writer: Writer, copy: CopyRecord, { state: found, source, address }: CopyReport): void {
-  const { lineage, generation } = writer.set;
+/** Call it with each report of a copy, and with the report of a refused instance. */
+export function adoptReported(state: State, writer: Writer, reporter: Pick<CopyRecord, "token" | "agentId">, report: CopyReport): void {
+  const { state: found, source, address } = report;
   const service = state.services.get(writer.serviceId);
-  if (service === undefined || found?.lineage !== lineage || found.generation <= generation) return;
-  if (found.role === "writer")
-    return adopt(state, service, writer, { generation: found.generation, token: copy.token, agentId: copy.agentId, address });
-  if (found.role === "sealed" || source?.state.generation !== found.generation) return;
+  if (service === undefined || found === undefined) return;
+  // The backup may be from before the volume got its snapshots. Its own state then decides.
+  const isRelabelled = found.lineage !== writer.set.lineage && reporter.token === writer.token && predatesRestore(state, writer.token);
+  if (!isRelabelled && (found.lineage !== writer.set.lineage || found.generation <= writer.set.generation)) return;
+  const copies = writer.set.copies.map((copy) => ({ ...copy, snapshots: [] }));
+  const old = isRelabelled ? { ...writer, set: { ...writer.set, lineage: found.lineage, generation: 0, copies } } : writer;
+  const { generation } = found;
+  if (found.role === "writer") return adopt(state, service, old, { generation, token: reporter.token, agentId: reporter.agentId, address });
+  if (found.role === "sealed" || source?.state.generation !== generation) return;
   const token = source.volumeId.slice(0, source.volumeId.lastIndexOf("-"));
-  adopt(state, service, writer, { generation: found.generation, token, agentId: source.agentId, address: source.address });
+  adopt(state, service, old, { generation, token, agentId: source.agentId, address: source.address });
 }
 
 function adopt(state: State, service: Service, old: Writer, { token, agentId, generation, from, address }: Successor): void {
   const forgotten = { transfer: undefined, launch: undefined, fetchedSerial: undefined };
   const changes = { ...forgotten, generation, from, verifiedIn: currentLineage(state), ...(address !== undefined && { address }) };
-  stopIndex(state, service, old.index);
   if (token === old.token) return void updateSet(state, old, changes);
   // Another record of this volume, such as one that was set aside, must not be able to destroy it.
   if (state.copies.writers.has(token) && copyOf(old, token) === undefined) return;
+  // The instances of the backup had been given up, even those on an unreachable host.
+  for (const instance of [...service.instances.values()]) if (instance.record.index === old.index) forgetInstance(state, instance);
   const agent = state.roster.get(agentId);
   const location = { agentId, host: agent?.hostname ?? agentId, zone: agent && zoneOf(agent), fields: {} };
   const target = copyOf(old, token) ?? { ...location, token, disks: old.disks, isConfirmed: true, snapshots: [] };

@@ -1,6 +1,7 @@
 /** Reads and changes the record of a writer and its copies. Each change returns the new record, because the old one is then out of date. */
-import { compareSnapshots, type SetAddress, type SnapshotId } from "../../../../core/model/copy-tasks.ts";
+import { compareSnapshots, type SetAddress, type SnapshotId, takenAtOf } from "../../../../core/model/copy-tasks.ts";
 import { TaskState } from "../../../../sdk/index.ts";
+import type { App } from "../../definitions/app.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { currentLineage } from "../instances/task-ids.ts";
 import type { VolumeRecord } from "../records.ts";
@@ -67,6 +68,20 @@ export function isVerified(state: State, { set }: Writer): boolean {
 /** Orders the copy with the newest snapshot first. */
 export function byNewest(a: CopyRecord, b: CopyRecord): number {
   return compareSnapshots(newestOf(b) ?? "0-0", newestOf(a) ?? "0-0");
+}
+
+export function historyStart({ snapshots: [oldest] }: CopyRecord): number {
+  return oldest === undefined ? Number.MAX_SAFE_INTEGER : takenAtOf(oldest);
+}
+
+/** The definition with the sizes that a copy needs. After a rollback, the writer's volumes are larger than their definition. */
+export function sizedFor(app: App, { disks }: Writer): App {
+  const volumes = app.container!.volumes.map((volume) => {
+    if (!("persistent" in volume)) return volume;
+    const size = Math.max(volume.persistent.size, disks.find(({ containerPath }) => containerPath === volume.containerPath)?.size ?? 0);
+    return { ...volume, persistent: { ...volume.persistent, size } };
+  });
+  return { ...app, container: { ...app.container!, volumes } };
 }
 
 export function newestOf({ snapshots }: Pick<CopyRecord, "snapshots">): SnapshotId | undefined {

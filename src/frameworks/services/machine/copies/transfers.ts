@@ -6,7 +6,8 @@ import { countReady, DrainCapacity } from "../placement/drain-capacity.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { dropWaiting, isSyncTask } from "./copy-launches.ts";
 import { requestCopy } from "./copy-placement.ts";
-import { isFenced } from "./leases.ts";
+import { isDrainCancelled } from "./drains.ts";
+import { isFenced, whyNotAutomatic } from "./leases.ts";
 import { handOver, replaceWriter, rewindInPlace } from "./promotion.ts";
 import type { CopyRecord, CopyTask, Transfer, TransferStage, Writer } from "./set-records.ts";
 import { isCopyAvailable, isDue, isTransferring, isVerified, isWriterAway, launchedAt, targetOf } from "./sets.ts";
@@ -42,8 +43,9 @@ const STEPS: Readonly<Record<Exclude<TransferStage, "done" | "failed">, Step>> =
   },
 
   syncing(state, service, writer, transfer) {
-    const { task, problem, token } = targetOf(writer)!;
-    const isSyncing = task !== undefined && isSyncTask(state, currentVersion(service).app, writer, task);
+    const target = targetOf(writer)!;
+    const { task, problem, token } = target;
+    const isSyncing = task !== undefined && isSyncTask(state, currentVersion(service).app, writer, target);
     const rounds = isSyncing && problem === undefined ? task.rounds : 0;
     if (rounds > 1 || (rounds === 1 && state.now < task!.launchedAt + RECENT_MS)) {
       return mayStop(service, writer, transfer) ? advanceTransfer(state, service, setStage(state, writer, "stopping")) : undefined;
@@ -55,7 +57,9 @@ const STEPS: Readonly<Record<Exclude<TransferStage, "done" | "failed">, Step>> =
 
   fencing(state, service, writer) {
     forgetWaiting(state, service, writer);
-    if (isFenced(state, service, writer)) replaceWriter(state, service, writer);
+    const obstacle = whyNotAutomatic(service, writer);
+    if (obstacle === undefined && isFenced(state, writer)) replaceWriter(state, service, writer);
+    return obstacle;
   },
 
   stopping(state, service, writer, { reason, from }) {
@@ -116,6 +120,7 @@ function obstacleOf(state: State, writer: Writer, { reason, stage, toAgentId, to
   if (reason === "automatic" && !isAway) return `${writer.host} has returned`;
   // A handover may have all that it needs already, and otherwise fails by itself.
   if (reason !== "automatic" && reason !== "declared" && isAway && stage !== "handover") return `${writer.host} is out of contact`;
+  if (reason === "drain" && (stage === "reserving" || stage === "syncing") && isDrainCancelled(state, writer)) return "the drain was cancelled";
   if (toAgentId === undefined || stage === "copying") return undefined;
   const target: CopyRecord | undefined = targetOf(writer);
   if (target === undefined) return `the copy on ${toHost} is gone`;

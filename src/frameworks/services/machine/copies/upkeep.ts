@@ -1,5 +1,4 @@
 /** Keeps one good copy of each index: it asks for new ones, replaces those that are out of service, and drops those that are not needed. */
-import { takenAtOf } from "../../../../core/model/copy-tasks.ts";
 import { TaskState } from "../../../../sdk/index.ts";
 import { wantsCopy } from "../../definitions/durability.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
@@ -8,7 +7,7 @@ import { dropTask, dropWaiting } from "./copy-launches.ts";
 import { requestCopy } from "./copy-placement.ts";
 import { abandoned } from "./copy-reports.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
-import { byNewest, isCopyAway, isDue, isWriterUp, updateSet, volumeOf } from "./sets.ts";
+import { byNewest, historyStart, isCopyAway, isDue, isWriterUp, updateSet, volumeOf } from "./sets.ts";
 
 /** An agent of release 0.3.0 runs the task, and never reports. */
 const FIRST_REPORT_MS = 30_000;
@@ -29,7 +28,7 @@ export function keepUpCopies(state: State, service: Service, given: Writer): voi
 }
 
 /** Its task has fetched a snapshot of the current generation, and reports no problem. */
-export function isGood(state: State, { set }: Writer, copy: CopyRecord): boolean {
+function isGood(state: State, { set }: Writer, copy: CopyRecord): boolean {
   return isInService(state, copy) && copy.task!.generation === set.generation && copy.task!.rounds > 0;
 }
 
@@ -86,8 +85,4 @@ function surplusOf(state: State, writer: Writer, viable: readonly CopyRecord[]):
 
 function isInService(state: State, copy: CopyRecord): boolean {
   return copy.task?.action === "follow" && copy.problem === undefined && !isCopyAway(state, copy);
-}
-
-function historyStart({ snapshots: [oldest] }: CopyRecord): number {
-  return oldest === undefined ? Number.MAX_SAFE_INTEGER : takenAtOf(oldest);
 }

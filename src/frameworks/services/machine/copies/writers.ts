@@ -9,6 +9,7 @@ import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { saveVolume } from "../volumes/volumes.ts";
 import { isWriter } from "./copy-state.ts";
+import { adoptReported } from "./restored-sets.ts";
 import { forgetSeed, seedOf } from "./seeds.ts";
 import type { SetRecord, Writer } from "./set-records.ts";
 import { isTransferring, isVerified, numberAfter, updateSet } from "./sets.ts";
@@ -61,6 +62,7 @@ export function applyWriterStatus(state: State, { service, record }: Instance, s
     return saveVolume(state, service, { ...writer, set: undefined });
   }
   if (isPlain && writer.set.transfer?.reason === "seed" && writer.set.transfer.stage === "starting") {
+    forgetSeed(state, service);
     return void endTransfer(state, writer, "failed", `the agent on ${writer.host} cannot fetch snapshots, so the instance has started empty`);
   }
   if (report === undefined) return;
@@ -69,9 +71,17 @@ export function applyWriterStatus(state: State, { service, record }: Instance, s
   const hasBegun = isOurs && report.state.role === "writer" && report.state.generation === writer.set.generation;
   const { snapshots, replaced } = isOurs ? report : writer.set;
   const changes = { snapshots, replaced, problem: report.problem, ...(hasBegun && { address: report.address, from: undefined }) };
-  const updated = sameContent({ ...writer.set, ...changes }, writer.set) ? writer : updateSet(state, writer, changes);
+  if (!sameContent({ ...writer.set, ...changes }, writer.set)) updateSet(state, writer, changes);
   if (hasBegun && record.index === 0) forgetSeed(state, service);
-  if (isOurs && status.state === TaskState.TASK_FAILED && !isTransferring(updated)) repairRefusal(state, updated, report);
+}
+
+/** Call it when the instance has failed, and is forgotten. */
+export function reviewRefusal(state: State, { service, record }: Instance, status: TaskStatus | undefined): void {
+  const [writer, report] = [service.volumes.get(record.index), reportIn(status)];
+  if (!isWriter(writer) || writer.set.launch?.taskId !== record.taskId || report === undefined || status!.state !== TaskState.TASK_FAILED) return;
+  if (isTransferring(writer)) return;
+  if (report.state?.lineage === writer.set.lineage && report.state.generation <= writer.set.generation) repairRefusal(state, writer, report);
+  else adoptReported(state, writer, writer, report);
 }
 
 /** In two cases the agent refuses every launch, although the set has the newest data. */

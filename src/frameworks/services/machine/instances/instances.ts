@@ -4,6 +4,7 @@ import { isStateful } from "../../definitions/app.ts";
 import { healthChecksOf } from "../../launch/checks.ts";
 import { withImageCheck } from "../../launch/image.ts";
 import type { InstanceChange, StopReason } from "../../views.ts";
+import { isReplacedWriter } from "../copies/leases.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { type InstanceRecord, keys } from "../records.ts";
 import { availableAt } from "../rollout/rollout-rules.ts";
@@ -124,7 +125,7 @@ export function reviewInstance(state: State, instance: Instance): void {
     instance.killAt = undefined;
     state.tracker.kill(taskId);
   }
-  const { lostAt, expungeAt } = unreachableDeadlines(instance);
+  const { lostAt, expungeAt } = unreachableDeadlines(state, instance);
   const isLost = isDue(lostAt) || (instance.record.isReplaced === true && (isSilent || instance.phase === "unreachable"));
   // An ingress may still reach a host that is silent for the masters.
   const awaitsDrain = instance.killAt !== undefined && instance.service.wasRouted === true;
@@ -226,13 +227,14 @@ function secondaryCheckDeadline({ app, phase, record, isCheckPassed, checkFailin
   return Math.max(since, returnedAt) + maxConsecutiveFailures * intervalSeconds * 1_000;
 }
 
-function unreachableDeadlines({ app, service, record, unreachableSince }: Instance): { lostAt?: number; expungeAt?: number } {
+function unreachableDeadlines(state: State, instance: Instance): { lostAt?: number; expungeAt?: number } {
+  const { app, service, record, unreachableSince } = instance;
   if (unreachableSince === undefined) return {};
   if (runsOnEveryHost(service) && record.stopReason !== "removed" && record.stopReason !== "requested") {
     return { lostAt: unreachableSince, expungeAt: unreachableSince + HOST_RETURN_MS };
   }
   // No other instance takes its place, or the user has asked for that.
-  const holdsVolume = isStateful(app) && service.volumes.get(record.index)?.agentId === record.launch?.agentId;
+  const holdsVolume = isStateful(app) && (service.volumes.get(record.index)?.agentId === record.launch?.agentId || isReplacedWriter(state, instance));
   const isUnwanted = record.stopReason === "removed" || (!holdsVolume && (record.stopReason === "scaled" || record.stopReason === "requested"));
   if (isUnwanted) return { expungeAt: unreachableSince };
   const strategy = isStateful(app) ? "disabled" : currentVersion(service).app.unreachableStrategy;

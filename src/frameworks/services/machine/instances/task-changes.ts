@@ -9,7 +9,7 @@ import { isCheckPassed } from "../../launch/checks.ts";
 import { diagnosisOf } from "../../launch/diagnosis.ts";
 import { isLoopbackOnly } from "../../launch/loopback.ts";
 import { applyCopyChange } from "../copies/copy-reports.ts";
-import { applyWriterStatus } from "../copies/writers.ts";
+import { applyWriterStatus, reviewRefusal } from "../copies/writers.ts";
 import { millisecondsOf } from "../placement/placement.ts";
 import { applyStepChange } from "../rollout/release-steps.ts";
 import { backendsChanged } from "../routing/claims.ts";
@@ -59,6 +59,7 @@ export function applyTaskChange(state: State, change: TaskChange): void {
   if (change.status !== undefined) applyWriterStatus(state, instance, change.status);
   if (change.type === "updated") update(state, instance, change.status);
   else if (!addImageVolumes(state, instance, change.status)) end(state, instance, change.status, change.error);
+  if (change.type === "ended") reviewRefusal(state, instance, change.status);
 }
 
 /**

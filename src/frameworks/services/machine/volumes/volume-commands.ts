@@ -4,10 +4,11 @@ import type { ChangeOptions, ChangeResult, RemovalView } from "../../views.ts";
 import { change } from "../changes/commit.ts";
 import { liveService, resetBackoff } from "../commands.ts";
 import { isWriter } from "../copies/copy-state.ts";
+import { awaySuccessorOf } from "../copies/kept-sets.ts";
 import { markVerified } from "../copies/restored-sets.ts";
-import { isTransferring, isVerified, isWriterAway } from "../copies/sets.ts";
+import { isTransferring, isVerified, isWriterAway, launchedAt } from "../copies/sets.ts";
 import { isLaunchHeld } from "../copies/writers.ts";
-import { reviewInstance } from "../instances/instances.ts";
+import { forgetInstance, reviewInstance } from "../instances/instances.ts";
 import { keys } from "../records.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { recordEvent } from "../views/history.ts";
@@ -29,6 +30,12 @@ export function restore(state: State, id: string, version: string, options: Chan
         record.setAside === undefined
           ? "Remove that service first, and wait until it is gone. Its volumes are kept too."
           : `To return its instance to these volumes, run mesarch service switch-back ${id} ${version}.`,
+    });
+  }
+  const rival = awaySuccessorOf(state, findRemoval(state, id, version));
+  if (rival !== undefined) {
+    throw new MesarchError("conflict", `a later instance of ${id} may still be running on ${rival.host}, which is out of contact`, {
+      remedy: "Wait for that host, or switch it off and run mesarch agent gone.",
     });
   }
   // A load balancer must not send it the requests for a service that has taken its service port.
@@ -77,6 +84,7 @@ export function switchVolumes(state: State, id: string, version: string, { force
       remedy: "Switch that host off, and add --force.",
     });
   }
+  if (isSuccessor && isWriterAway(state, current)) for (const instance of launchedAt(service, current.index)) forgetInstance(state, instance);
   const newer = switchBack(state, service, earlier);
   recordEvent(state, service, { kind: "move", message: "switched back to an earlier volume", indexes: [setAside.index] });
   return newer && removalView(state, newer);

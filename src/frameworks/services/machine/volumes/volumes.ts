@@ -7,11 +7,12 @@
 import type { Offer } from "../../../../sdk/index.ts";
 import { retireCopies } from "../copies/kept-sets.ts";
 import { isLatestWriter } from "../copies/loading.ts";
+import { raiseFormat } from "../copies/store-format.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { needRole } from "../placement/roles.ts";
-import { COPIES_FORMAT, keys, type VolumeRecord } from "../records.ts";
+import { keys, type VolumeRecord } from "../records.ts";
 import type { Service, State } from "../state.ts";
 import { stageOf } from "./lifecycle.ts";
 import { offeredVolumes, releaseOperations } from "./volume-resources.ts";
@@ -23,10 +24,7 @@ const ABSENCE_MS = 60_000;
 const RELEASE_TIMEOUT_MS = 14 * 86_400_000;
 
 export function saveVolume(state: State, holder: VolumeHolder, record: VolumeRecord): void {
-  if (record.set !== undefined && !state.copies.isFormatStored) {
-    state.copies.isFormatStored = true;
-    state.put("", keys.format, new TextEncoder().encode(String(COPIES_FORMAT)));
-  }
+  if (record.set !== undefined) raiseFormat(state);
   attachVolume(state, holder, record);
   state.put(record.owner, keys.volume(record.token), record);
 }
