@@ -55,6 +55,8 @@ export function reviewCopyTask(state: State, service: Service, writer: Writer, c
     const { task, instruction, serials } = newTask(state, currentVersion(service).app, current, copy.token, purpose, { key, offer });
     updateCopy(state, current, copy.token, { task }, serials);
     watch.waiting = undefined;
+    watch.unsettledSince = undefined;
+    watch.operateAt = 0;
     return { operations: [], task: taskOn(service.record.owner, app, volumeOf(current, copy), key, instruction) };
   };
   const isAvailable = forOffers([availabilityRule(state)]);
@@ -62,7 +64,7 @@ export function reviewCopyTask(state: State, service: Service, writer: Writer, c
     agentId: copy.agentId,
     resources: taskResources(volumeOf(writer, copy), app),
     placement: (offer, planned, spend) => {
-      const awaitsRoom = purpose === "follow" && state.now < (watch.tooSmallSince ?? -Infinity) + RESOURCE_WAIT_MS;
+      const awaitsRoom = purpose === "follow" && state.now < (watch.unsettledSince ?? -Infinity) + RESOURCE_WAIT_MS;
       return purpose !== "offers" && !awaitsRoom && !state.isStoreFull && isStillWanted() && isAvailable(offer, planned, spend);
     },
     build,

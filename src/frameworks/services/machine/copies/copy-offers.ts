@@ -41,7 +41,6 @@ function prepare(state: State, service: Service, writer: Writer, copy: CopyRecor
   const plan = planReservation({ ...volumeOf(writer, copy), ...wanted }, { ...app, ...scalars }, offer, true);
   if (plan === undefined) return [];
   const watch = state.copies.watch(copy.token);
-  watch.tooSmallSince = plan.lacksHeadroom || needsGrowth(plan.record, app) ? (watch.tooSmallSince ?? state.now) : undefined;
   const { amounts, ports, disks } = plan.record;
   if (!sameContent([amounts, ports, disks], [copy.amounts, copy.ports, copy.disks])) {
     updateCopy(state, writer, copy.token, { amounts, ports, disks });
@@ -49,6 +48,8 @@ function prepare(state: State, service: Service, writer: Writer, copy: CopyRecor
     if (!sameContent(disks, copy.disks)) dropWaiting(state, copy.token);
   }
   const operations = [...plan.operations, ...(isTarget || plan.operations.length > 0 ? [] : surplusOperations(plan.record, plan.spareDisk, offer))];
+  const isSettled = isTarget || (operations.length === 0 && !plan.lacksHeadroom && !needsGrowth(plan.record, app));
+  watch.unsettledSince = isSettled ? undefined : (watch.unsettledSince ?? state.now);
   if (!isTarget) return operations;
   const reason = constraintProblem(state, service, writer, offer) ?? missingRoom(plan.record, offer);
   watch.noRoom = reason === undefined ? undefined : { since: watch.noRoom?.since ?? state.now, reason };

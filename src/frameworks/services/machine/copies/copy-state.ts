@@ -21,8 +21,8 @@ export interface Watch {
   /** Of a writer: the last event that may have renewed its lease, and when to ask the masters about its agents again. */
   renewedAt: number;
   probeAt: number;
-  /** Of a copy: since when its volumes or their headroom have been smaller than the definition. */
-  tooSmallSince?: number | undefined;
+  /** Of a copy: since when its reservation has differed from the wanted one. */
+  unsettledSince?: number | undefined;
   /** Of a copy: since when the offers have had no room for the instance, and why. */
   noRoom?: { readonly since: number; readonly reason: string } | undefined;
 }
