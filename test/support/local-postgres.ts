@@ -9,7 +9,7 @@ const TIMEOUT_MS = 600_000;
 
 export class LocalPostgres implements AsyncDisposable {
   static readonly missing = PROGRAMS === undefined ? "PostgreSQL 15" : undefined;
-  /** The user nobody, who must own the directory. */
+  /** An unprivileged user, which must own the directory. */
   static readonly uid = 65_534;
   readonly #directory: string;
 

@@ -66,15 +66,15 @@ test.serial.skipIf(Btrfs.missing)("restored files change hands only if the task'
 
 test.serial.skipIf(Btrfs.missing)("a volume without live files, image or journal is unusable and never empty", async (t) => {
   const host = await SetHost.start(t, "writer");
-  const stranger = await host.disks.open({ journal: () => "second" });
+  const otherAgent = await host.disks.open({ journal: () => "second" });
   await host.store.takeSnapshot(DATA, "1-1");
   await host.store.deleteLiveFiles(DATA);
   await host.reboot();
   t.is(host.volumes.directoryOf(DATA), undefined);
   await t.throwsAsync(host.use(0, "run"), { message: /has only snapshots/ });
   await t.throwsAsync(host.store.dissolve(DATA, NEVER), { message: /has only snapshots/ });
-  await t.throwsAsync(stranger.create(DATA), { message: /\.btrfs holds data that is not this volume's/ });
-  await stranger.destroy(DATA);
+  await t.throwsAsync(otherAgent.create(DATA), { message: /\.btrfs holds data that is not this volume's/ });
+  await otherAgent.destroy(DATA);
   await host.store.restore(DATA, "1-1");
   t.deepEqual([host.volumes.directoryOf(DATA), await host.files(), host.disks.problems], [host.disks.pathOf(DATA), ROWS, []]);
 
