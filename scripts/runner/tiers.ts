@@ -5,6 +5,7 @@ const NEED_TOOLS: Readonly<Record<string, readonly string[]>> = {
   programs: [
     "agent/containers/host/gpus",
     "agent/containers/oci/",
+    "agent/copies/btrfs",
     "agent/dns/forwarder",
     "agent/fetcher/",
     "agent/health-checks/namespace-connector",

@@ -4,7 +4,7 @@ import type { AgentState, AgentTask } from "../../core/agent/state.ts";
 import type { StepResult } from "../../core/agent/step.ts";
 import { admitPlainTask } from "../../core/copies/admission.ts";
 import { ownershipOf } from "../../core/copies/ownership.ts";
-import type { SetRecord } from "../../core/copies/set-record.ts";
+import { historyOf, type SetRecord } from "../../core/copies/set-record.ts";
 import type { RunSpec, RunState } from "../../core/interfaces/containers.ts";
 import type { CopySource, CopyTransport, Ownership } from "../../core/interfaces/copy-transport.ts";
 import type { LeaseWatchdog } from "../../core/interfaces/lease-watchdog.ts";
@@ -123,7 +123,8 @@ export class Copies {
         task.findings = { ...task.findings, leaseSeconds: instruction.leaseSeconds };
       }
       if (instruction.action === "read") task.findings = { ...task.findings, snapshot: set?.state.readers?.[run.id] };
-      if (instruction.action === "handover" && is.kind === "exited") task.findings = { snapshot: set?.state.source?.snapshots.at(-1) };
+      const isDone = (instruction.action === "handover" || instruction.action === "seal") && ["starting", "running", "exited"].includes(is.kind);
+      if (isDone && set !== undefined) task.findings = { snapshot: historyOf(set).at(-1) };
       if (isFinal(is)) await this.#finish(task, is);
       else task.report("never");
     }
@@ -275,7 +276,8 @@ export class Copies {
   }
 
   #writerOf(key: SetKey): CopyTask | undefined {
-    return this.#tasks.values().find((task) => task.instruction.action === "write" && this.#nameOfSet(task.key) === nameOf(key));
+    const isKey = ({ role, id }: SetKey): boolean => role === key.role && id === key.id;
+    return this.#tasks.values().find(({ instruction, volumes }) => instruction.action === "write" && volumes.some(isKey));
   }
 
   /** Whether a task that has not ended has one of the volumes, or another volume of their set. */

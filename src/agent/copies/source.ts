@@ -7,7 +7,7 @@ import { historyOf, stateOf, type VolumeSet } from "../../core/copies/set-record
 import type { CopySource, FetchAnswer, FetchRequest, Ownership, Receiver, RenewAnswer, RenewRequest } from "../../core/interfaces/copy-transport.ts";
 import type { SetKey } from "../../core/interfaces/snapshot-store.ts";
 import type { CopyProblem, SnapshotId } from "../../core/model/copy-tasks.ts";
-import { delay } from "../../util/async/abort.ts";
+import { abortable } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { type Lease, NO_RENEWAL } from "./lease.ts";
@@ -15,6 +15,10 @@ import { CopyError, problemOf } from "./problems.ts";
 import { STALL_MS, StallTimer } from "./stall-timer.ts";
 import { TransferSlots } from "./transfer-slots.ts";
 import { nameOf, type VolumeSets } from "./volume-sets.ts";
+
+const HEARTBEAT_MS = STALL_MS / 4;
+/** Comparing two large snapshots can take minutes before it yields anything. */
+const MAX_SILENT_HEARTBEATS = 40;
 
 /** The answer is the same for a set of another owner, so that it reveals nothing. */
 const NO_SET: CopyProblem = { code: "outdated", message: "it has no such volumes with snapshots" };
@@ -97,7 +101,7 @@ export class SnapshotSource implements CopySource {
 
   async #offer(key: SetKey, request: FetchRequest): Promise<Offer> {
     const { sets, isInUse, onRound } = this.#options;
-    const service = serviceFor(sets.get(key), request, isInUse(key));
+    const service = serviceFor(sets.get(key), request, request.purpose === "handover" && isInUse(key));
     if (service.kind === "refuse") throw new CopyError(service.problem);
     if (service.kind === "existing") return { snapshot: service.snapshot, parent: parentFor(sets.get(key), request) };
     if (service.kind === "round") {
@@ -121,15 +125,20 @@ export class SnapshotSource implements CopySource {
     const { sets, clock } = this.#options;
     const { signal } = transfer;
     // The application is down during a handover, so that does not wait.
-    if (purpose !== "handover") {
-      const turn = this.#slots.acquire(parent === undefined ? "complete" : "difference", target.agentId, signal).then(() => true);
-      while (!(await waitFor(turn, STALL_MS / 4, clock))) yield new Uint8Array();
-    }
-    for await (const chunk of sets.store.send(key, snapshot, parent, signal)) {
-      transfer.start();
-      yield chunk;
-      transfer.stop();
-      signal.throwIfAborted();
+    const kind = parent === undefined ? "complete" : "difference";
+    if (purpose !== "handover") yield* withHeartbeats(this.#slots.acquire(kind, target.agentId, signal), Infinity, clock);
+    const chunks = sets.store.send(key, snapshot, parent, signal)[Symbol.asyncIterator]();
+    try {
+      for (;;) {
+        const { done, value } = yield* withHeartbeats(abortable(chunks.next(), signal), MAX_SILENT_HEARTBEATS, clock);
+        if (done === true) return;
+        transfer.start();
+        yield value;
+        transfer.stop();
+      }
+    } finally {
+      // The store ends its work when the transfer's signal fires, and may not answer before that.
+      chunks.return?.().catch(() => {});
     }
   }
 }
@@ -138,14 +147,17 @@ function describe(set: VolumeSet): FetchAnswer["set"] {
   return { state: stateOf(set.state), snapshots: historyOf(set) };
 }
 
-/** Resolves to false after `ms`. */
-async function waitFor(promise: Promise<boolean>, ms: number, clock: Clock): Promise<boolean> {
-  const done = new AbortController();
-  try {
-    return await Promise.race([promise, delay(ms, done.signal, clock).then(() => false)]);
-  } finally {
-    done.abort();
+/** Yields empty chunks until the promise settles, and returns its value. */
+async function* withHeartbeats<T>(promise: Promise<T>, most: number, clock: Clock): AsyncGenerator<Uint8Array, T> {
+  const settled = promise.then((value) => ({ value }));
+  for (let count = 0; count < most; count++) {
+    const timeout = Promise.withResolvers<undefined>();
+    const cancel = clock.after(HEARTBEAT_MS, () => timeout.resolve(undefined));
+    const result = await Promise.race([settled, timeout.promise]).finally(cancel);
+    if (result !== undefined) return result.value;
+    yield new Uint8Array();
   }
+  throw new MesarchError("timed_out", `its disk has delivered no data for ${(most * HEARTBEAT_MS) / 60_000} minutes`);
 }
 
 async function* nothing(): AsyncIterable<Uint8Array> {}

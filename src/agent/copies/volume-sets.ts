@@ -8,7 +8,7 @@ import { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { CopyError } from "./problems.ts";
 
-const RETRY_MS = 10_000;
+const RETRY_MS = 30_000;
 
 export interface VolumeSetsOptions {
   readonly store: SnapshotStore<SetRecord>;
@@ -34,7 +34,7 @@ export function nameOf({ role, id }: SetKey): string {
   return JSON.stringify([role, id]);
 }
 
-/** Except for `exclusively`, `pin` and `watch`, its methods are called only inside `exclusively`. */
+/** A method that changes a set must be called inside `exclusively`. */
 export class VolumeSets {
   readonly store: SnapshotStore<SetRecord>;
   readonly #options: VolumeSetsOptions;
@@ -84,12 +84,7 @@ export class VolumeSets {
   }
 
   async prune(key: SetKey): Promise<void> {
-    const { isReading, clock } = this.#options;
-    const readers = Object.entries(this.get(key).state.readers ?? {});
-    const ended = readers.filter(([runId]) => !isReading(runId));
-    for (const [, id] of ended) await this.store.deleteSnapshot(key, id);
-    if (ended.length > 0) await this.update(key, { readers: Object.fromEntries(readers.filter((reader) => !ended.includes(reader))) });
-    await this.drop(key, surplusOf(this.get(key), clock.wall()));
+    await this.drop(key, surplusOf(this.get(key), this.#options.clock.wall()));
   }
 
   /** Deletes those of the snapshots that are not being sent or read. Returns false if that is none. */
@@ -144,12 +139,23 @@ export class VolumeSets {
 
   async #check(key: SetKey): Promise<void> {
     const needsChecks = (): boolean => this.get(key).state.role === "writer" && this.get(key).snapshots.length > 0;
-    // Pruning may have to store the state, which a full disk must not put before the application's space.
-    if (needsChecks()) await this.makeRoom(key);
-    await this.prune(key);
+    // A copy is pruned only by its rounds, because a recovery may be about to start from any of its snapshots.
+    if (needsChecks()) {
+      await this.prune(key);
+      await this.makeRoom(key);
+    }
+    await this.#forgetReaders(key);
     if (!needsChecks()) return;
     const afterMs = nextSpaceCheckMs(await this.store.space(key));
     if (!this.#checks.has(nameOf(key))) this.watch(key, afterMs);
+  }
+
+  async #forgetReaders(key: SetKey): Promise<void> {
+    const { isReading } = this.#options;
+    const readers = Object.entries(this.get(key).state.readers ?? {});
+    const ended = readers.filter(([runId]) => !isReading(runId));
+    for (const [, id] of ended) await this.store.deleteSnapshot(key, id);
+    if (ended.length > 0) await this.update(key, { readers: Object.fromEntries(readers.filter((reader) => !ended.includes(reader))) });
   }
 
   /** Snapshots in use go after the others, but before replaced data. */

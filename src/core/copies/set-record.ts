@@ -12,6 +12,9 @@ import {
   takenAtOf,
 } from "../model/copy-tasks.ts";
 
+/** Far enough below the largest valid id that another agent cannot use up the rest. */
+const MAX_TIME = 1e14;
+
 /** What a writer keeps for one copy: the newest common snapshot, and the one that it has offered since. */
 export interface Follower {
   readonly id: string;
@@ -64,6 +67,6 @@ export function historyOf({ snapshots, state }: VolumeSet): SnapshotId[] {
 /** Returns an id that follows those of the set and `others`, even if the clock was set back. */
 export function nextSnapshotId({ snapshots, state }: VolumeSet, wall: number, others: readonly SnapshotId[] = []): SnapshotId {
   const offered = (state.followers ?? []).flatMap((follower) => follower.snapshots);
-  const taken = [...snapshots, ...offered, ...others].filter((id) => generationOf(id) === state.generation);
+  const taken = [...snapshots, ...offered, ...others.filter((id) => takenAtOf(id) < MAX_TIME)].filter((id) => generationOf(id) === state.generation);
   return snapshotId(state.generation, Math.max(wall, ...taken.map((id) => takenAtOf(id) + 1)));
 }

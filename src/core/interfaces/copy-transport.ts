@@ -42,7 +42,7 @@ export interface FetchAnswer {
 
 /**
  * The data is empty after a problem, or if the target has the snapshot. It rejects if the transfer breaks off.
- * While the transfer waits for its turn, empty chunks show that the source is alive.
+ * While the transfer waits for its turn or for the disk, empty chunks show that the source is alive.
  */
 export type Receiver<T> = (answer: FetchAnswer, data: AsyncIterable<Uint8Array>) => Promise<T>;
 

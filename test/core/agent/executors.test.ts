@@ -68,6 +68,15 @@ test("an executor is started once, and receives its tasks when it subscribes", (
   t.is(status.executorId!.value, "e");
 });
 
+test("an executor cannot write a report about copies (21.9)", (t) => {
+  const { world, executor } = withExecutor();
+  world.run(9, RUNNING);
+  executor.subscribe();
+  const own = { key: "own", value: "1" };
+  executor.update(1, TaskState.TASK_RUNNING, 1, { labels: { labels: [{ key: "mesarch.copy", value: "{}" }, own] } });
+  t.deepEqual(world.machine.state.tasks.get(launchId(1))!.updates[0]!.status!.labels, { labels: [own] });
+});
+
 test("an executor may send updates without a stream once it has subscribed, but must resubscribe after an agent restart", (t) => {
   const { world, executor } = withExecutor();
   world.run(9, RUNNING);

@@ -44,6 +44,7 @@ test("10.5 a detached framework stays while a task of it runs, and ends, acknowl
   t.is(agent.received("resendUpdates").length, 1);
   agent.resendUpdate();
   t.deepEqual(agent.received("acknowledge").at(-1)!.uuid, status.uuid);
+  t.true(agent.received("acknowledge").at(-1)!.byMaster, "it must not renew a lease");
   agent.forget("t1");
   t.is(s.historyRow("t1")!.state, TaskState.TASK_FAILED);
 });
