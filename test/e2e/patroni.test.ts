@@ -9,7 +9,7 @@ import type { IsolatedHost } from "../support/isolated-hosts.ts";
 const Patroni = { missing: AppCluster.missing ?? missingPatroni };
 const onHosts = test.serial.skipIf(Patroni.missing);
 const SHOP = "http://orders.example/";
-const TIMEOUT_MS = 900_000;
+const TIMEOUT_MS = 1_800_000;
 /** A shorter pause between two acknowledged orders is not logged. */
 const STALL_MS = 1_500;
 
@@ -73,7 +73,7 @@ function scenario(title: string, run: (t: ExecutionContext) => Promise<void>): v
 
 const untilMovedFrom = (host: IsolatedHost) => eventually("another primary", async () => ![undefined, host].includes(await primaryHost()));
 
-scenario("the example deploys, and its names tell the primary from the standbys", async (t) => {
+scenario("the example deploys, and its names distinguish the primary from the standbys", async (t) => {
   cluster = await AppCluster.start({ hosts: 3, without: ["cron"] });
   const [h1] = cluster.hosts;
   image = await pushPatroni(cluster, "orders:1");

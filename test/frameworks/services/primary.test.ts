@@ -79,7 +79,7 @@ class Database extends SilentCluster {
     return { killed: [...killed].map(indexOf), promotions };
   }
 
-  /** All agents have the same address, so the ports tell the instances apart. */
+  /** All agents have the same address, so the ports identify the instances. */
   #indexesAt(listed: readonly number[]): number[] {
     return this.instances("/db")
       .flatMap(({ index, ports }) => (listed.includes(ports[0]?.hostPort) ? [index] : []))
