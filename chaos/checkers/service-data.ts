@@ -37,7 +37,9 @@ function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, ear
   // A restore of etcd is the operator's request to return to the volumes that the backup knows.
   if (evidence.of("restored").some(isBetween)) return;
   tally.tested();
-  const isEarlier = (released: string): boolean => writers.familyOf(released) === writers.familyOf(earlier.value.volume);
+  // After a restore or a switch back, the index may have returned to an even earlier volume.
+  const last = evidence.of("volumeServed").findLast(({ seq, value }) => seq < next.seq && value.service === service && value.index === index)!;
+  const isEarlier = (released: string): boolean => [earlier, last].some(({ value }) => writers.familyOf(released) === writers.familyOf(value.volume));
   const isGivenUp = evidence.of("volumesReleased").some(({ seq, value }) => seq < next.seq && value.volumes.some(isEarlier));
   const acceptances = evidence.of("volumeAccepted").filter(({ value }) => value.service === service && (value.index ?? index) === index);
   if (isGivenUp || acceptances.some(isBetween)) return;

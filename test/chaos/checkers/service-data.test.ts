@@ -25,6 +25,12 @@ test("I65: a restore of etcd allows only the next change of the volume", (t) => 
   rejected(t, served(restored(), "x"), "I65", /on volume x in place of w/);
 });
 
+test("I65: an index that has returned to an earlier volume may leave it after a wipe of that one", (t) => {
+  const returned = (): Story => served(served(first().restored(1), "w"), "v");
+  accepted(t, served(released(returned()), "x"), "I65");
+  rejected(t, served(returned(), "x"), "I65", /on volume x/);
+});
+
 test("I65: a volume that was set aside is destroyed only after a later request and its retention", (t) => {
   const kept = (): Story => {
     const history = released(
