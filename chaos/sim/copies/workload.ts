@@ -133,11 +133,13 @@ export class CopiesWorkload implements BuiltInWorkload {
     return index && services.move(index.service, { index: index.index, requestId: String(++this.#requests), to });
   }
 
-  /** The user states that the host is off only if that is true. */
+  /** The user states that the host is off only if that is true. A recovery from a host that was declared gone is such a statement. */
   #recover(services: Services, subject: Index | undefined, snapshot?: string, as?: string): Promise<unknown> | undefined {
     if (subject === undefined) return undefined;
     const { service, index, host } = subject;
-    const isHostOff = this.#cluster.agents.some(({ name, isOff }) => name === host && isOff);
+    const { isOff: isHostOff = false, data } = this.#cluster.agents.find(({ name }) => name === host) ?? {};
+    const isRunning = data?.writers.some((task) => task.startsWith(`${service.slice(1)}.`)) === true;
+    if (subject.hostState === "gone" && isRunning && as === undefined) return undefined;
     this.framework.observe("recoveryRequested", { service, index, snapshot, as });
     return services.recover(service, { index, requestId: String(++this.#requests), from: snapshot, isHostOff, as });
   }
