@@ -67,7 +67,7 @@ test("a move is followed through a takeover until its instance is ready, and rep
   const { run, changes } = await start(t, views, () => MOVE);
   const { code, out, err } = await run("move", "db");
   t.is(code, 0, err);
-  t.regex(err, /copying the data to h2\n.*stopping the instance on h1\n.*starting the instance on h2\n/);
+  t.regex(err, /move from h1 to h2: copying\n.*: stopping\n.*: waiting until the instance is ready\n/);
   t.regex(out, /^instance 0 of \/db is on h2; no write was lost, and it was down for at most \w+\n$/);
   t.is(changes.length, 1);
 });

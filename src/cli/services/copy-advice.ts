@@ -1,4 +1,4 @@
-/** What `mesarch service apply` prints about copies: which volumes have none, and whether the requested ones have been made. */
+/** Prints the recommendations and the state of copies for `mesarch service apply`. */
 import { headroomFor } from "../../core/model/copy-tasks.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import { type CopyRecommendation, copyRecommendation, wantsCopy } from "../../frameworks/services/definitions/durability.ts";

@@ -134,7 +134,7 @@ class TransferWatch {
     this.transfer = latest;
     if (latest.stage === "failed") throw new MesarchError("conflict", printable(`the ${kind} of ${id} failed: ${latest.message}`), { remedy });
     const isReady = instances.some(({ index, isReady }) => index === this.#index && isReady);
-    if (latest.stage === "done" && (isReady || desired === 0)) {
+    if (latest.stage === "done" && (isReady || this.#index >= desired)) {
       this.downtimeMs = this.#readyAt === undefined ? undefined : Math.ceil(performance.now() - this.#readyAt);
       return true;
     }

@@ -11,6 +11,8 @@ import { age, type Column, type Kind, table } from "../output/render.ts";
 import { releaseLines } from "./release.ts";
 
 const MAX_VOLUME_LINES = 10;
+/** A failed move or recovery is shown for this long. The events keep it. */
+const FAILED_TRANSFER_MS = 86_400_000;
 
 export const services: Kind<ServiceView> = {
   name: "Service",
@@ -69,22 +71,17 @@ export function protectionLines({ id, protection = [] }: ServiceDetails): string
 }
 
 function transferLines({ copies = [] }: ServiceView): string[] {
-  const shown = copies.filter(({ transfer }) => transfer !== undefined && transfer.stage !== "done").slice(0, MAX_VOLUME_LINES);
-  return shown.map(
-    ({ index, transfer }) => `${transfer!.kind}${which([index])}, begun ${age(Date.now() - transfer!.startedAt)} ago: ${stageText(transfer!)}`,
-  );
+  const lines = copies.flatMap(({ index, transfer }) => {
+    if (transfer === undefined || transfer.stage === "done") return [];
+    const ageMs = Date.now() - transfer.startedAt;
+    return transfer.stage === "failed" && ageMs > FAILED_TRANSFER_MS ? [] : [`instance ${index}, ${age(ageMs)} ago: ${stageText(transfer)}`];
+  });
+  return lines.slice(0, MAX_VOLUME_LINES);
 }
 
-export function stageText({ stage, fromHost, toHost = "another host", message }: TransferView): string {
-  const texts: Record<TransferView["stage"], string> = {
-    copying: `copying the data to ${toHost}`,
-    fencing: `waiting for the lease on ${fromHost} to expire`,
-    stopping: `stopping the instance on ${fromHost}`,
-    starting: `starting the instance on ${toHost}`,
-    done: `starting the instance on ${toHost}`,
-    failed: "failed",
-  };
-  return message === undefined ? texts[stage] : `${texts[stage]}: ${message}`;
+export function stageText({ kind, stage, fromHost, toHost, message }: TransferView): string {
+  const course = toHost === undefined || toHost === fromHost ? "" : ` from ${fromHost} to ${toHost}`;
+  return `${kind}${course}${stage === "failed" ? " failed" : ""}: ${message ?? (stage === "done" ? "waiting until the instance is ready" : stage)}`;
 }
 
 export function progressOf({ status, counts, app, desired }: ServiceView): string {

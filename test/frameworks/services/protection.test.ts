@@ -95,7 +95,7 @@ test("durability survives updates through /v2, and returns with a rollback", asy
   t.deepEqual(stored(), expected);
 });
 
-test("while its host is silent, an instance with a copy is told to wait or to recover", (t) => {
+test("the notice about a silent host names waiting first, and then the recovery from the copy", (t) => {
   const cluster = CopyCluster.running();
   cluster.connection.inbox.push({ type: "hosts", hosts: [{ agentId: cluster.writerHost.id, state: "silent", seconds: 0 }], isComplete: false });
   cluster.run(0);

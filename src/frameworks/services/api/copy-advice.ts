@@ -1,4 +1,4 @@
-/** What the response to a change of definitions reports about copies: conversions, copies that cannot be made, and volumes without one. */
+/** Warns about the effects of a change on copies: conversions, and copies that cannot be made. */
 import { type App, isStateful } from "../definitions/app.ts";
 import { needsSnapshots, wantsCopy } from "../definitions/durability.ts";
 import type { ServiceChange } from "../views.ts";

@@ -34,8 +34,7 @@ export function ServiceVolumes({ service }: Props): JSX.Element | null {
       {moving.slice(0, MAX_SHOWN).map(({ index, transfer }) => (
         <Notice key={index} tone="info" title={instanceName(id, index)}>
           <p>
-            A {transfer!.kind} from {transfer!.fromHost} to {transfer!.toHost ?? "another host"} is{" "}
-            {transfer!.stage}. {transfer!.message}
+            A {transfer!.kind} from {transfer!.fromHost} is in progress: {transfer!.message}
           </p>
         </Notice>
       ))}

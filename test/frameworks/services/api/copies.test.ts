@@ -1,4 +1,4 @@
-/** Who may see copies, move and recover. */
+/** Tests the permissions for listing copies, moving and recovering. */
 import test from "ava";
 import { handleRequest } from "../../../../src/frameworks/services/api/api.ts";
 import { apply } from "../../../../src/frameworks/services/machine/changes/apply.ts";
