@@ -110,14 +110,20 @@ test("recover leaves an instance alone whose host is up, unless it names a snaps
   t.deepEqual(changes, []);
 });
 
+test("--from latest names no snapshot, because the next round would delete it", async (t) => {
+  const { run, changes } = await start(t, [service()], () => RECOVERY);
+  t.is((await run("recover", "db", "--from", "latest", "--yes", "--detach")).code, 0);
+  t.deepEqual([changes.length, changes[0].searchParams.get("from")], [1, null]);
+});
+
 test("--from selects by id, time or age, and a time never selects diverged data", (t) => {
   const snapshots = ["history", "history", "diverged"].map((kind, hour) => {
     const takenAt = TAKEN + hour * 3_600_000;
     return { id: `7-${takenAt}`, takenAt, host: "h2", kind };
   });
   const chosen = (from: string) => snapshots.indexOf(chooseSnapshot(snapshots, from, TAKEN + 3 * 3_600_000));
-  const given = ["latest", "1min", "150min", "2026-01-01T10:59Z", "2026-01-01T11:00Z", snapshots[2].id, "4h", "7-100000"];
-  t.deepEqual(given.map(chosen), [1, 1, 0, 0, 1, 2, -1, -1]);
+  const given = ["1min", "150min", "2026-01-01T10:59Z", "2026-01-01T11:00Z", snapshots[2].id, "4h", "7-100000"];
+  t.deepEqual(given.map(chosen), [1, 0, 0, 1, 2, -1, -1]);
   for (const from of ["", "yesterday", "2026-01-02T00:00Z"]) t.throws(() => chosen(from), { message: /^--from / });
 });
 

@@ -115,7 +115,8 @@ async function explainHostIsUp(
 }
 
 async function snapshotFor(client: Client, id: string, index: number, from: string | undefined): Promise<string | undefined> {
-  if (from === undefined) return undefined;
+  // The next round replaces the newest snapshot, so the framework chooses that one when it acts.
+  if (from === undefined || from === "latest") return undefined;
   const all = (await call(client, { path: pathOf("copies", id) })) as IndexCopiesView[];
   const chosen = chooseSnapshot(all.find((each) => each.index === index)?.snapshots ?? [], from, Date.now());
   if (chosen !== undefined) return chosen.id;
@@ -127,7 +128,7 @@ async function snapshotFor(client: Client, id: string, index: number, from: stri
 /** A time selects the newest snapshot that is not later. Replaced and diverged data is chosen only by its id. */
 export function chooseSnapshot(snapshots: readonly SnapshotView[], from: string, nowMs: number): SnapshotView | undefined {
   if (/^\d+-\d{5,}$/.test(from)) return snapshots.find(({ id }) => id === from);
-  const limit = from === "latest" ? Infinity : timeOf(from, nowMs);
+  const limit = timeOf(from, nowMs);
   return snapshots.findLast(({ kind, takenAt }) => kind === "history" && takenAt <= limit);
 }
 

@@ -111,15 +111,17 @@ class TransferWatch {
   /** From the last request that found the old instance ready, to the response that showed the new one ready. */
   downtimeMs: number | undefined;
   readonly #index: number;
+  readonly #isNewService: boolean;
   readonly #note: (line: string) => void;
   readonly #failures = new Set<string>();
   #shown: readonly string[] = [];
   #progressAt = performance.now();
   #readyAt: number | undefined;
 
-  constructor({ index, transfer }: Followed, note: (line: string) => void) {
+  constructor({ index, transfer, isNewService = false }: Followed, note: (line: string) => void) {
     this.transfer = transfer;
     this.#index = index;
+    this.#isNewService = isNewService;
     this.#note = note;
   }
 
@@ -160,8 +162,11 @@ class TransferWatch {
       this.#note(`copied ${measuredSize(progress.bytes)}${progress.totalBytes === undefined ? "" : ` of ${measuredSize(progress.totalBytes)}`}`);
     }
     if (failure === undefined || this.#failures.add(failure.taskId).size < MAX_FAILURES) return;
-    throw new MesarchError("conflict", printable(`the data of ${id} is on ${toHost}, but its instance keeps failing: ${failure.message}`), {
-      remedy: failure.remedy ?? `See mesarch service logs ${id} --stderr. mesarch service copies ${id} lists earlier snapshots.`,
+    const retry = this.#isNewService
+      ? `To try another snapshot, first run mesarch service remove ${id}.`
+      : `mesarch service copies ${id} lists earlier snapshots.`;
+    throw new MesarchError("conflict", printable(`${id} keeps failing on ${toHost}: ${failure.message}`), {
+      remedy: failure.remedy ?? `See mesarch service logs ${id} --stderr. ${retry}`,
     });
   }
 }
