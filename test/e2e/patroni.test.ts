@@ -21,7 +21,9 @@ const acknowledged: number[] = [];
 test.after.always(() => cluster?.[Symbol.asyncDispose]());
 
 const apply = (variables = "") =>
-  cluster.hosts[0].sh(`IMAGE=${image} ${variables} mesarch service apply /run/tests/examples/patroni/compose.yaml --publish --timeout 2m 2>&1`);
+  cluster.hosts[0].sh(
+    `IMAGE=${image} ${variables} mesarch service apply /run/tests/examples/patroni/compose.yaml --publish --timeout 2m --wait 25m 2>&1`,
+  );
 const service = (id: string) => cluster.admin.callServices("GET", `/mesarch/v1/services/orders/${id}`);
 
 /** Waits until all instances are ready, and returns the host of the primary. */
@@ -78,12 +80,12 @@ scenario("the example deploys, and its names distinguish the primary from the st
   const [h1] = cluster.hosts;
   image = await pushPatroni(cluster, "orders:1");
   for (const name of ["admin-password", "replication-password", "password"])
-    await h1.sh(`echo the-${name} | mesarch service secret set orders-${name}`);
+    await h1.sh(`echo the-${name} | mesarch service secret set orders-${name} --timeout 2m`);
   await apply();
   const primary = await untilHealthy();
-  t.regex(await h1.sh("mesarch service status orders/db"), new RegExp(`ready, primary +${primary.name} `));
-  const inWeb = (script: string) => h1.sh(`mesarch service exec orders/web -- sh -c '${script}'`);
-  const isStandby = (host: string) => inWeb(`PGPASSWORD=the-password psql -h ${host} -Atc "select pg_is_in_recovery()"`);
+  t.regex(await h1.sh("mesarch service status orders/db --timeout 2m"), new RegExp(`ready, primary +${primary.name} `));
+  const inWeb = (script: string) => eventually(script, () => h1.sh(`mesarch service exec orders/web -- sh -c '${script}'`));
+  const isStandby = (host: string) => inWeb(`PGPASSWORD=the-password psql -U orders -h ${host} -Atc "select pg_is_in_recovery()"`);
   t.deepEqual([await isStandby("db"), await isStandby("standby.db")], ["f", "t"]);
   t.is(await inWeb("cat /proc/sys/net/ipv4/tcp_retries2"), "6");
 });
