@@ -6,14 +6,15 @@ import { sameContent } from "../../util/base/same-content.ts";
 import type { ListeningSocket, ProbeResult } from "../interfaces/checks.ts";
 import { COPY_LABEL } from "../model/copy-tasks.ts";
 import type { ImageFacts } from "../model/image-facts.ts";
-import { IMAGE_LABEL, labelOf, LOOPBACK_ONLY_LABEL, START_INTERVAL_LABEL } from "../model/labels.ts";
+import { HELD_LABEL, IMAGE_LABEL, labelOf, LOOPBACK_ONLY_LABEL, START_INTERVAL_LABEL } from "../model/labels.ts";
+import type { ExecutorMessage } from "../../wire/gen/mesarch/v1/agents.ts";
 import { type CheckStatusInfo, type Label, TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 import { failureLabel, otherPortsLabel, withLabels } from "./diagnosis.ts";
 import { addressChanges, needsAddress } from "./host-address.ts";
 import { healthCheckOf } from "./image-check.ts";
 import { orderKill } from "./launches.ts";
 import { listensOnlyOnLoopback, openPortsLabel, publishedPorts, scheduleScan } from "./loopback.ts";
-import { type AgentState, type AgentTask, type CheckKind, idOf, latestUpdate, phaseOf } from "./state.ts";
+import { type AgentState, type AgentTask, type CheckKind, executorKey, idOf, latestUpdate, phaseOf } from "./state.ts";
 import { addUpdate } from "./status-stream.ts";
 import { newUuid, nothingFound } from "./statuses.ts";
 import type { Step } from "./step.ts";
@@ -59,6 +60,18 @@ export function handleImageFacts(state: AgentState, step: Step, runId: string, f
       state.deadlines.set(`health/${idOf(task)}`, step.now);
     }
   }
+}
+
+/** Handles a framework's message to a command task; see `HELD_LABEL`. Returns false if no such task is held. */
+export function endHold(state: AgentState, step: Step, { frameworkId, executorId }: ExecutorMessage): boolean {
+  if (state.executors.has(executorKey(frameworkId, executorId))) return false;
+  // As in Mesos, a command task is its own executor.
+  const task = state.tasks.values().find((each) => {
+    const isMeant = each.accepted.framework?.id?.value === frameworkId && each.accepted.task?.taskId?.value === executorId;
+    return isMeant && isChecked(each) && labelOf(latestUpdate(each)?.status, HELD_LABEL) === "true";
+  });
+  if (task !== undefined) reportLabels(state, step, task, [{ key: HELD_LABEL, value: "false" }]);
+  return task !== undefined;
 }
 
 /** An agent's address changes only when it restarts, so this runs once for each task, after `beginChecks`. */

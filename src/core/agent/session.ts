@@ -6,7 +6,7 @@ import { type Epoch, NO_EPOCH, compareEpochs, epochText } from "../../util/base/
 import { RecentFrameworks } from "../model/recent-frameworks.ts";
 import type { Confirm, ListWanted, MasterBatch, MasterMessage, Refusal } from "../../wire/gen/mesarch/v1/agents.ts";
 import { Refusal_Kind as Kind } from "../../wire/gen/mesarch/v1/agents.ts";
-import { repeatStatuses } from "./checks.ts";
+import { endHold, repeatStatuses } from "./checks.ts";
 import { deliverTasks, deliverFrameworkMessage } from "./executor/session.ts";
 import type { LinkId } from "./input.ts";
 import { kill, launch, settle } from "./launches.ts";
@@ -44,7 +44,9 @@ const orders: { readonly [C in Order["$case"]]: Obey<C> } = {
     reportPreemption(state, step);
   },
   resendUpdates: (state, step, { frameworkId }) => sayHeads(state, step, frameworkId),
-  executorMessage: deliverFrameworkMessage,
+  executorMessage: (state, step, message, leader) => {
+    if (!endHold(state, step, message)) deliverFrameworkMessage(state, step, message, leader);
+  },
 };
 
 /** Before reporting again, whatever the leader says: it might answer the same at once. */

@@ -2,7 +2,7 @@
 import type { Random } from "../../util/base/random.ts";
 import { containerIdError, containerName } from "../model/container-ids.ts";
 import { exactMillisecondsOf } from "../model/duration.ts";
-import { EXIT_STATUS_LABEL, IMAGE_LABEL } from "../model/labels.ts";
+import { EXIT_STATUS_LABEL, HELD_LABEL, IMAGE_LABEL, labelOf } from "../model/labels.ts";
 import type { RunState } from "../interfaces/containers.ts";
 import type { CheckInfo, CheckStatusInfo, ContainerID, ContainerStatus, Label, Resource, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import {
@@ -52,6 +52,9 @@ export function statusOf(state: AgentState, task: AgentTask, verdict: Verdict, w
   const taskId = accepted.task?.taskId;
   const labels = verdict.exitStatus === undefined ? [] : [exitLabel(verdict.exitStatus)];
   if (isUnannounced(task) && task.run.image !== undefined) labels.push({ key: IMAGE_LABEL, value: JSON.stringify(task.run.image) });
+  if (verdict.state === TaskState.TASK_RUNNING && labelOf(accepted.task, HELD_LABEL) !== undefined) {
+    labels.push({ key: HELD_LABEL, value: labelOf(last, HELD_LABEL) ?? "true" });
+  }
   return {
     taskId,
     state: verdict.state,

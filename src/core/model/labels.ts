@@ -55,6 +55,12 @@ export const HOST_ADDRESS_VARIABLE = "MESARCH_HOST_ADDRESS";
 /** A status label with the address that the agent advertises, if that has changed since the offer. */
 export const HOST_ADDRESS_LABEL = "mesarch.host_address";
 
+/**
+ * On a task: the instance was launched on a replacement for a lost volume, and gets no traffic. On its statuses: "true" until the
+ * framework sends the task a message, then "false". The agent thus stores the owner's acceptance, which a restore of etcd can lose.
+ */
+export const HELD_LABEL = "mesarch.services.held";
+
 /** The agent sends these status labels only when they change, so the masters repeat them in reconciliation. */
 export const RECONCILED_LABELS: readonly string[] = [
   LOOPBACK_ONLY_LABEL,
@@ -64,6 +70,7 @@ export const RECONCILED_LABELS: readonly string[] = [
   HOST_ADDRESS_LABEL,
   IMAGE_LABEL,
   OPEN_PORTS_LABEL,
+  HELD_LABEL,
   COPY_LABEL,
 ];
 

@@ -20,7 +20,14 @@ export interface InverseOfferResponse {
   readonly refuseSeconds: number;
 }
 
-export type Call = TrackerCall | InverseOfferResponse | { readonly type: "addRole" | "removeRole"; readonly role: string };
+export interface ExecutorMessage {
+  readonly type: "message";
+  readonly agentId: string;
+  readonly executorId: string;
+  readonly data: Uint8Array;
+}
+
+export type Call = TrackerCall | InverseOfferResponse | ExecutorMessage | { readonly type: "addRole" | "removeRole"; readonly role: string };
 
 export interface Output<Event> {
   /** Each inner list is atomic if it fits one write of the store. */
@@ -213,6 +220,8 @@ export class MachineRunner<Event> {
       if (this.#isStopped) return;
       if ("role" in call) this.#roles.set(call.role, call.type === "addRole");
       else if ("inverseOfferId" in call) void this.#respond(call);
+      // Delivery is best effort in any case, so the machine repeats a message until it sees the effect.
+      else if (call.type === "message") this.#term.session.message(call.agentId, call.executorId, call.data).catch(() => {});
       else void this.#send(call);
       await pace();
     }

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { SESSION_PROTOCOL } from "../../../src/core/agent/report.ts";
 import { AgentReservations } from "../../../src/core/agent/reservations.ts";
+import { HELD_LABEL, labelOf } from "../../../src/core/model/labels.ts";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
 import { isTerminal, type TaskInfo, TaskState, type TaskStatus, Value_Type } from "../../../src/sdk/index.ts";
 import { sameContent } from "../../../src/util/base/same-content.ts";
@@ -43,6 +44,8 @@ export interface TaskScript {
 
 export class ScriptedAgent extends AgentDouble {
   isReachable = true;
+  /** It drops this many of the frameworks' messages. */
+  messagesToLose = 0;
   readonly #scenario: Scenario;
   readonly #script: TaskScript;
   readonly #reservations: AgentReservations;
@@ -117,6 +120,7 @@ export class ScriptedAgent extends AgentDouble {
     if (body.$case === "acknowledge") return this.#acknowledged(body.value);
     if (body.$case === "kill") return this.#kill(body.value.launchId);
     if (body.$case === "operation") return this.#operate(body.value);
+    if (body.$case === "executorMessage") return this.#endHold(body.value.executorId);
     super.hear(message);
     if (body.$case === "launch" && !this.#tasks.has(body.value.launchId)) this.#launch(body.value);
     if (body.$case === "confirm" || body.$case === "resendUpdates") for (const id of this.held.keys()) this.#sendUpdate(this.#tasks.get(id)!);
@@ -134,8 +138,15 @@ export class ScriptedAgent extends AgentDouble {
       unacknowledged: [],
       status: { state: TaskState.TASK_STAGING, source: TaskStatus_Source.SOURCE_EXECUTOR },
     };
+    if (labelOf(info, HELD_LABEL) !== undefined) task.status.labels = { labels: [{ key: HELD_LABEL, value: "true" }] };
     this.#tasks.set(task.launchId, task);
     this.#script.onLaunch(task);
+  }
+
+  #endHold(taskId: string): void {
+    if (this.messagesToLose-- > 0) return;
+    const task = this.#tasks.values().find(({ id, status }) => id === taskId && status.state === TaskState.TASK_RUNNING);
+    if (task !== undefined) this.changeStatus(task, { labels: { labels: [{ key: HELD_LABEL, value: "false" }] } });
   }
 
   #kill(launchId: string): void {

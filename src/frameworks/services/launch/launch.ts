@@ -2,9 +2,6 @@ import type { CopyInstruction } from "../../../core/model/copy-tasks.ts";
 import type { App } from "../definitions/app.ts";
 import type { PeerReference } from "../definitions/templates.ts";
 
-/** Marks a task that was launched with `isHeld`, because a restore of etcd can lose the record of that. */
-export const HELD_LABEL = "mesarch.services.held";
-
 /** Everything that distinguishes the task of one instance. */
 export interface Launch {
   readonly app: App;

@@ -1,6 +1,6 @@
 /** Builds the task of an instance from its service's definition. */
 import { COPY_LABEL } from "../../../core/model/copy-tasks.ts";
-import { INSTANCE_LABEL, START_INTERVAL_LABEL } from "../../../core/model/labels.ts";
+import { HELD_LABEL, INSTANCE_LABEL, START_INTERVAL_LABEL } from "../../../core/model/labels.ts";
 import { STOPS_LAST_LABEL } from "../../../core/model/machines.ts";
 import { instanceName } from "../../../core/model/task-name.ts";
 import { DiscoveryInfo_Visibility, type LaunchRequest, type TaskInfo } from "../../../sdk/index.ts";
@@ -12,7 +12,7 @@ import { containerOf, labelsOf } from "./container.ts";
 import { diagnosisRequestOf } from "./diagnosis.ts";
 import { environmentOf } from "./environment.ts";
 import { imageRequestOf, usesImageCheck } from "./image.ts";
-import { HELD_LABEL, type Launch } from "./launch.ts";
+import type { Launch } from "./launch.ts";
 import { loopbackRequestOf } from "./loopback.ts";
 import { withTemplates } from "./templates.ts";
 

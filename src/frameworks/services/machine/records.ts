@@ -226,7 +226,7 @@ export interface OrphanLaunch {
   readonly hasCheck: boolean;
   /** Its agent runs the image's health check, if the image has one. */
   readonly usesImageCheck?: true;
-  /** It may run on an empty volume that its owner has not accepted, so it keeps only the traffic that it has already. */
+  /** It was launched on a replacement volume. Unless its agent reports an acceptance, it keeps only the traffic that it has already. */
   readonly wasHeld?: true;
   /** Set if it has persistent volumes. */
   readonly volumeToken?: string;

@@ -342,3 +342,27 @@ for (const [kind, healthCheck] of [
     t.deepEqual(readyAfter({ healthy: true }), [true]);
   });
 }
+
+for (const isAccepted of [true, false]) {
+  test(`an orphan that started held is in discovery only if it was accepted (${isAccepted})`, (t) => {
+    const cluster = new RoutedCluster(2);
+    const restore = cluster.backUp();
+    cluster.deploy({ instances: 1, ...VOLUME });
+    cluster.markGone(cluster.liveTasks()[0].agent);
+    cluster.run(60 * SECOND);
+    const [task] = cluster.liveTasks();
+    task.agent.messagesToLose = 1;
+    if (isAccepted) cluster.command((state) => accept(state, "/web", 0, {}));
+    cluster.run(10 * SECOND);
+    restore();
+    cluster.run(20 * SECOND);
+    // An agent repeats its last status after a restore.
+    cluster.report(task, {});
+    cluster.takeOver();
+    cluster.run(20 * SECOND);
+    t.deepEqual(
+      cluster.machine.queries.orphans("/web").map(({ isReady }) => isReady),
+      isAccepted ? [true] : [],
+    );
+  });
+}

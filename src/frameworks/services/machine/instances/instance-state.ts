@@ -31,6 +31,8 @@ export interface Instance {
   /** A health check has reached its limit of failures. */
   needsRestart: boolean;
   hold?: InstanceView["hold"];
+  /** Set while its agent reports it as held: the earliest time for the next message that ends this. See `HELD_LABEL`. */
+  holdMessageAt?: number | undefined;
   /** By its last status, it could serve clients. */
   isPassing: boolean;
   /** It has been passing. After a takeover, that is assumed of an unhealthy instance whose version has worked. */

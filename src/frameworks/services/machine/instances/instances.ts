@@ -22,6 +22,7 @@ import { appearsUnreachable, hasRetriesLeft, isListed } from "./listing.ts";
 
 /** With `everyHost`, an instance continues if its unreachable host returns within this time. */
 const HOST_RETURN_MS = 86_400_000;
+const HOLD_MESSAGE_RETRY_MS = 5_000;
 
 export function addInstance(state: State, service: Service, record: InstanceRecord): Instance {
   const instance: Instance = {
@@ -113,6 +114,8 @@ export function reviewInstance(state: State, instance: Instance): void {
   setHold(state, instance, isHeld(instance.service, instance.record.index) ? (passesChecks ? "ready" : "starting") : undefined);
   instance.isPassing = passesChecks && instance.hold === undefined;
   instance.hasPassed ||= instance.isPassing;
+  const canEndHold = instance.hold === undefined && instance.phase === "running" && !isSilent;
+  if (canEndHold && isDue(instance.holdMessageAt)) next = Math.min(next, endHoldOnAgent(state, instance));
   setReady(state, instance, instance.isPassing && !isSilent);
   finishRefill(state, instance);
   // Whether a silent or failing instance is listed depends on the others, so `converge` publishes that.
@@ -184,6 +187,14 @@ function setHold(state: State, instance: Instance, hold: Instance["hold"]): void
   const isChanged = (instance.hold === undefined) !== (hold === undefined);
   instance.hold = hold;
   if (isChanged && instance.phase === "running") emitInstance(state, instance, "status");
+}
+
+/** Returns when to repeat the message, unless the agent has confirmed it by then. */
+function endHoldOnAgent(state: State, instance: Instance): number {
+  const { taskId, launch } = instance.record;
+  state.calls.push({ type: "message", agentId: launch!.agentId, executorId: taskId, data: new TextEncoder().encode("accepted") });
+  instance.holdMessageAt = state.now + HOLD_MESSAGE_RETRY_MS;
+  return instance.holdMessageAt;
 }
 
 function setReady(state: State, instance: Instance, isReady: boolean): void {

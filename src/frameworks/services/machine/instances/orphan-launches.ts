@@ -1,11 +1,10 @@
 /** Recovers from a task what discovery needs to know about its launch. It reverses launch/task-info.ts. */
 import { instructionOf } from "../../../../core/model/copy-labels.ts";
 import { hostOf } from "../../../../core/model/host-port.ts";
-import { IMAGE_HEALTH_CHECK_LABEL, labelOf } from "../../../../core/model/labels.ts";
+import { HELD_LABEL, IMAGE_HEALTH_CHECK_LABEL, labelOf } from "../../../../core/model/labels.ts";
 import { ownerOfTask } from "../../../../core/model/task-owner.ts";
 import { ContainerInfo_DockerInfo_Network, type TaskInfo, type TaskView } from "../../../../sdk/index.ts";
 import type { Network } from "../../definitions/app.ts";
-import { HELD_LABEL } from "../../launch/launch.ts";
 import type { OrphanLaunch, OrphanPort } from "../records.ts";
 
 /** A definition can override any variable, so the owner and the address come from the masters. */

@@ -11,6 +11,8 @@ export interface Orphan {
   addresses: readonly string[];
   /** Undefined until its agent has repeated its status, which a restored registry lacks. */
   hasImageCheck?: boolean;
+  /** Its agent reports that its hold has ended. */
+  isAccepted?: boolean;
   drain?: Drain;
 }
 

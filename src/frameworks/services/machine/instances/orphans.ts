@@ -3,6 +3,7 @@
  * record when etcd was restored or lost. Such an orphan keeps its traffic until its service has replaced it, or an admin stops it.
  */
 import { imageFactsIn } from "../../../../core/model/image-facts.ts";
+import { HELD_LABEL, labelOf } from "../../../../core/model/labels.ts";
 import { TaskState, type TaskStatus, type TaskView } from "../../../../sdk/index.ts";
 import { isCheckPassed } from "../../launch/checks.ts";
 import { keys, type OrphanRecord } from "../records.ts";
@@ -68,6 +69,7 @@ export function updateOrphan(state: State, taskId: string, status: TaskStatus): 
   orphan.status = { state: status.state, healthy, checkStatus };
   const addresses = status.containerStatus?.networkInfos.flatMap(({ ipAddresses }) => ipAddresses.flatMap(({ ipAddress }) => ipAddress ?? [])) ?? [];
   if (addresses.length > 0) orphan.addresses = addresses;
+  orphan.isAccepted ||= labelOf(status, HELD_LABEL) === "false";
   if (status.containerStatus !== undefined) orphan.hasImageCheck ||= imageFactsIn(status)?.healthCheck !== undefined;
   noteChange(state, orphan);
 }
@@ -94,11 +96,15 @@ export function mayServe({ record, status: { state, healthy, checkStatus } }: Or
   return checkStatus === undefined || isCheckPassed({ readinessChecks: [] }, checkStatus);
 }
 
+export function isStillHeld({ record, isAccepted }: Orphan): boolean {
+  return record.launch?.wasHeld === true && isAccepted !== true;
+}
+
 /** All of its checks are known to pass. */
 export function isServing(orphan: Orphan): boolean {
   const { launch } = orphan.record;
   const { healthy, checkStatus } = orphan.status;
-  if (launch === undefined || launch.wasHeld === true || !mayServe(orphan)) return false;
+  if (launch === undefined || isStillHeld(orphan) || !mayServe(orphan)) return false;
   const mayHaveHealthCheck = launch.hasHealthCheck || (launch.usesImageCheck === true && orphan.hasImageCheck !== false);
   return (!mayHaveHealthCheck || healthy !== undefined) && (!launch.hasCheck || checkStatus !== undefined);
 }

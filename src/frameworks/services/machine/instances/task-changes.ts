@@ -1,5 +1,5 @@
 /** Applies what the task tracker reports to the instances. */
-import { HOST_ADDRESS_LABEL, labelOf } from "../../../../core/model/labels.ts";
+import { HELD_LABEL, HOST_ADDRESS_LABEL, labelOf } from "../../../../core/model/labels.ts";
 import { showsNoRecord } from "../../../../core/model/reconciliation.ts";
 import { wasDroppedByAgent } from "../../../../core/model/task-state.ts";
 import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason } from "../../../../sdk/index.ts";
@@ -92,6 +92,8 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   if (addresses.length > 0) instance.addresses = addresses;
   followHostAddress(state, instance, labelOf(status, HOST_ADDRESS_LABEL));
   recordImage(state, instance, status);
+  const heldLabel = labelOf(status, HELD_LABEL);
+  if (heldLabel !== undefined) instance.holdMessageAt = heldLabel === "true" ? (instance.holdMessageAt ?? state.now) : undefined;
   const loopbackOnly = isLoopbackOnly(status) ?? instance.record.isLoopbackOnly;
   if (loopbackOnly !== instance.record.isLoopbackOnly) updateInstance(state, instance, { isLoopbackOnly: loopbackOnly });
   instance.diagnosis = diagnosisOf(status) ?? instance.diagnosis;

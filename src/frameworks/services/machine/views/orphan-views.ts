@@ -2,7 +2,7 @@
 import { TaskState } from "../../../../sdk/index.ts";
 import type { Notice, OrphanView } from "../../views.ts";
 import { undecidedOrphans } from "../instances/orphan-replacement.ts";
-import { isAbandoned, isServing, orphansOf, withTraffic } from "../instances/orphans.ts";
+import { isAbandoned, isServing, isStillHeld, orphansOf, withTraffic } from "../instances/orphans.ts";
 import type { State } from "../state.ts";
 
 export function orphanViews(state: State, serviceId: string): OrphanView[] {
@@ -10,7 +10,7 @@ export function orphanViews(state: State, serviceId: string): OrphanView[] {
   const listed = new Set(withTraffic(state, serviceId, orphans));
   return orphans.flatMap((orphan) => {
     const { record, status, addresses } = orphan;
-    if (record.launch === undefined || record.launch.wasHeld === true || status.state !== TaskState.TASK_RUNNING) return [];
+    if (record.launch === undefined || isStillHeld(orphan) || status.state !== TaskState.TASK_RUNNING) return [];
     const { owner, index, host, mode, ports } = record.launch;
     return [{ owner, index, host, mode, ports, addresses, isReady: listed.has(orphan) }];
   });
