@@ -3,6 +3,7 @@ import test from "ava";
 import fc from "fast-check";
 import { HOST_ADDRESS_LABEL } from "../../../../src/core/model/labels.ts";
 import { remove, scale } from "../../../../src/frameworks/services/machine/commands.ts";
+import { stopInstance } from "../../../../src/frameworks/services/machine/instances/instances.ts";
 import { MesarchError } from "../../../../src/sdk/index.ts";
 import { runs } from "../../../support/property-runs.ts";
 import { SilentCluster } from "../silent-cluster.ts";
@@ -246,4 +247,21 @@ test("I64: a removal waits until the ingress has drained a replaced instance on 
   reader.report();
   cluster.run(2_000);
   t.is(cluster.service(), undefined);
+});
+
+test("I64: the kill of an instance that was stopped on a silent host waits until the ingress has dropped it", (t) => {
+  const { cluster, reader } = start({ constraints: [["hostname", "UNIQUE"]] });
+  const agentIds = cluster.instances().map(({ agentId }) => agentId);
+  for (const agentId of agentIds) cluster.cutOff(agentId);
+  t.is(reader.backends().length, 2);
+  reader.report();
+  const [task] = cluster.liveTasks();
+  cluster.command((state) => stopInstance(state, state.instances.byTaskId.get(task.id), "requested"));
+  for (const agentId of agentIds) cluster.reconnect(agentId);
+  cluster.run(5_000);
+  t.is(task.killedAt, undefined);
+  reader.read();
+  reader.report();
+  cluster.run(2_000);
+  t.not(task.killedAt, undefined);
 });

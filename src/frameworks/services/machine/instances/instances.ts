@@ -95,6 +95,8 @@ export function stopInstance(state: State, instance: Instance, stopReason: StopR
   updateInstance(state, instance, { stopReason });
   state.dirty.add(instance.service);
   reviewInstance(state, instance);
+  // The drain needs the revision that lacks the instance, and the review does not publish that for a silent host.
+  publishListing(state, instance);
   if (earlier === undefined && mayHaveClients) beginDrain(state, instance);
 }
 
