@@ -54,7 +54,7 @@ export class AgentAccess {
     throwIfDenied(denial(this.#options.policy, caller, "viewMetrics", { named: PATHS_ENDPOINT }));
   }
 
-  /** Throws unless the caller is an agent. Where nobody is authenticated, it must be allowed to read every sandbox, and so every volume in use. */
+  /** Throws unless the caller is an agent. Without authentication, it must be allowed to read every sandbox, and so every volume in use. */
   authorizeCopies(caller: Caller): void {
     if (caller.kind === undefined) throwIfDenied(denial(this.#options.policy, caller, "accessSandbox"));
     else if (caller.kind !== "agent") throw new MesarchError("refused", "only an agent may fetch snapshots or renew a lease");

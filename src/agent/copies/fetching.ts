@@ -35,7 +35,7 @@ export class SnapshotFetcher {
     this.#options = options;
   }
 
-  /** Who asks, for a request on behalf of the task. */
+  /** Identifies the caller in a request on behalf of the task. */
   callerFor({ key, ownerships }: CopyTask): Pick<RenewRequest, "target" | "ownership"> {
     const { agentId, address } = this.#options;
     return { target: { agentId: agentId(), address, volumeId: key.id }, ownership: ownerships[0]! };

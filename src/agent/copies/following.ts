@@ -1,4 +1,4 @@
-/** What a `follow` task does while it runs: the rounds (21.3), and the renewals of the writer's lease (21.6). */
+/** Runs the work of a `follow` task: the rounds (21.3), and the renewals of the writer's lease (21.6). */
 import type { CopyTransport, RenewAnswer } from "../../core/interfaces/copy-transport.ts";
 import { abortable, delay, withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";

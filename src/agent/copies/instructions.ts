@@ -1,4 +1,4 @@
-/** What each instruction does to its set before the task's process starts (21.2-21.5, 21.8). Each is safe to repeat after a crash. */
+/** Applies each instruction to its set before the task's process starts (21.2-21.5, 21.8). Each is safe to repeat after a crash. */
 import { admitReceiver, admitSeal, admitWrite, requireWriter } from "../../core/copies/admission.ts";
 import { isSameOwnership, mayRead } from "../../core/copies/ownership.ts";
 import { isShort, withReplaced } from "../../core/copies/retention.ts";

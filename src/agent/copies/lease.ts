@@ -31,7 +31,7 @@ export class Lease {
   readonly #updates = new Map<number, number>();
   #token: { readonly text: string; readonly issuedAt: number } | undefined;
   #highestSerial = 0;
-  /** What the renewals allow. */
+  /** The term that the renewals allow. The watchdog may not have it yet. */
   #term: LeaseTerm;
 
   constructor(options: LeaseOptions) {

@@ -87,7 +87,7 @@ export class VolumeSets {
     await this.drop(key, surplusOf(this.get(key), this.#options.clock.wall()));
   }
 
-  /** Deletes those of the snapshots that are not being sent or read. Returns false if that is none. */
+  /** Deletes those of the snapshots that are not being sent or read. Returns false if it deleted none. */
   async drop(key: SetKey, snapshots: readonly SnapshotId[]): Promise<boolean> {
     const unused = snapshots.filter((id) => !this.#isHeld(key, id));
     for (const id of unused) await this.store.deleteSnapshot(key, id);

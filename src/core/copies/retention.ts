@@ -18,7 +18,7 @@ export interface Space {
 
 /**
  * Returns the first snapshot of each of the newest hours and days that have any. `history` is oldest first. Without `now`, periods
- * are only counted, so that a copy keeps its history however long its writer is away. With it, older periods expire too.
+ * are only counted, so that a copy keeps its history however long its writer is unreachable. With it, older periods expire too.
  */
 export function thinned(history: readonly SnapshotId[], { hourly, daily }: Retention, now?: number): Set<SnapshotId> {
   const firstOfEach = (periodMs: number, count: number): SnapshotId[] => {
@@ -54,7 +54,7 @@ export function isShort(space: Space): boolean {
   return space.freeBytes < reserveOf(space);
 }
 
-/** What a set gives up for space, in this order. It is empty while there is enough. Replaced data goes only when the set is all but full. */
+/** The snapshots that a set drops for space, in this order. There are none while it has enough. Replaced data goes only when it is almost full. */
 export function expendableOf(set: VolumeSet, space: Space): SnapshotId[] {
   const { role, replaced = [], followers = [], readers = {} } = set.state;
   if (role === "sealed" || !isShort(space)) return [];
@@ -69,7 +69,7 @@ export function expendableOf(set: VolumeSet, space: Space): SnapshotId[] {
   ];
 }
 
-/** What a copy gives up after a snapshot did not fit: the older half of its history, because each attempt repeats the transfer. */
+/** After a snapshot did not fit, a copy drops the older half of its history, because each attempt repeats the transfer. */
 export function expendableAfterFailure(set: VolumeSet): SnapshotId[] {
   const older = historyOf(set).slice(0, -1);
   const ordinary = older.filter((id) => set.state.replaced?.includes(id) !== true);

@@ -1,4 +1,4 @@
-/** What an agent stores about a volume set, and the names of its snapshots (21.1). */
+/** The record that an agent stores for a volume set, and the names of its snapshots (21.1). */
 import type { StoredSet } from "../interfaces/snapshot-store.ts";
 import {
   compareSnapshots,
@@ -15,7 +15,7 @@ import {
 /** Far enough below the largest valid id that another agent cannot use up the rest. */
 const MAX_TIME = 1e14;
 
-/** What a writer keeps for one copy: the newest common snapshot, and the one that it has offered since. */
+/** For each copy, a writer keeps the newest common snapshot, and the one that it has offered since. */
 export interface Follower {
   readonly id: string;
   readonly snapshots: readonly SnapshotId[];

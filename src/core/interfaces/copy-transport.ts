@@ -31,7 +31,7 @@ export interface FetchRequest extends SourceRequest {
 }
 
 export interface FetchAnswer {
-  /** Absent if the source has no such set, or the set belongs to somebody else. */
+  /** Absent if the source has no such set, or the set has another owner. */
   readonly set?: { readonly state: SetState; readonly snapshots: readonly SnapshotId[] } | undefined;
   /** Exactly one of `problem` and `snapshot` is set. */
   readonly problem?: CopyProblem | undefined;

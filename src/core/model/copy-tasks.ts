@@ -1,5 +1,5 @@
 /**
- * What a framework and an agent exchange about the copies of volumes (section 21). A task has an instruction, and its statuses have
+ * The messages between a framework and an agent about the copies of volumes (section 21). A task has an instruction, and its statuses have
  * a report. Both are JSON in the label `COPY_LABEL`.
  */
 
@@ -11,7 +11,7 @@ export type SnapshotId = string;
 /** A `writer` has live files. A `copy` has only snapshots. A `sealed` set has the last data of a writer that was replaced. */
 export type SetRole = "writer" | "copy" | "sealed";
 
-/** What an agent stores durably about a volume set: the volumes of one task, which share their snapshots. */
+/** The durable state of a volume set: the volumes of one task, which share their snapshots. */
 export interface SetState {
   /** The identity of the data. It is the same in every copy, and new for empty volumes. */
   readonly lineage: string;
@@ -104,13 +104,13 @@ export interface CopyReport {
   readonly snapshots: readonly SnapshotId[];
   /** The snapshots that keep data which a recovery replaced. */
   readonly replaced?: readonly SnapshotId[] | undefined;
-  /** Of a copy: the writer that it last reached, with that writer's state and snapshots. It survives a restart of the agent. */
+  /** A copy reports the writer that it last reached, with that writer's state and snapshots. It survives a restart of the agent. */
   readonly source?: (SetAddress & { readonly state: SetState; readonly snapshots: readonly SnapshotId[] }) | undefined;
   /** The snapshot that this task last fetched or reads. For a writer, the one with which its generation began. */
   readonly snapshot?: SnapshotId | undefined;
-  /** Of a writer: the lease that the agent enforces. */
+  /** A writer reports the lease that the agent enforces. */
   readonly leaseSeconds?: number | undefined;
-  /** Of a conversion or a transfer that takes long. */
+  /** Set while a conversion or a transfer takes long. */
   readonly progress?: { readonly bytes: number; readonly totalBytes?: number | undefined } | undefined;
   readonly problem?: CopyProblem | undefined;
 }
