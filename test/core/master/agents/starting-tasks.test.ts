@@ -8,6 +8,7 @@ test("21.9 a task whose agent restarts while it prepares the volumes is dropped,
   const agent = confirmedAgent(s);
   const framework = s.subscribe(AWARE);
   framework.launch(agent, "t1");
+  agent.hold("t1");
   agent.update("t1", TaskState.TASK_STARTING);
   agent.byTask("t1").unstarted = true;
   agent.restartAndList();
