@@ -139,8 +139,9 @@ export const layers: readonly Layer[] = [
   // The bundled frameworks reach the cluster only through the SDK's entry point (see layer-rules.ts): what they lack there, users lack too.
   { path: "frameworks/common", imports: FRAMEWORK },
   { path: "frameworks/routing", imports: [...FRAMEWORK, "frameworks/common"] },
-  { path: "frameworks/services", imports: [...FRAMEWORK, "util/net", "frameworks/common", "frameworks/routing"] },
-  { path: "frameworks/cron", imports: [...FRAMEWORK, "frameworks/common"] },
+  { path: "frameworks/cron/schedules", imports: FRAMEWORK },
+  { path: "frameworks/services", imports: [...FRAMEWORK, "util/net", "frameworks/common", "frameworks/routing", "frameworks/cron/schedules"] },
+  { path: "frameworks/cron", imports: [...FRAMEWORK, "frameworks/common", "frameworks/cron/schedules"] },
   {
     path: "ingress",
     imports: ["util/base", "util/async", "util/programs", "util/files", "util/net", "core/model", "frameworks/routing"],

@@ -15,6 +15,7 @@ install_programs() {
   scripts/install/common-programs.sh iproute2:bin/ip iproute2:sbin/bridge curl:usr/bin/curl jq:usr/bin/jq \
     haproxy:usr/sbin/haproxy unbound:usr/sbin/unbound keepalived:usr/sbin/keepalived redis-server:usr/bin/redis-server wrk:usr/bin/wrk \
     btrfs-progs:bin/btrfs btrfs-progs:sbin/mkfs.btrfs
+  scripts/install/conda-programs.sh restic rclone
   [ -x /usr/lib/postgresql/15/bin/initdb ] || scripts/install/common-programs.sh postgresql-15:usr/lib/postgresql/15/bin/initdb
   scripts/install/patroni.sh
 }

@@ -20,6 +20,8 @@ import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
 import { defineAcceptRestore } from "../services/accept-restore.ts";
 import type { PreparedFiles } from "../services/apply-files.ts";
+import { checkRepositories, explainOldFramework, parseBackupChoice } from "../services/backup-queries.ts";
+import { defineBackupCommands } from "../services/backups.ts";
 import { noteWaits, failureOutput } from "../services/causes.ts";
 import { chooseInstance } from "../services/choose-instance.ts";
 import { defineCopyCommands } from "../services/copies.ts";
@@ -68,13 +70,25 @@ export const define: Define = (command, io) => {
   const apply = change(
     "apply <file...>",
     "create or update the services in Compose files or in a file of definitions (- for standard input), and follow the rollout",
-    async (paths, { prune, ...flags }, client) => {
+    async (paths, { prune, fromBackup, ...flags }, client) => {
+      const from = fromBackup === undefined ? undefined : parseBackupChoice(fromBackup === true ? "latest" : String(fromBackup), "--from-backup");
       const files = await (await loadFileReader()).prepareFiles(client, paths, flags);
       const mayRemove = prune === true;
-      return { ...files, method: "PUT", path: `${API}/services`, query: { prune: String(mayRemove) }, source: paths[0]!, mayRemove };
+      const path = `${API}/${from === undefined ? "services" : "services-from-backup"}`;
+      return {
+        ...files,
+        method: "PUT",
+        path,
+        query: { prune: String(mayRemove), ...(from !== undefined && { from }) },
+        source: paths[0]!,
+        mayRemove,
+      };
     },
   );
-  withFileOptions(apply).option("--prune", "remove the services in the file's groups that the file does not list").option("-y, --yes", YES_HELP);
+  withFileOptions(apply)
+    .option("--prune", "remove the services in the file's groups that the file does not list")
+    .option("--from-backup [time or id]", "start new services with the data of their backups; default: the latest")
+    .option("-y, --yes", YES_HELP);
 
   withFileOptions(command.command("convert <file...>").description("print the definitions that apply would send for these files; needs no cluster"))
     .addOption(new Option("-o, --output <format>", "format of the definitions").choices(["yaml", "json"]).default("yaml"))
@@ -171,6 +185,7 @@ export const define: Define = (command, io) => {
   );
   defineVolumeCommands(command, io);
   defineRecoveryCommands(command, io);
+  defineBackupCommands(command, io);
   defineCopyCommands(command, io);
   defineRouteCommands(command, io);
   defineAcceptRestore(command, io);
@@ -198,7 +213,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             const body = dryRun ? (dryRunBody ?? rest.body) : rest.body;
             const reply = await api.call({ ...rest, body, path: `${path}?${parameters}` }).catch((error: unknown) => {
               const isInFile = source !== undefined && error instanceof MesarchError && error.code === "invalid";
-              throw isInFile ? new MesarchError("invalid", `${source}: ${error.message}`, { remedy: error.remedy }) : error;
+              throw isInFile ? new MesarchError("invalid", `${source}: ${error.message}`, { remedy: error.remedy }) : explainOldFramework(error);
             });
             return reply.body as ChangeReport;
           };
@@ -220,6 +235,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note, operator: client.operator, isScaling, onDone });
           if (source !== undefined) await noteCopies(client, report, done, { isCompose: isCompose === true, signal: stop.signal });
           await noteRoutes(client, report, httpPorts);
+          if (source !== undefined && query?.["from"] === undefined) await checkRepositories(client, report, stop.signal);
         },
         rolloutOptions,
       ),

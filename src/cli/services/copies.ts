@@ -68,6 +68,7 @@ async function listCopies(client: Client, name: string): Promise<void> {
   await client.list(rows, indexes.flatMap(rowsOf));
   if (indexes.length === 0) client.note(`${service.id} has no volumes`);
   else if (service.app.durability === undefined) client.note("To get a copy, add durability: { copies: 1 } to its definition. See docs/copies.md.");
+  if (service.volumeBackups !== undefined) client.note(`To list its backups, run mesarch service backups ${service.id}.`);
   for (const line of protectionLines(service)) if (line.startsWith("warning")) client.note(printable(line));
 }
 

@@ -132,10 +132,10 @@ export function chooseSnapshot(snapshots: readonly SnapshotView[], from: string,
   return snapshots.findLast(({ kind, takenAt }) => kind === "history" && takenAt <= limit);
 }
 
-function timeOf(text: string, nowMs: number): number {
+export function timeOf(text: string, nowMs: number, option: string = "--from"): number {
   const time = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d/.test(text) ? Date.parse(text) : nowMs - (parseDuration(text.replace(/ ago$/, "")) ?? NaN);
-  if (Number.isNaN(time)) throw new UsageError("--from must be a snapshot's id, latest, a time such as 2027-01-31T09:00Z, or an age such as 2h");
-  if (time > nowMs) throw new UsageError(`--from is in the future: it is now ${new Date(nowMs).toISOString()}`);
+  if (Number.isNaN(time)) throw new UsageError(`${option} must be an id, latest, a time such as 2027-01-31T09:00Z, or an age such as 2h`);
+  if (time > nowMs) throw new UsageError(`${option} is in the future: it is now ${new Date(nowMs).toISOString()}`);
   return time;
 }
 

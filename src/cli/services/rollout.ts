@@ -10,6 +10,7 @@ import type { ApiClient } from "../../sdk/delegation/api-client.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { age } from "../output/render.ts";
 import { lastOutput, outputLines } from "../task/last-output.ts";
+import { restoreError } from "./backup-queries.ts";
 import { hasEnded, rolloutError, stepLine } from "./release.ts";
 import { failureLine, noticeLine, progressOf, waitLine } from "./views.ts";
 
@@ -213,10 +214,13 @@ class Watch {
   }
 
   /** Throws if the rollout will not finish by itself. */
-  #checkNotices({ id, notices = [] }: ServiceView): void {
+  #checkNotices({ id, notices = [], volumeBackups = [] }: ServiceView): void {
+    const restore = volumeBackups.find(({ activity, problem }) => activity === "restore" && problem !== undefined);
+    if (restore !== undefined) throw restoreError(id, restore);
     const has = (code: Notice["code"]): boolean => notices.some((notice) => notice.code === code);
     if (has("cancelled") && this.#action === "restart") throw new MesarchError("conflict", `the rollout of ${id} was cancelled`);
-    const held = notices.find(({ code }) => code === "volume_lost" || code === "volume_importing");
+    const isRestoring = volumeBackups.some(({ activity }) => activity === "restore");
+    const held = isRestoring ? undefined : notices.find(({ code }) => code === "volume_lost" || code === "volume_importing");
     if (held !== undefined) throw new MesarchError("conflict", `the change of ${id} is stored, but waits for you: ${printable(held.message)}`);
     this.#heldSince = has("loopback_holds_rollout") ? (this.#heldSince ?? performance.now()) : undefined;
     if (performance.now() - (this.#heldSince ?? Infinity) < LOOPBACK_WAIT_MS) return;

@@ -70,7 +70,8 @@ async function run(client: Client, id: string, argv: string[], options: RunFlags
     timeLimitSeconds: Math.ceil(options.timeLimit / 1_000),
   });
   try {
-    await awaitStart(client, taskId, options.wait, stop.signal);
+    const { host } = await awaitStart(client, taskId, options.wait, stop.signal);
+    client.note(`task ${taskId}${host ? ` on ${host}` : ""}`);
     if (detach) return void io.stdout.write(`${taskId}\n`);
     // A command that has already ended has only its log.
     const terminal = tty ? await locateTask(operator, taskId).catch(() => undefined) : undefined;
@@ -103,12 +104,12 @@ async function submit(client: Client, id: string, latest: boolean, body: OneOffC
   }
 }
 
-async function awaitStart(client: Client, taskId: string, waitMs: number, signal: AbortSignal): Promise<void> {
+export async function awaitStart(client: Client, taskId: string, waitMs: number, signal: AbortSignal): Promise<OneOffView> {
   const since = performance.now();
   for (let shown = ""; ; await delay(POLL_MS, signal)) {
     const view = await stateOf(client, taskId, signal);
     const message = printable(view.message ?? "it was stopped");
-    if (view.state === "running" || view.hasRun === true) return client.note(`task ${taskId}${view.host ? ` on ${view.host}` : ""}`);
+    if (view.state === "running" || view.hasRun === true) return view;
     if (view.state === "ended") {
       client.note(`task ${taskId} ended before its command was seen running: ${message}`);
       throw new Exit(1);

@@ -9,8 +9,24 @@ export interface IndexBackupsView {
   readonly lastSuccessAt: number | undefined;
   /** Set while a backup or a restore is waiting for its host or running. */
   readonly activity?: "backup" | "restore" | undefined;
+  /** The task of that activity, once it has been launched. */
+  readonly taskId?: string | undefined;
+  /** Why that task has had no offer for a while. */
+  readonly waitsFor?: string | undefined;
   /** When the next attempt is due. */
   readonly nextAt?: number | undefined;
   /** Why the latest attempt failed, or why none can be made, with a remedy. A state of `missing` without a problem is no fault yet. */
   readonly problem?: string | undefined;
+  readonly lastAttempt?: BackupAttemptView | undefined;
+}
+
+export interface BackupAttemptView {
+  readonly action: "backup" | "restore";
+  /** Undefined if it was never launched. */
+  readonly taskId: string | undefined;
+  readonly startedAt: number;
+  readonly endedAt: number;
+  readonly isSuccess: boolean;
+  /** A backup that has succeeded has one if its retention has failed. */
+  readonly problem: string | undefined;
 }

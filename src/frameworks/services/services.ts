@@ -8,8 +8,10 @@ import { loadStore } from "../common/load-store.ts";
 import { MachineRunner, type Output } from "../common/machine-runner.ts";
 import { withRecordFormat } from "../common/record-format.ts";
 import { LINEAGE_LENGTH } from "../routing/feed.ts";
+import type { BackupChoice } from "./definitions/backup.ts";
 import type { Definitions } from "./definitions/read-definitions.ts";
 import { lineageOf } from "./lineage.ts";
+import { applyFromBackup, cancelRestore, requestBackup, restoreBackup } from "./machine/backups/backup-commands.ts";
 import { apply, type ApplyOptions } from "./machine/changes/apply.ts";
 import * as commands from "./machine/commands.ts";
 import { LOAD_ORDER } from "./machine/load.ts";
@@ -134,9 +136,12 @@ export class Services {
     return this.#term.session.leader === undefined;
   }
 
-  /** Creates or updates services and groups. Applying the same definitions again changes nothing. */
-  apply(definitions: Definitions, options: ApplyOptions): Promise<ChangeResult> {
-    return this.#command((state) => apply(state, definitions, options), true);
+  /** Creates or updates services and groups. Applying the same definitions again changes nothing. With `from`, new ones start with a backup. */
+  apply(definitions: Definitions, options: ApplyOptions, from?: BackupChoice): Promise<ChangeResult> {
+    return this.#command(
+      (state) => (from === undefined ? apply(state, definitions, options) : applyFromBackup(state, definitions, from, options)),
+      true,
+    );
   }
 
   scale(id: string, instances: number, options: ChangeOptions = {}): Promise<ChangeResult> {
@@ -186,6 +191,20 @@ export class Services {
   /** Begins to recover an instance from a snapshot. With `as`, the new service shows the progress. */
   recover(id: string, request: RecoverRequest, options: ChangeOptions = {}): Promise<TransferView> {
     return this.#command((state) => recover(state, id, request, options), request.as !== undefined);
+  }
+
+  /** Returns the time of the request. The first attempt that starts at or after it is its result. */
+  requestBackup(id: string, index: number): Promise<number> {
+    return this.#command((state) => requestBackup(state, id, index));
+  }
+
+  /** Gives an index new volumes with the data of a backup, and keeps its present ones. */
+  restoreBackup(id: string, index: number, from: BackupChoice, options: ChangeOptions): Promise<void> {
+    return this.#command((state) => restoreBackup(state, id, index, from, options), true);
+  }
+
+  cancelRestore(id: string, index: number, options: ChangeOptions): Promise<void> {
+    return this.#command((state) => cancelRestore(state, id, index, options));
   }
 
   /** Stops the instance of the index that has this volume, until `accept`. */

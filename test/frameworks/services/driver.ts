@@ -8,7 +8,7 @@ import { LOAD_ORDER } from "../../../src/frameworks/services/machine/load.ts";
 import { type Output, ServicesMachine } from "../../../src/frameworks/services/machine/machine.ts";
 import { defaultSettings, type Settings } from "../../../src/frameworks/services/machine/settings.ts";
 import type { State } from "../../../src/frameworks/services/machine/state.ts";
-import { parseCopyTaskId, parseOneOffTaskId, parseStepTaskId } from "../../../src/frameworks/services/machine/instances/task-ids.ts";
+import { isBackupTaskId, parseCopyTaskId, parseOneOffTaskId, parseStepTaskId } from "../../../src/frameworks/services/machine/instances/task-ids.ts";
 import type { ChangeResult, InstanceView, ServicesEvent, ServiceView } from "../../../src/frameworks/services/views.ts";
 import { TaskState, type TaskView } from "../../../src/sdk/index.ts";
 import { TaskStatus_Reason, TaskStatus_Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";
@@ -166,6 +166,11 @@ export class SimulatedCluster extends Harness<Uint8Array> {
       // A one-off command is never stored.
       if (parseOneOffTaskId(taskId!.value!) !== undefined) continue;
       if (parseCopyTaskId(taskId!.value!) !== undefined) continue;
+      if (isBackupTaskId(taskId!.value!)) {
+        const records = [...this.store].flatMap(([key, value]) => (key.startsWith("backup/") ? [new TextDecoder().decode(value)] : []));
+        assert(records.join().includes(taskId!.value!), `${taskId!.value} is launched before it is stored`);
+        continue;
+      }
       const stepOf = parseStepTaskId(taskId!.value!)?.serviceId;
       const record = this.store.get(stepOf === undefined ? `instance/${taskId!.value}` : `service${stepOf}`);
       assert(new TextDecoder().decode(record).includes(taskId!.value!), `${taskId!.value} is launched before it is stored`);

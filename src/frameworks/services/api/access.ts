@@ -3,6 +3,7 @@ import { MesarchError, type OwnedTarget, type Owner, type User } from "../../../
 import { takeTurn } from "../../common/turns.ts";
 import type { SnapshotCache } from "../../common/waiting/snapshot.ts";
 import { type App, isStateful } from "../definitions/app.ts";
+import type { BackupChoice } from "../definitions/backup.ts";
 import { differences } from "../definitions/difference.ts";
 import { resolveId, ROOT } from "../definitions/ids.ts";
 import { wantsImageVolumes, withImageVolumes } from "../definitions/image-volumes.ts";
@@ -82,6 +83,7 @@ export async function applyAs(
   user: User,
   definitions: Definitions,
   options: Omit<ApplyOptions, "owner">,
+  fromBackup?: BackupChoice,
 ): Promise<ChangeResult> {
   const { services, names } = context;
   if (definitions.groups.some(({ id, dependencies }) => id === ROOT && dependencies.length > 0)) {
@@ -102,7 +104,7 @@ export async function applyAs(
       throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });
     }
     names.checkFree(definitions.apps.map(({ id }) => id));
-    return services.apply(definitions, { ...options, ...checked, owner: checked.renewedOwner ?? own });
+    return services.apply(definitions, { ...options, ...checked, owner: checked.renewedOwner ?? own }, fromBackup);
   });
   return { ...result, warnings: [...result.warnings, ...names.warningsOf(definitions.apps.map(({ id }) => id))] };
 }

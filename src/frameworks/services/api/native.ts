@@ -1,16 +1,18 @@
 /** The endpoints of `mesarch service`, for what Marathon's API cannot express: reasons, differences, owners and secrets. */
 import type { VolumeProtection } from "../../../core/model/volume-protection.ts";
-import { type ApiRequest, type ApiResponse, MesarchError, type User } from "../../../sdk/index.ts";
+import { type ApiRequest, type ApiResponse, MesarchError, sameContent, type User } from "../../../sdk/index.ts";
 import { describeProblem } from "../../common/documents/document.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
 import type { Steps } from "../../common/steps.ts";
 import { inTurns } from "../../common/turns.ts";
 import { type CopyRecommendation, copyRecommendation } from "../definitions/durability.ts";
+import type { BackupChoice } from "../definitions/backup.ts";
 import { resolveId } from "../definitions/ids.ts";
 import { protectionOf } from "../protection.ts";
 import type { Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, RouteView, ServiceChange, ServiceView } from "../views.ts";
 import { type ApiContext, applyAs, changeAs, notFound, type Visible, visibleService, visibleServices } from "./access.ts";
+import { backupRoutes, choiceIn } from "./backups.ts";
 import { conversionWarnings, droppedCopyWarnings, singleHostWarnings } from "./copy-advice.ts";
 import { drainImpactResponse } from "./drain-impact.ts";
 import { explainServices, forecast, lateReplacementWarnings, unopenedPortWarnings } from "./explain.ts";
@@ -34,6 +36,8 @@ export interface ChangeReport {
   readonly changes: readonly Pick<ServiceChange, "id" | "action" | "differences" | "volumes">[];
   /** The services whose release steps the change runs. Absent if there are none. */
   readonly steps?: readonly string[];
+  /** The services that are new and have backups, or whose settings for backups have changed. Absent if there are none. */
+  readonly backups?: readonly string[];
   /** How long the volumes of removed services are kept. Absent in the responses of release 0.2.0, which destroys them. */
   readonly volumeRetentionMs?: number;
   readonly warnings: readonly string[];
@@ -50,15 +54,9 @@ export const nativeRoutes: Routes<ApiContext> = {
     return jsonList(await explainServices(context, user, await inTurns(viewsOf(context.services, visible))));
   },
   "GET /mesarch/v1/services/*": async (context, { user }, name) => json(await serviceDetails(context, user, name)),
-  "PUT /mesarch/v1/services": async (context, request) => {
-    const definitions = await readBody(context, request, { keepsCounts: true });
-    const result = await applyAs(context, request.user, definitions, { ...changeOptions(request), prune: flag(request, "prune") });
-    return report(context, request, result, [
-      ...definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
-      ...lateReplacementWarnings(result.changes),
-      ...droppedCopyWarnings(definitions.apps, result.changes),
-    ]);
-  },
+  "PUT /mesarch/v1/services": (context, request) => applyBody(context, request),
+  // This is no option of the other endpoint, because release 0.3.0 would ignore the option and start the services empty.
+  "PUT /mesarch/v1/services-from-backup": (context, request) => applyBody(context, request, choiceIn(request)),
   "DELETE /mesarch/v1/services/*": command((services, id, options) => services.remove(id, options)),
   "PUT /mesarch/v1/scale/*": command((services, id, options, query) => services.scale(id, Number(query.get("instances") || NaN), options)),
   "POST /mesarch/v1/restart/*": command((services, id, options) => services.restart(id, options)),
@@ -84,6 +82,7 @@ export const nativeRoutes: Routes<ApiContext> = {
     return json(view);
   },
   ...volumeRoutes,
+  ...backupRoutes,
   "GET /mesarch/v1/secrets": ({ services }, { user }) => json(services.queries.secretNames(user.principal)),
   "PUT /mesarch/v1/secrets/*": async ({ services }, { user, body }, name) => {
     await user.require("change", { owner: { principal: user.principal } });
@@ -99,6 +98,16 @@ export const nativeRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/discovery": (context, { user, query }) => json(namesFor(context, user).answers.after(query.get("after") ?? "")),
   "GET /mesarch/v1/discovery/:name": (context, { user }, name) => json(namesFor(context, user).lookUp(name)),
 };
+
+async function applyBody(context: ApiContext, request: ApiRequest, fromBackup?: BackupChoice): Promise<ApiResponse> {
+  const definitions = await readBody(context, request, { keepsCounts: true });
+  const result = await applyAs(context, request.user, definitions, { ...changeOptions(request), prune: flag(request, "prune") }, fromBackup);
+  return report(context, request, result, [
+    ...definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
+    ...lateReplacementWarnings(result.changes),
+    ...droppedCopyWarnings(definitions.apps, result.changes),
+  ]);
+}
 
 function namesFor({ names, principal }: ApiContext, user: User): ApiContext["names"] {
   if (user.principal !== principal) throw new MesarchError("refused", "only the framework's own instances may read this; use DNS instead");
@@ -151,6 +160,7 @@ async function report(context: ApiContext, request: ApiRequest, result: ChangeRe
   const copyWarnings = [...conversionWarnings(changes), ...(await singleHostWarnings(context, changes))];
   const listed = changes.map(({ id, action, differences, volumes }) => ({ id, action, differences, volumes }));
   const steps = changes.flatMap(({ id, runsStep }) => (runsStep === true ? [id] : []));
+  const backups = changes.filter(changesBackup).map(({ id }) => id);
   const { volumeRetentionMs } = services.queries;
   const routes = deploymentId === undefined ? [] : changes.flatMap(({ id }) => services.queries.routes(id));
   return json({
@@ -158,9 +168,14 @@ async function report(context: ApiContext, request: ApiRequest, result: ChangeRe
     version,
     changes: listed,
     ...(steps.length > 0 && { steps }),
+    ...(backups.length > 0 && { backups }),
     volumeRetentionMs,
     warnings: [...earlier, ...warnings, ...unopenedPortWarnings(changes), ...copyWarnings, ...waits],
     uncopied: changes.flatMap(({ after }) => (after && copyRecommendation(after)) ?? []),
     ...(routes.length > 0 && { routes }),
   } satisfies ChangeReport);
+}
+
+function changesBackup({ before, after }: ServiceChange): boolean {
+  return after?.durability?.backup !== undefined && !sameContent(before?.durability?.backup, after.durability.backup);
 }

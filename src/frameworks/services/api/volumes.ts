@@ -43,7 +43,7 @@ export const volumeRoutes: Routes<ApiContext> = {
   },
 };
 
-async function changeable(context: ApiContext, user: User, name: string): Promise<string> {
+export async function changeable(context: ApiContext, user: User, name: string): Promise<string> {
   const { id } = await visibleService(context, user, name);
   await requireOnServices(context, user, "change", [id]);
   return id;

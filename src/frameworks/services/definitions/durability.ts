@@ -1,6 +1,7 @@
 /** How the volumes of a service survive the loss of a host, or of the cluster. */
 import type { Retention } from "../../../core/model/copy-tasks.ts";
 import { type App, isStateful, persistentVolumes } from "./app.ts";
+import type { Backup } from "./backup.ts";
 
 export const DEFAULT_LEASE_SECONDS = 60;
 
@@ -13,6 +14,7 @@ export interface Durability {
   readonly onHostLoss: "wait" | "recover";
   /** With `recover`: how long an instance runs without contact to its copy and to the framework. */
   readonly leaseSeconds: number;
+  readonly backup?: Backup | undefined;
 }
 
 /** Whether each instance's volumes have a standby copy. A definition may ask for one before the volume for its image has been added. */
@@ -22,7 +24,7 @@ export function wantsCopy(app: App): boolean {
 
 /** Whether the volumes are stored in an image with snapshots. Otherwise they are plain directories. */
 export function needsSnapshots(app: App): boolean {
-  return wantsCopy(app);
+  return wantsCopy(app) || (app.durability?.backup !== undefined && isStateful(app));
 }
 
 /** The length of the lease that an instance must hold, or undefined if it needs none. */

@@ -65,7 +65,7 @@ function readLegacyImage(fields: Fields): Image | undefined {
   return { image: readImageName(name), forcePullImage: false, privileged: false, parameters: [] };
 }
 
-function readImageName(field: Field): string {
+export function readImageName(field: Field): string {
   const name = field
     .string()
     .trim()

@@ -3,6 +3,7 @@ import type { Field, Fields } from "../../common/documents/field.ts";
 import { type App, isStateful, persistentVolumes } from "./app.ts";
 import { DEFAULT_LEASE_SECONDS, type Durability, needsSnapshots } from "./durability.ts";
 import { wantsImageVolumes } from "./image-volumes.ts";
+import { readBackup } from "./read-backup.ts";
 
 export function readDurability(field: Field | undefined): Durability | undefined {
   if (field === undefined) return undefined;
@@ -25,6 +26,7 @@ export function readDurability(field: Field | undefined): Durability | undefined
       keep: { hourly: keep?.hourly ?? 24, daily: keep?.daily ?? 7 },
       onHostLoss,
       leaseSeconds,
+      backup: readBackup(fields.get("backup")),
     };
   });
 }

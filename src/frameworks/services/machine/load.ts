@@ -2,6 +2,8 @@
 import { type LaunchOrigin, MesarchError } from "../../../sdk/index.ts";
 import { earliestOrigin } from "../../common/tracking.ts";
 import type { Failure } from "../views.ts";
+import type { BackupRecord } from "./backups/backup-state.ts";
+import { loadBackups } from "./backups/backup-tasks.ts";
 import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./changes/catalog.ts";
 import { rememberSecret } from "./changes/secrets.ts";
 import { readVersion } from "./changes/stored-versions.ts";
@@ -122,6 +124,7 @@ const loaders = {
     const record = parse<VolumeRecord>(value);
     return loadLoss(state, record) ? record.owner : undefined;
   },
+  "backup/": (state, value): Loaded => loadBackups(state, parse<BackupRecord>(value)),
   "grant/": (state, value): Loaded => {
     const record = parse<GrantRecord>(value);
     state.routing.grants.set(record.target, record);

@@ -10,6 +10,7 @@
  *     volume/<token>             VolumeRecord, written before the resources are reserved; it includes the copies of the volume
  *     lost/<token>               VolumeRecord, written before that of the volume is deleted; releases up to 0.3.0 ignore it
  *     instance/<task id>         InstanceRecord, written before the task is launched
+ *     backup/<id>@<index>        BackupRecord, encrypted; for a restore, written before the record of a new service
  *     orphan/<task id>           OrphanRecord; releases up to 0.3.0 ignore this key and the next
  *     restore/state              RestoreRecord, once the agents have had time to report after a restore of etcd
  *     host/<id>@<agent id>       HostRecord, for a service with `everyHost`; release 0.2.0 ignores it
@@ -289,6 +290,8 @@ export interface VolumeRecord extends Location {
   /** See volumes/lifecycle.ts for these two. */
   readonly isImporting?: boolean | undefined;
   readonly isLost?: boolean | undefined;
+  /** It has a part of this backup; see backups/restores.ts. */
+  readonly restoreFrom?: string | undefined;
   /** With `isLost`: the volume exists, but a restore of etcd has lost its record. Only its token and its agent are known. */
   readonly isUnrecorded?: true | undefined;
   /** It is destroyed when it is next offered. */
@@ -340,6 +343,7 @@ export const keys = {
   volume: (token: string): string => `volume/${token}`,
   lostVolume: (token: string): string => `lost/${token}`,
   instance: (taskId: string): string => `instance/${taskId}`,
+  backups: (id: string, index: number): string => `backup${id}@${index}`,
   orphan: (taskId: string): string => `orphan/${taskId}`,
   restore: "restore/state",
   host: (id: string, agentId: string): string => `host${id}@${agentId}`,

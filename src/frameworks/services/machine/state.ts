@@ -3,6 +3,7 @@ import type { HealthState } from "../../../core/model/workload-health.ts";
 import { Deadlines, type PipelineChange, TaskTracker } from "../../../sdk/index.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import type { Failure, HistoryEvent, ServicesEvent } from "../views.ts";
+import { BackupState } from "./backups/backup-state.ts";
 import { CopyState } from "./copies/copy-state.ts";
 import { Roster } from "./every-host/roster.ts";
 import { Counter, IdTree } from "./indexes.ts";
@@ -105,6 +106,7 @@ export class State {
   readonly rollouts: RolloutState = new RolloutState();
   readonly volumes: VolumeState = new VolumeState();
   readonly copies: CopyState = new CopyState();
+  readonly backups: BackupState = new BackupState();
   readonly placement: PlacementState = new PlacementState();
   readonly roster: Roster = new Roster();
   readonly routing: RoutingState = new RoutingState();

@@ -135,7 +135,7 @@ export class CopyCluster extends SimulatedCluster {
 
   override report(task: SimulatedTask, changes: Partial<TaskStatus>): void {
     const instruction = instructionIn(task);
-    if (instruction === undefined || this.defects.get(task.agent.id) === "old") return super.report(task, changes);
+    if (instruction === undefined || instruction.action === "read" || this.defects.get(task.agent.id) === "old") return super.report(task, changes);
     // The launch has not arrived.
     if (!task.agent.isReachable && !isTerminal(changes.state)) return;
     const progress = this.#progress.get(task) ?? { nextAt: 0 };

@@ -213,6 +213,9 @@ function checkRunnable(state: State, { id, action, before, after, edit }: Propos
     throw new MesarchError("invalid", `${id} is a release step, so it has no instances`, {
       remedy: `To run it again: mesarch service restart ${id}`,
     });
+  const backup = after?.durability?.backup;
+  if (backup !== undefined && !sameContent(backup, before?.durability?.backup))
+    for (const source of Object.values(backup.secrets)) readSecret(state, owner, source);
   if (after === undefined || (action !== "start" && action !== "restart")) return;
   for (const { source } of Object.values(after.secrets)) readSecret(state, owner, source);
   const isStoredDefinition = edit.runVersion !== undefined || edit.restores !== undefined;

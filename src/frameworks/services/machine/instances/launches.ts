@@ -149,7 +149,7 @@ function onVolume(state: State, instance: Instance, volume: VolumeRecord): Requi
 }
 
 /** If the service has grown since the reservation was made, the rest comes from the agent's other resources. */
-function resourcesOn(volume: VolumeRecord, app: App): Resource[] {
+export function resourcesOn(volume: VolumeRecord, app: App): Resource[] {
   const scalars = scalarsOf(app).flatMap(({ name = "", scalar }) => {
     const reserved = Math.min(scalar!.value!, volume.amounts[name] ?? 0);
     const rest = Math.round((scalar!.value! - reserved) * 1_000) / 1_000;

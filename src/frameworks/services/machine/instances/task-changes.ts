@@ -8,6 +8,7 @@ import { causeOf } from "../../health.ts";
 import { isCheckPassed } from "../../launch/checks.ts";
 import { diagnosisOf } from "../../launch/diagnosis.ts";
 import { isLoopbackOnly } from "../../launch/loopback.ts";
+import { applyBackupChange } from "../backups/backup-tasks.ts";
 import { applyCopyChange } from "../copies/copy-reports.ts";
 import { applyWriterStatus, reviewRefusal } from "../copies/writers.ts";
 import { millisecondsOf } from "../placement/placement.ts";
@@ -48,7 +49,8 @@ const EVICTIONS: ReadonlySet<TaskStatus_Reason | undefined> = new Set([
 ]);
 
 export function applyTaskChange(state: State, change: TaskChange): void {
-  if (applyCopyChange(state, change) || applyOneOffChange(state, change) || applyStepChange(state, change)) return;
+  if (applyCopyChange(state, change) || applyOneOffChange(state, change) || applyStepChange(state, change) || applyBackupChange(state, change))
+    return;
   if (change.type === "orphan") return addOrphan(state, change.status);
   if (change.type !== "updated" && change.type !== "ended") return;
   const instance = state.instances.byTaskId.get(change.task.key);

@@ -44,6 +44,16 @@ export function parseCopyTaskId(taskId: string): ReturnType<typeof parseTaskId> 
   return taskId.includes(COPY_MARK) ? parseTaskId(taskId.replace(COPY_MARK, ".")) : undefined;
 }
 
+const BACKUP_MARK = "_.backup-";
+
+export function newBackupTaskId(state: State, serviceId: string): string {
+  return `${segmentsOf(serviceId).join("_")}${BACKUP_MARK}${state.newId()}`;
+}
+
+export function isBackupTaskId(taskId: string): boolean {
+  return taskId.includes(BACKUP_MARK);
+}
+
 /** Whether the store may have lost writes since this id was created. */
 export function predatesRestore(state: State, uuid: string): boolean {
   return !uuid.startsWith(currentLineage(state));

@@ -33,6 +33,8 @@ export interface SingleTask {
   readonly app: App;
   /** Read when an offer fits. */
   readonly version: () => string;
+  /** Default: any agent that meets the constraints of `app`. */
+  readonly terms?: Omit<Requirements, "build">;
   /** If it throws, as for a missing secret, it must not have changed anything. */
   readonly build: (launch: Launch, location: Location, context: LaunchContext) => TaskInfo;
 }
@@ -52,9 +54,9 @@ export function requestTask(state: State, service: Service, taskId: string, app:
   });
 }
 
-export function requestSingleTask(state: State, service: Service, { taskId, app, version, build }: SingleTask): void {
+export function requestSingleTask(state: State, service: Service, { taskId, app, version, terms, build }: SingleTask): void {
   requestTask(state, service, taskId, app, {
-    ...placementOf(state, service, { app }),
+    ...(terms ?? placementOf(state, service, { app })),
     build: (context) => {
       const location = locationOf(app, context.offer);
       const launch: Launch = {

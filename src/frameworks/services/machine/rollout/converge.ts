@@ -1,5 +1,8 @@
 /** Brings the instances of one service one step closer to its definition. */
 import { isStateful } from "../../definitions/app.ts";
+import { dropBackups } from "../backups/backup-tasks.ts";
+import { awaitsRestore, isRestoring } from "../backups/restores.ts";
+import { reviewBackups } from "../backups/review.ts";
 import { deleteService } from "../changes/catalog.ts";
 import { reviewSets } from "../copies/review.ts";
 import { isLaunchHeld } from "../copies/writers.ts";
@@ -45,6 +48,7 @@ export function converge(state: State, service: Service): void {
   // After a takeover, nothing is decided on partial knowledge. The master answers a reconciliation immediately.
   if (service.instances.values().some(({ phase }) => phase === "unconfirmed")) return;
   reviewSets(state, service);
+  reviewBackups(state, service);
   restartUnhealthy(state, service);
   advanceRollout(state, service);
   if (rollBackIfAsked(state, service)) return;
@@ -74,7 +78,7 @@ function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   const lastNewIndex = app.startOrder === "SEQUENTIAL" ? firstUnreadyIndex(service) : Infinity;
   const unplaced = launches.length === 0 ? new Set<number>() : unplacedPeers(service, app);
   for (const launch of launches) {
-    const step = nextStep(service, launch.index, launch.runVersion === runVersion ? unplaced : new Set(), lastNewIndex);
+    const step = nextStep(state, service, launch.index, launch.runVersion === runVersion ? unplaced : new Set(), lastNewIndex);
     if (step === "wait" || isLaunchHeld(state, service, launch.index)) continue;
     const until = service.backoffs.get(backoffKey(launch.index, launch.runVersion))?.until ?? 0;
     if (until > state.now) wakeAt = Math.min(wakeAt, until);
@@ -95,8 +99,8 @@ function advanceRollout(state: State, service: Service): void {
   const part = service.record.deployment!;
   if (needsStep(service)) advanceStep(state, service);
   else if (part.phase === "blocked") updateService(state, service, { deployment: { ...part, phase: "rolling" } });
-  // Another version cannot help an instance that waits for its owner, so no deadline runs meanwhile.
-  if (!needsStep(service) && indexesAwaitingOwner(service).length > 0) service.progress = undefined;
+  // Another version cannot help an instance that waits for its owner or for a restore, so no deadline runs meanwhile.
+  if (!needsStep(service) && (indexesAwaitingOwner(service).length > 0 || isRestoring(state, service))) service.progress = undefined;
   else watchProgress(state, service);
   wakeDependentsAfterStart(state, service);
 }
@@ -112,8 +116,9 @@ function withdrawFailedVersion(state: State, service: Service): void {
 }
 
 /** Instances that name each other in their templates first reserve their volumes and ports, and start when all of them have done so. */
-function nextStep({ volumes }: Service, index: number, unplaced: ReadonlySet<number>, lastNewIndex: number): "wait" | "reserve" | "launch" {
-  const volume = volumes.get(index);
+function nextStep(state: State, service: Service, index: number, unplaced: ReadonlySet<number>, lastNewIndex: number): "wait" | "reserve" | "launch" {
+  const volume = service.volumes.get(index);
+  if (awaitsRestore(state, service, index)) return volume === undefined ? "reserve" : "wait";
   if (volume !== undefined && stageOf(volume) === "importing") return "wait";
   const isNamed = unplaced.has(index);
   // An index that has run on its volumes never waits for its turn: after an outage, its peers may need it in order to become ready.
@@ -181,6 +186,7 @@ function remove(state: State, service: Service): void {
   for (const instance of service.instances.values()) stopInstance(state, instance, "removed");
   giveUpStep(state, service, "its service was removed");
   dropOneOffs(state, service);
+  dropBackups(state, service);
   transferVolumes(state, service);
   if (service.instances.size > 0) return;
   leaveDeployment(state, service, "succeeded");

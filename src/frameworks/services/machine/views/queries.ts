@@ -25,6 +25,7 @@ import type {
   VolumeView,
   Waiting,
 } from "../../views.ts";
+import { backupViews, restoreWaits } from "../backups/backup-views.ts";
 import { jobAccess } from "../changes/job-access.ts";
 import { copyWaits, indexViews } from "../copies/index-views.ts";
 import { describeHostWait, hostNotices } from "../every-host/notices.ts";
@@ -96,6 +97,7 @@ export class Queries {
         ...volumeNotices(this.#state, service),
       ],
       ...((service.volumes.size > 0 || record.seed !== undefined) && { copies: indexViews(this.#state, service, false) }),
+      volumeBackups: backupViews(this.#state, service),
       routes: routeViews(this.#state, id),
       rollout: rolloutView(service),
       releaseStep: stepView(this.#state, service),
@@ -360,5 +362,5 @@ function waitingOf(state: State, service: Service): Waiting[] {
     entry.indexes.push(record.index);
     byMessage.set(message, entry);
   }
-  return [...waiting, ...copyWaits(state, service), ...byMessage.values()];
+  return [...waiting, ...copyWaits(state, service), ...restoreWaits(state, service), ...byMessage.values()];
 }

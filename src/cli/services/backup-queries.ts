@@ -1,0 +1,130 @@
+/** Reads a repository of backups. Only a task has its secrets, so the framework launches one, and this process reads its output. */
+import type { ChangeReport } from "../../frameworks/services/api/native.ts";
+import type { IndexBackupsView } from "../../frameworks/services/backup-views.ts";
+import { type BackupChoice, isBackupId } from "../../frameworks/services/definitions/backup.ts";
+import { backupProblemOf } from "../../frameworks/services/launch/backup-script.ts";
+import type { OneOffView } from "../../frameworks/services/views.ts";
+import { exitStatus, isTerminal } from "../../sdk/tasks/tasks.ts";
+import { delay } from "../../util/async/abort.ts";
+import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
+import { printable } from "../../util/base/printable.ts";
+import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
+import type { Client } from "../client.ts";
+import { timeOf } from "./recover.ts";
+import { call, pathOf } from "./requests.ts";
+import { awaitStart } from "./run.ts";
+
+export interface StoredBackup {
+  readonly index: number;
+  readonly id: string;
+  readonly takenAt: number;
+  readonly bytes: number | undefined;
+  /** Identifies the data. It is new for empty volumes, and after a restore. */
+  readonly lineage: string | undefined;
+}
+
+/** The fields of restic's JSON that are used. */
+interface ResticSnapshot {
+  readonly id: string;
+  readonly time: string;
+  readonly hostname: string;
+  readonly tags?: readonly string[];
+  readonly summary?: { readonly total_bytes_processed?: number };
+}
+
+const POLL_MS = 250;
+const OFFER_WAIT_MS = 30_000;
+const MAX_OUTPUT_BYTES = 32 * 1024 * 1024;
+
+export function parseBackupChoice(text: string, option: string): BackupChoice {
+  return text === "latest" || isBackupId(text) ? text : new Date(timeOf(text, Date.now(), option)).toISOString();
+}
+
+/** Oldest first. */
+export async function listBackups(client: Client, id: string, signal: AbortSignal): Promise<StoredBackup[]> {
+  const snapshots = JSON.parse(await query(client, id, {}, signal)) as ResticSnapshot[];
+  const backups = snapshots.map(({ id, time, hostname, tags = [], summary }) => ({
+    index: Number(hostname.slice(hostname.lastIndexOf("#") + 1)),
+    id: id.slice(0, 8),
+    takenAt: Date.parse(time),
+    bytes: summary?.total_bytes_processed,
+    lineage: tags.find((tag) => tag.startsWith("lineage="))?.slice("lineage=".length),
+  }));
+  return backups.sort((a, b) => a.takenAt - b.takenAt);
+}
+
+export async function chooseBackup(
+  client: Client,
+  id: string,
+  index: number,
+  from: BackupChoice,
+  signal: AbortSignal,
+): Promise<Pick<StoredBackup, "id" | "takenAt">> {
+  const [chosen = "", time = ""] = (await query(client, id, { index: String(index), from }, signal)).trim().split(" ");
+  if (!isBackupId(chosen)) throw new MesarchError("unavailable", "the output of restic was lost", { remedy: "Repeat the command." });
+  return { id: chosen, takenAt: Date.parse(time) };
+}
+
+/** After an `apply`, opens each repository that is new to its service. Throws if one cannot be used. */
+export async function checkRepositories(client: Client, report: ChangeReport, signal: AbortSignal): Promise<void> {
+  const { changes, version, backups: changed = [] } = report;
+  for (const { id, action } of changes.filter((change) => changed.includes(change.id))) {
+    client.note(`${id}: checking the repository of its backups`);
+    const backups = await listBackups(client, id, signal).catch((cause: unknown) => {
+      signal.throwIfAborted();
+      const { code, message, remedy } = toMesarchError(cause);
+      throw new MesarchError(code, `the change is applied, but ${id} cannot be backed up: ${message}`, { remedy, cause });
+    });
+    const earlier = backups.findLast(({ takenAt }) => takenAt < Date.parse(version));
+    if (action !== "start" || earlier === undefined) continue;
+    client.note(
+      `warning: ${id} has started empty, but its repository has backups up to ${new Date(earlier.takenAt).toISOString()}. ` +
+        `They are kept. To use that one, run mesarch service restore-backup ${id} ${earlier.index} --from ${printable(earlier.id)}`,
+    );
+  }
+}
+
+export function restoreError(id: string, { index, problem }: Pick<IndexBackupsView, "index" | "problem">): MesarchError {
+  const command = `mesarch service restore-backup ${id} ${index}`;
+  return new MesarchError("conflict", printable(`instance ${index} of ${id} does not start: ${problem}`), {
+    remedy:
+      `The restore is repeated until it succeeds. mesarch service backups ${id} lists the backups. ` +
+      `To choose another, run ${command} --from ID. To start empty, run ${command} --cancel.`,
+  });
+}
+
+/** Returns any other error as it is. */
+export function explainOldFramework(error: unknown): unknown {
+  if (!(error instanceof MesarchError) || !/^there is no endpoint \S*backup/.test(error.message)) return error;
+  return new MesarchError("refused", "the services framework is of an earlier release, which has no backups; nothing was changed", {
+    remedy: "Upgrade all hosts first; see docs/upgrade.md.",
+  });
+}
+
+async function query(client: Client, id: string, parameters: Readonly<Record<string, string>>, signal: AbortSignal): Promise<string> {
+  const path = `${pathOf("find-backups", id)}?${new URLSearchParams(parameters)}`;
+  const { taskId } = (await call(client, { method: "POST", path, isIdempotent: true, signal })) as OneOffView;
+  await awaitStart(client, taskId, OFFER_WAIT_MS, signal);
+  await awaitSuccess(client, taskId, signal);
+  const parts: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const { data } of client.operator.logs(taskId, { stream: "stdout", signal })) {
+    parts.push(data);
+    bytes += data.length;
+    if (bytes > MAX_OUTPUT_BYTES) throw new MesarchError("exhausted", "there are too many backups to list", { remedy: "Use restic snapshots." });
+  }
+  return Buffer.concat(parts).toString();
+}
+
+async function awaitSuccess({ operator }: Client, taskId: string, signal: AbortSignal): Promise<void> {
+  for (; ; await delay(POLL_MS, signal)) {
+    const { shownState, finished, record } = await operator.task(taskId, { signal });
+    if (shownState === TaskState.TASK_FINISHED) return;
+    if (shownState === TaskState.TASK_UNREACHABLE) throw new MesarchError("unavailable", `the agent of task ${taskId} is unreachable`);
+    // The final status is stored only after the framework has acknowledged the earlier ones.
+    if (!isTerminal(shownState) || (!finished && record?.status?.state !== shownState)) continue;
+    const status = record?.status;
+    const problem = backupProblemOf(status && exitStatus(status)) ?? `restic failed: ${status?.message}`;
+    throw new MesarchError("conflict", printable(problem), { remedy: `For the output of restic, run mesarch task logs ${taskId} --stderr.` });
+  }
+}
