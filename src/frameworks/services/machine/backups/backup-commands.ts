@@ -12,7 +12,7 @@ import { recordEvent } from "../views/history.ts";
 import { giveUpVolume, stopIndex } from "../volumes/set-aside.ts";
 import { saveVolume } from "../volumes/volumes.ts";
 import type { IndexBackups } from "./backup-state.ts";
-import { interruptTask, storeBackups, updateBackups } from "./backup-tasks.ts";
+import { interruptTask, setRecord, storeBackups, updateBackups } from "./backup-tasks.ts";
 import { backupOf, obstacleOf } from "./due-times.ts";
 import { advanceRestore } from "./restores.ts";
 
@@ -90,7 +90,7 @@ export function applyFromBackup(state: State, definitions: Definitions, from: Ba
   // These are stored before their services, so that no takeover finds a service that would start empty.
   for (const record of records) storeBackups(state, options.owner.principal, record);
   const result = apply(state, definitions, options);
-  for (const record of records) state.backups.getOrAdd(state.services.get(record.serviceId)!, record.index).record = record;
+  for (const record of records) setRecord(state, state.backups.getOrAdd(state.services.get(record.serviceId)!, record.index), record);
   for (const entry of unfinished) {
     if (requestId === undefined || entry.record.restore!.requestId !== requestId) beginRestore(state, entry, from, requestId);
   }
@@ -109,7 +109,6 @@ function keepsDataWarning({ record: { id } }: Service): string {
 function beginRestore(state: State, entry: IndexBackups, from: BackupChoice, requestId: string | undefined): void {
   const { service, record } = entry;
   const restore = { id: state.newId(), requestId, from, replaces: service.volumes.get(record.index)?.token };
-  raiseFormat(state);
   interruptTask(state, entry, "a restore has begun");
   updateBackups(state, entry, { restore, attempt: undefined, requestedAt: undefined });
   stopIndex(state, service, record.index);

@@ -69,6 +69,7 @@ export class BackupState {
   /** By service id and index. */
   readonly byService = new Map<string, Map<number, IndexBackups>>();
   readonly byTaskId = new Map<string, IndexBackups>();
+  readonly restoring = new Set<IndexBackups>();
   /** By owner: the indexes with a backup task, and the services that wait for their turn. */
   readonly active = new MultiMap<string, IndexBackups>();
   readonly queued = new MultiMap<string, Service>();

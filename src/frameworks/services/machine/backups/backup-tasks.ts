@@ -5,6 +5,7 @@ import { wasDroppedByAgent } from "../../../../core/model/task-state.ts";
 import { exitStatus, type TaskChange, TaskState, TaskStatus_Reason as Reason, taskStateName } from "../../../../sdk/index.ts";
 import { backupProblemOf, EXIT } from "../../launch/backup-script.ts";
 import { backupAppOf, type BackupJob, backupPaths, backupTaskOf } from "../../launch/backup-task.ts";
+import { raiseFormat } from "../copies/store-format.ts";
 import { resourcesOn } from "../instances/launches.ts";
 import { isBackupTaskId, newBackupTaskId } from "../instances/task-ids.ts";
 import { originOf, requestSingleTask } from "../instances/task-requests.ts";
@@ -30,8 +31,16 @@ export function taskOf({ waiting, record }: IndexBackups): BackupTask | undefine
 }
 
 export function updateBackups(state: State, entry: IndexBackups, changes: Partial<BackupRecord>): void {
-  entry.record = { ...entry.record, ...changes };
+  setRecord(state, entry, { ...entry.record, ...changes });
   storeBackups(state, entry.service.record.owner.principal, entry.record);
+}
+
+/** Release 0.3.0 would start an instance that awaits a restore, so it must not take over meanwhile. */
+export function setRecord(state: State, entry: IndexBackups, record: BackupRecord): void {
+  entry.record = record;
+  if (record.restore === undefined) return void state.backups.restoring.delete(entry);
+  state.backups.restoring.add(entry);
+  raiseFormat(state);
 }
 
 export function storeBackups(state: State, principal: string, record: BackupRecord): void {
@@ -43,7 +52,7 @@ export function loadBackups(state: State, record: BackupRecord): string | undefi
   const service = state.services.get(record.serviceId);
   if (service === undefined || service.record.createdAt !== record.createdAt) return undefined;
   const entry = state.backups.getOrAdd(service, record.index);
-  entry.record = record;
+  setRecord(state, entry, record);
   if (record.task !== undefined) {
     const { taskId, agentId, origin } = record.task;
     state.tracker.adopt(taskId, { taskId, agentId, origin });
@@ -56,6 +65,7 @@ export function loadBackups(state: State, record: BackupRecord): string | undefi
 export function dropBackups(state: State, service: Service): void {
   for (const entry of state.backups.allOf(service)) {
     forgetTask(state, entry);
+    state.backups.restoring.delete(entry);
     state.delete(keys.backups(service.record.id, entry.record.index));
   }
   state.backups.byService.delete(service.record.id);

@@ -1,4 +1,4 @@
-/** Keeps release 0.3.0 from taking over a store for as long as one of its volumes has snapshots. */
+/** Keeps release 0.3.0 from taking over a store for as long as one of its volumes has snapshots, or awaits a backup's data. */
 import { COPIES_FORMAT, keys, RECORD_FORMAT } from "../records.ts";
 import type { State } from "../state.ts";
 
@@ -10,8 +10,8 @@ export function raiseFormat(state: State): void {
 }
 
 /** Call it before the writes are taken. The number goes first, because a term that still finds a writer raises it again. */
-export function lowerFormat({ copies, writes }: State): void {
-  if (!copies.isFormatStored || copies.writers.size > 0) return;
+export function lowerFormat({ copies, backups, writes }: State): void {
+  if (!copies.isFormatStored || copies.writers.size + backups.restoring.size > 0) return;
   copies.isFormatStored = false;
   const position = writes.findLastIndex(({ key }) => key === keys.format) + 1;
   writes.splice(position, 0, { key: keys.format, value: String(RECORD_FORMAT) });
