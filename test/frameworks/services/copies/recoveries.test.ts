@@ -300,3 +300,17 @@ for (const host of ["agent0", "agent1"]) {
     t.deepEqual([readyOn(cluster), cluster.dataOf(), cluster.view().copies[0]!.state], [[host], cluster.writes, "current"]);
   });
 }
+
+test("the rounds pause until a new service has fetched its snapshot", (t) => {
+  const cluster = CopyCluster.running({ durability: { everySeconds: 1 } }, 2);
+  const hosts = cluster.agents.map(({ id }) => ({ agentId: id }));
+  for (const host of hosts) cluster.operator("setAgentActive", { ...host, active: false });
+  cluster.recover({ from: cluster.view().snapshots!.at(-1)!.id, as: "/staging" });
+  cluster.run(SECOND);
+  cluster.takeOver();
+  cluster.run(30 * SECOND);
+  t.deepEqual(cluster.tasksWith("follow"), []);
+  for (const host of hosts) cluster.operator("setAgentActive", { ...host, active: true });
+  cluster.run(15 * SECOND);
+  t.deepEqual([cluster.view(0, "/staging").transfer!.stage, cluster.view().copies[0]!.state], ["done", "current"]);
+});

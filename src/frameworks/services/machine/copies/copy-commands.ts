@@ -11,6 +11,7 @@ import { currentVersion, type Service, type State } from "../state.ts";
 import { isWriter } from "./copy-state.ts";
 import { divergedOf, transferView } from "./index-views.ts";
 import { lostSince } from "./promotion.ts";
+import { pinSeed } from "./seeds.ts";
 import type { CopyRecord, Transfer, Writer } from "./set-records.ts";
 import { addressOf, byNewest, isCopyAvailable, isCopyAway, isTransferring, isVerified, isWriterAway, newestOf, volumeOf } from "./sets.ts";
 import { beginTransfer, endTransfer } from "./transfer-log.ts";
@@ -140,6 +141,7 @@ function recoverAs(
   };
   const edit = { id, app: stagingAppOf(currentVersion(service).app, id), seed };
   change(state, { edits: [edit], owner }, { ...options, dryRun: isPreview === true || options.dryRun });
+  if (state.services.has(id)) pinSeed(state, state.services.get(id)!);
   return transferView(seed.transfer);
 }
 

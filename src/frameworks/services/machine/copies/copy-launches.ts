@@ -1,32 +1,22 @@
 /** Keeps the task of each copy equal to the one that is wanted. */
 import type { CopyInstruction } from "../../../../core/model/copy-tasks.ts";
-import { type DesiredTask, forOwner, type LaunchContext, type LaunchPlan, type Resource } from "../../../../sdk/index.ts";
+import { forOwner, type LaunchContext, type LaunchPlan, type Resource } from "../../../../sdk/index.ts";
 import { forOffers } from "../../../common/placement/rule.ts";
 import { type App, persistentVolumes } from "../../definitions/app.ts";
 import { wantsCopy } from "../../definitions/durability.ts";
 import { copyTaskOf } from "../../launch/copy-task.ts";
-import { currentLineage, newCopyTaskId } from "../instances/task-ids.ts";
+import { currentLineage } from "../instances/task-ids.ts";
 import { originOf } from "../instances/task-requests.ts";
-import { needRole } from "../placement/roles.ts";
 import { availabilityRule } from "../placement/rules.ts";
 import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
+import { RESOURCE_WAIT_MS } from "../volumes/reservation-plan.ts";
 import { reservedScalar, volumeResources } from "../volumes/volume-resources.ts";
-import { RESOURCE_WAIT_MS } from "../volumes/volume-waits.ts";
+import { isPinned } from "./seeds.ts";
 import type { CopyRecord, CopyTask, SetRecord, Writer } from "./set-records.ts";
-import {
-  addressOf,
-  COPY_AMOUNTS,
-  historyStart,
-  isCopyAway,
-  isDue,
-  isTransferring,
-  isVerified,
-  numberAfter,
-  targetOf,
-  updateCopy,
-  volumeOf,
-} from "./sets.ts";
+import { updateCopy } from "./set-updates.ts";
+import { addressOf, COPY_AMOUNTS, historyStart, isCopyAway, isDue, isTransferring, isVerified, numberAfter, targetOf, volumeOf } from "./sets.ts";
+import { dropWaiting, requestCopyTask } from "./task-slots.ts";
 
 /** `offers` launches nothing. It keeps the offers coming, with which copy-offers.ts reserves room. */
 type Purpose = "follow" | "sync" | "handover" | "offers";
@@ -98,28 +88,6 @@ export function newTask(
   return { task, instruction, serials: { lastSerial: leaseSerial ?? lastSerial } };
 }
 
-/** `token` is that of the watch which remembers the waiting task. */
-export function requestCopyTask(state: State, writer: Writer, token: string, signature: string, task: Omit<DesiredTask, "key">): void {
-  const taskId = newCopyTaskId(state, state.volumes.removals.get(writer.serviceId)?.record.app.id ?? writer.serviceId);
-  state.copies.watch(token).waiting = { taskId, signature, since: state.now };
-  state.copies.tasks.set(taskId, token);
-  needRole(state, writer.role);
-  state.tracker.add({ key: taskId, owner: writer.owner, role: writer.role, relaunch: "never", ...task });
-}
-
-export function dropWaiting(state: State, token: string): void {
-  const watch = state.copies.watches.get(token);
-  if (watch?.waiting === undefined) return;
-  dropTask(state, watch.waiting.taskId);
-  watch.waiting = undefined;
-}
-
-/** The tracker kills the task if it is alive, now or when its agent returns. */
-export function dropTask(state: State, taskId: string): void {
-  state.copies.tasks.delete(taskId);
-  state.tracker.remove(taskId);
-}
-
 export function taskOn(
   owner: Service["record"]["owner"],
   app: App,
@@ -149,6 +117,7 @@ function purposeOf(state: State, app: App, writer: Writer, copy: CopyRecord): Pu
     if (isTarget && transfer!.stage === "handover") return "handover";
     if (["fencing", "stopping", "handover"].includes(transfer!.stage)) return undefined;
   }
+  if (isPinned(state, writer)) return undefined;
   return wantsCopy(app) && from === undefined && isGone !== true && writer.isImporting !== true ? "follow" : undefined;
 }
 

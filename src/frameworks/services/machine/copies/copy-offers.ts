@@ -7,10 +7,11 @@ import { currentVersion, type Service, type State } from "../state.ts";
 import { portKey } from "../volumes/peers.ts";
 import { needsGrowth, planReservation } from "../volumes/reservation-plan.ts";
 import { offeredFor, reservedPorts, reservedScalar } from "../volumes/volume-resources.ts";
-import { dropWaiting } from "./copy-launches.ts";
 import { constraintProblem } from "./copy-placement.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
-import { COPY_AMOUNTS, copyOf, isTransferring, isVerified, sizedFor, targetOf, updateCopy, volumeOf, wakeSet } from "./sets.ts";
+import { updateCopy } from "./set-updates.ts";
+import { COPY_AMOUNTS, copyOf, isTransferring, isVerified, sizedFor, targetOf, volumeOf, wakeSet } from "./sets.ts";
+import { dropWaiting } from "./task-slots.ts";
 import { noteRoom } from "./transfers.ts";
 
 /** Operations that the masters reject must not use up every offer of the agent. */

@@ -12,10 +12,12 @@ import { rulesOf } from "../placement/rules.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { chooseDisks } from "../volumes/disks.ts";
 import { createOperations, headroomOf } from "../volumes/volume-resources.ts";
-import { dropWaiting, newTask, requestCopyTask, taskOn } from "./copy-launches.ts";
+import { newTask, taskOn } from "./copy-launches.ts";
 import { isWriter } from "./copy-state.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
-import { COPY_AMOUNTS, isDue, isTransferring, sizedFor, targetOf, updateSet, volumeOf } from "./sets.ts";
+import { updateSet } from "./set-updates.ts";
+import { COPY_AMOUNTS, isDue, isTransferring, sizedFor, targetOf, volumeOf } from "./sets.ts";
+import { dropWaiting, requestCopyTask } from "./task-slots.ts";
 import { isMove } from "./transfer-log.ts";
 
 /** The search gives up one preference after each of these: first room for the instance, and then another zone. */

@@ -6,13 +6,13 @@ import { sameContent, type TaskChange, TaskState, type TaskStatus } from "../../
 import { backoffMs } from "../../../../util/base/backoff.ts";
 import { currentLineage, parseCopyTaskId, predatesRestore } from "../instances/task-ids.ts";
 import type { State } from "../state.ts";
-import { dropTask } from "./copy-launches.ts";
 import { applySealEnd } from "./kept-sets.ts";
 import { adoptReported } from "./restored-sets.ts";
 import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
-import { copyOf, updateCopy, wakeSet } from "./sets.ts";
+import { dropCopy, updateCopy } from "./set-updates.ts";
+import { abandoned, copyOf, wakeSet } from "./sets.ts";
+import { dropTask } from "./task-slots.ts";
 import { finishHandover } from "./transfers.ts";
-import { dropCopy } from "./upkeep.ts";
 
 type Ended = TaskChange & { readonly type: "ended" };
 
@@ -105,9 +105,4 @@ function applyEnd(state: State, writer: Writer, token: string, { task: { key, ha
   const updated = updateCopy(state, writer, token, { task: undefined, problem }, isOver ? {} : abandoned(writer.set, [copy]));
   if (copy.task.action === "handover")
     finishHandover(state, updated, copy.task, status?.state === TaskState.TASK_FINISHED ? undefined : (problem ?? failure));
-}
-
-/** The tasks of these copies may still renew the lease, until the writer has seen a higher serial (21.6). */
-export function abandoned({ abandonedSerial = 0 }: SetRecord, copies: readonly CopyRecord[]): Partial<SetRecord> {
-  return { abandonedSerial: Math.max(abandonedSerial, ...copies.map(({ task }) => task?.leaseSerial ?? 0)) };
 }

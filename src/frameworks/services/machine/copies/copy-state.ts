@@ -3,6 +3,7 @@ import type { CopyReport } from "../../../../core/model/copy-tasks.ts";
 import type { TrackerCall } from "../../../../sdk/index.ts";
 import { MultiMap } from "../indexes.ts";
 import type { VolumeRecord } from "../records.ts";
+import type { Service } from "../state.ts";
 import type { Writer } from "./set-records.ts";
 
 /** What this term has seen of one volume, which is a writer or a copy. */
@@ -37,6 +38,8 @@ export class CopyState {
   readonly tasks = new Map<string, string>();
   /** By agent id: the hosts that get no copies for a time. */
   readonly unsupported = new Map<string, { readonly reason: string; readonly until: number }>();
+  /** The services that may still need a snapshot of another one; see seeds.ts. */
+  readonly seeded = new Set<Service>();
   /** By task id; see drains.ts. */
   readonly heldAcknowledgements = new Map<string, TrackerCall & { type: "acknowledge" }>();
   /** Loaded records of writers whose successors were stored too. */

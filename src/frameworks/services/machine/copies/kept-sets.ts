@@ -8,14 +8,13 @@ import type { VolumeRecord } from "../records.ts";
 import type { State } from "../state.ts";
 import { volumeResources } from "../volumes/volume-resources.ts";
 import type { Removal } from "../volumes/volume-state.ts";
-import { beginRelease, retireRecord } from "../volumes/volumes.ts";
-import { requestCopyTask } from "./copy-launches.ts";
-import { abandoned } from "./copy-reports.ts";
+import { beginRelease } from "../volumes/volumes.ts";
 import { isWriter } from "./copy-state.ts";
 import type { Writer } from "./set-records.ts";
-import { COPY_AMOUNTS, copyVolumes, isTransferring, isWriterAway, numberAfter, updateSet } from "./sets.ts";
+import { updateSet } from "./set-updates.ts";
+import { abandoned, COPY_AMOUNTS, copyVolumes, isTransferring, isWriterAway, numberAfter } from "./sets.ts";
+import { endWatch, requestCopyTask } from "./task-slots.ts";
 import { afterFailure } from "./transfer-log.ts";
-import { endWatch } from "./upkeep.ts";
 
 /** Gives up the tasks and the transfer of a volume that is about to be kept. Returns the record to store. */
 export function suspendSet(state: State, volume: VolumeRecord): VolumeRecord {
@@ -52,13 +51,6 @@ export function awaySuccessorOf(state: State, { record, volumes }: Removal): Wri
   const replaced = [...volumes.values()].filter(isWriter).filter(({ set }) => set.replacedBy !== undefined);
   const relatives = replaced.flatMap((volume) => relativesOf(state, volume, record.app.id));
   return relatives.find((each) => each.set.replacedBy === undefined && each.set.isGone !== true && isWriterAway(state, each));
-}
-
-/** Call it before the writer itself is retired. */
-export function retireCopies(state: State, volume: VolumeRecord): void {
-  if (!isWriter(volume)) return;
-  for (const each of [volume, ...volume.set.copies]) endWatch(state, each);
-  for (const copy of copyVolumes(volume)) retireRecord(state, copy);
 }
 
 /** The deadline `seal`. The task waits for the host's return. It is not stored, because repeating it does no harm. */

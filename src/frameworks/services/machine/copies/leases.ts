@@ -2,7 +2,6 @@
 import { reportIn } from "../../../../core/model/copy-labels.ts";
 import { isTerminal, TaskState, type TaskStatus } from "../../../../sdk/index.ts";
 import { leaseSecondsOf } from "../../definitions/durability.ts";
-import type { Instance } from "../instances/instance-state.ts";
 import { parseTaskId, predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import type { Writer } from "./set-records.ts";
@@ -49,12 +48,6 @@ export function isFenced(state: State, writer: Writer): boolean {
   const leaseMs = launch!.leaseSeconds! * 1_000;
   const since = Math.max(state.subscribedAt, state.copies.watch(writer.token).renewedAt, writer.set.transfer!.since);
   return isDue(state, writer, since + leaseMs + Math.max(MIN_MARGIN_MS, leaseMs * MARGIN_SHARE));
-}
-
-/** Whether the instance runs on a volume that a switch has replaced. Its successor must wait for its end, also if its host is unreachable. */
-export function isReplacedWriter({ copies }: State, { record: { taskId, launch } }: Instance): boolean {
-  const writers = Array.from(copies.byAgent.get(launch?.agentId ?? ""), (token) => copies.writers.get(token)!);
-  return writers.some(({ set }) => set.replacedBy !== undefined && set.launch?.taskId === taskId);
 }
 
 /**

@@ -1,22 +1,14 @@
 /** Finishes the changes of writers and copies that were stored in part, and follows their stored tasks again. */
 import { predatesRestore } from "../instances/task-ids.ts";
-import { keys, type VolumeRecord } from "../records.ts";
+import { keys } from "../records.ts";
 import type { State } from "../state.ts";
-import type { VolumeHolder } from "../volumes/volume-state.ts";
 import { isWriter } from "./copy-state.ts";
 import { watchKeptSet } from "./kept-sets.ts";
 import { keepReplaced } from "./promotion.ts";
-import { copyOf, updateSet } from "./sets.ts";
+import { pinSeed } from "./seeds.ts";
+import { updateSet } from "./set-updates.ts";
+import { copyOf } from "./sets.ts";
 import { raiseFormat } from "./store-format.ts";
-
-/** Returns false if the index has a later writer of the same data. Of two writers, the earlier one is noted for `finishLoadingSets`. */
-export function isLatestWriter(state: State, holder: VolumeHolder, record: VolumeRecord): boolean {
-  const other = holder.volumes.get(record.index);
-  if (!isWriter(other) || !isWriter(record) || other.set.lineage !== record.set.lineage) return true;
-  const isLatest = record.set.generation > other.set.generation;
-  state.copies.superseded.push(isLatest ? other : record);
-  return isLatest;
-}
 
 /** Call it before anything else changes the loaded volumes. */
 export function finishLoadingSets(state: State): void {
@@ -36,6 +28,7 @@ export function finishLoadingSets(state: State): void {
       updateSet(state, writer, { copies: copies.map((copy) => ({ ...copy, isConfirmed: true })) });
     }
   }
+  for (const service of state.services.values()) pinSeed(state, service);
   for (const old of state.copies.superseded.splice(0)) {
     const service = state.services.get(old.serviceId)!;
     const writer = service.volumes.get(old.index);

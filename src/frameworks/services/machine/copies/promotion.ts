@@ -9,11 +9,11 @@ import { keys, type VolumeRecord } from "../records.ts";
 import type { Service, State } from "../state.ts";
 import { setAside, stopIndex } from "../volumes/set-aside.ts";
 import { saveVolume } from "../volumes/volumes.ts";
-import { dropWaiting } from "./copy-launches.ts";
 import type { CopyRecord, SetRecord, Transfer, Writer } from "./set-records.ts";
-import { COPY_AMOUNTS, launchedAt, newestOf, numberAfter, targetOf, updateSet, volumeOf } from "./sets.ts";
+import { updateSet } from "./set-updates.ts";
+import { COPY_AMOUNTS, launchedAt, newestOf, numberAfter, targetOf, volumeOf } from "./sets.ts";
+import { dropWaiting, endWatch } from "./task-slots.ts";
 import { isMove, recordTransferEvent } from "./transfer-log.ts";
-import { endWatch } from "./upkeep.ts";
 
 /** The target has the last snapshot, and the old writer is a copy. */
 export function handOver(state: State, service: Service, old: Writer, last: SnapshotId | undefined): void {

@@ -8,7 +8,8 @@ import { currentLineage, predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { keepReplaced, promote } from "./promotion.ts";
 import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
-import { copyOf, isTransferring, isWriterAway, launchedAt, updateSet } from "./sets.ts";
+import { updateSet } from "./set-updates.ts";
+import { copyOf, isTransferring, isWriterAway, launchedAt } from "./sets.ts";
 import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
 
 interface Successor extends Pick<SetRecord, "generation" | "from" | "address"> {

@@ -1,18 +1,17 @@
 /** Brings the copies of one service one step closer to its definition. ARCHITECTURE.md has the diagrams. */
 import { takenAtOf } from "../../../../core/model/copy-tasks.ts";
 import type { SchedulerEvent } from "../../../../sdk/index.ts";
-import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { loseVolume, probeAgent } from "../volumes/volume-agents.ts";
-import { dropWaiting, reviewCopyTask } from "./copy-launches.ts";
+import { reviewCopyTask } from "./copy-launches.ts";
 import { isWriter } from "./copy-state.ts";
 import { recoverIfLost } from "./leases.ts";
 import { verifyWriter } from "./restored-sets.ts";
 import type { Writer } from "./set-records.ts";
-import { copyOf, isCopyAway, isDue, isTransferring, isVerified, isWriterAway, newestOf, updateSet, wakeSet, wakeSetsOn } from "./sets.ts";
-import { recordTransferEvent } from "./transfer-log.ts";
+import { isCopyAway, isDue, isTransferring, isVerified, isWriterAway, newestOf, wakeSet, wakeSetsOn } from "./sets.ts";
+import { dropWaiting } from "./task-slots.ts";
 import { advanceTransfer, forgetWaiting } from "./transfers.ts";
-import { forgetCopy, keepUpCopies } from "./upkeep.ts";
+import { keepUpCopies } from "./upkeep.ts";
 
 /** A copy counts as old after this many intervals without a snapshot. */
 export const OLD_AFTER_INTERVALS = 3;
@@ -45,27 +44,6 @@ export function followSetHosts(state: State, event: SchedulerEvent): void {
   if (event.type === "agents") for (const { agentId } of event.agents) wakeSetsOn(state, agentId);
   if (event.type === "subscribed" || (event.type === "agents" && event.endsList))
     for (const writer of state.copies.writers.values()) wakeSet(state, writer);
-}
-
-/** Call it when an agent is gone. */
-export function forgetCopiesOn(state: State, agentId: string): void {
-  for (const token of [...state.copies.byAgent.get(agentId)]) {
-    const writer = state.copies.writers.get(token)!;
-    const copy = copyOf(writer, token);
-    if (copy === undefined) continue;
-    const rest = forgetCopy(state, writer, copy);
-    recordTransferEvent(state, rest, `the copy on ${copy.host} was lost, because that host was declared gone`);
-    if (rest.set.isGone === true && rest.set.copies.length === 0) loseVolume(state, rest);
-  }
-}
-
-/** Returns whether copies of a volume on a gone agent may have its data. Its index then waits for a recovery or a wipe. */
-export function outlivesAgent(state: State, volume: VolumeRecord): boolean {
-  if (!isWriter(volume) || !volume.set.copies.some(({ isConfirmed }) => isConfirmed)) return false;
-  if (volume.set.isGone === true) return true;
-  dropWaiting(state, volume.token);
-  recordTransferEvent(state, updateSet(state, volume, { isGone: true }), `${volume.host} was declared gone, so only the copy has the data`);
-  return true;
 }
 
 function watchHosts(state: State, service: Service, writer: Writer): void {

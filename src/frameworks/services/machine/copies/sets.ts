@@ -1,4 +1,4 @@
-/** Reads and changes the record of a writer and its copies. Each change returns the new record, because the old one is then out of date. */
+/** Reads the record of a writer and its copies, and what is known of their hosts. */
 import { compareSnapshots, type SetAddress, type SnapshotId, takenAtOf } from "../../../../core/model/copy-tasks.ts";
 import { TaskState } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
@@ -7,24 +7,12 @@ import { currentLineage } from "../instances/task-ids.ts";
 import type { VolumeRecord } from "../records.ts";
 import type { Service, State } from "../state.ts";
 import { persistenceId } from "../volumes/volume-resources.ts";
-import { beginRelease, saveVolume } from "../volumes/volumes.ts";
+import type { VolumeHolder } from "../volumes/volume-state.ts";
+import { isWriter } from "./copy-state.ts";
 import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
 
 /** What a copy reserves for its task. */
 export const COPY_AMOUNTS = { cpus: 0.01, mem: 32 } as const;
-
-export function updateSet(state: State, writer: Writer, changes: Partial<SetRecord>): Writer {
-  const record = { ...writer, set: { ...writer.set, ...changes } };
-  const service = state.services.get(record.serviceId);
-  saveVolume(state, service ?? state.volumes.removals.get(record.serviceId)!, record);
-  if (service !== undefined) state.dirty.add(service);
-  else for (const volume of [record, ...copyVolumes(record)]) beginRelease(state, volume);
-  return record;
-}
-
-export function updateCopy(state: State, writer: Writer, token: string, changes: Partial<CopyRecord>, more: Partial<SetRecord> = {}): Writer {
-  return updateSet(state, writer, { ...more, copies: writer.set.copies.map((copy) => (copy.token === token ? { ...copy, ...changes } : copy)) });
-}
 
 export function copyOf({ set }: Writer, token: string): CopyRecord | undefined {
   return set.copies.find((copy) => copy.token === token);
@@ -136,4 +124,24 @@ export function wakeSet(state: State, { serviceId }: Writer): void {
 
 function isAgentAway(state: State, agentId: string): boolean {
   return state.instances.silentHosts.get(agentId) !== undefined || state.roster.stateOf(agentId) === "removed";
+}
+
+/** The tasks of these copies may still renew the lease, until the writer has seen a higher serial (21.6). */
+export function abandoned({ abandonedSerial = 0 }: SetRecord, copies: readonly CopyRecord[]): Partial<SetRecord> {
+  return { abandonedSerial: Math.max(abandonedSerial, ...copies.map(({ task }) => task?.leaseSerial ?? 0)) };
+}
+
+/** Returns false if the index has a later writer of the same data. Of two writers, the earlier one is noted for `finishLoadingSets`. */
+export function isLatestWriter(state: State, holder: VolumeHolder, record: VolumeRecord): boolean {
+  const other = holder.volumes.get(record.index);
+  if (!isWriter(other) || !isWriter(record) || other.set.lineage !== record.set.lineage) return true;
+  const isLatest = record.set.generation > other.set.generation;
+  state.copies.superseded.push(isLatest ? other : record);
+  return isLatest;
+}
+
+/** Whether the instance runs on a volume that a switch has replaced. Its successor must wait for its end, also if its host is unreachable. */
+export function isReplacedWriter({ copies }: State, { record: { taskId, launch } }: Instance): boolean {
+  const writers = Array.from(copies.byAgent.get(launch?.agentId ?? ""), (token) => copies.writers.get(token)!);
+  return writers.some(({ set }) => set.replacedBy !== undefined && set.launch?.taskId === taskId);
 }

@@ -2,7 +2,8 @@
 import type { State } from "../state.ts";
 import { recordEvent } from "../views/history.ts";
 import type { SetRecord, Transfer, TransferStage, Writer } from "./set-records.ts";
-import { isVerified, numberAfter, updateSet } from "./sets.ts";
+import { updateSet } from "./set-updates.ts";
+import { isVerified, numberAfter } from "./sets.ts";
 
 const KEPT_TRANSFERS = 4;
 

@@ -4,13 +4,14 @@ import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { forgetInstance, stopInstance } from "../instances/instances.ts";
 import { countReady, DrainCapacity } from "../placement/drain-capacity.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
-import { dropWaiting, isSyncTask } from "./copy-launches.ts";
+import { isSyncTask } from "./copy-launches.ts";
 import { requestCopy } from "./copy-placement.ts";
 import { isDrainCancelled } from "./drains.ts";
 import { isFenced, whyNotAutomatic } from "./leases.ts";
 import { handOver, replaceWriter, rewindInPlace } from "./promotion.ts";
 import type { CopyRecord, CopyTask, Transfer, TransferStage, Writer } from "./set-records.ts";
-import { isCopyAvailable, isDue, isTransferring, isVerified, isWriterAway, launchedAt, targetOf } from "./sets.ts";
+import { isCopyAvailable, isCopyAway, isDue, isTransferring, isVerified, isWriterAway, launchedAt, targetOf } from "./sets.ts";
+import { dropWaiting } from "./task-slots.ts";
 import { endTransfer, isMove, setStage } from "./transfer-log.ts";
 import { noteUnsupported } from "./upkeep.ts";
 
@@ -63,14 +64,18 @@ const STEPS: Readonly<Record<Exclude<TransferStage, "done" | "failed">, Step>> =
   },
 
   stopping(state, service, writer, { reason, from }) {
+    const target = targetOf(writer);
+    if (from !== undefined) {
+      // Each round deletes snapshots, so the instance is stopped only when the rounds have ended.
+      if (target === undefined && writer.set.copies.some((copy) => copy.task !== undefined && !isCopyAway(state, copy))) return;
+      if (!(target ?? writer.set).snapshots.includes(from)) return `the snapshot ${from} has been deleted`;
+    }
     forgetWaiting(state, service, writer);
     for (const instance of launchedAt(service, writer.index)) {
       if (instance.record.stopReason === undefined) stopInstance(state, instance, reason === "drain" ? "drained" : "requested");
     }
-    const target = targetOf(writer);
     const hasEnded = launchedAt(service, writer.index).length === 0 || (reason === "declared" && isWriterAway(state, writer));
     if (!hasEnded || target?.task !== undefined) return;
-    if (from !== undefined && !(target ?? writer.set).snapshots.includes(from)) return `the snapshot ${from} has been deleted`;
     if (target === undefined) rewindInPlace(state, writer);
     else if (reason === "declared") replaceWriter(state, service, writer);
     else setStage(state, writer, "handover");

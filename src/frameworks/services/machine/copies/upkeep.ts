@@ -2,12 +2,11 @@
 import { TaskState } from "../../../../sdk/index.ts";
 import { wantsCopy } from "../../definitions/durability.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
-import { retireRecord } from "../volumes/volumes.ts";
-import { dropTask, dropWaiting } from "./copy-launches.ts";
 import { requestCopy } from "./copy-placement.ts";
-import { abandoned } from "./copy-reports.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
-import { byNewest, historyStart, isCopyAway, isDue, isWriterUp, updateSet, volumeOf } from "./sets.ts";
+import { dropCopy } from "./set-updates.ts";
+import { byNewest, historyStart, isCopyAway, isDue, isWriterUp } from "./sets.ts";
+import { dropWaiting } from "./task-slots.ts";
 
 /** An agent of release 0.3.0 runs the task, and never reports. */
 const FIRST_REPORT_MS = 30_000;
@@ -30,24 +29,6 @@ export function keepUpCopies(state: State, service: Service, given: Writer): voi
 /** Its task has fetched a snapshot of the current generation, and reports no problem. */
 function isGood(state: State, { set }: Writer, copy: CopyRecord): boolean {
   return isInService(state, copy) && copy.task!.generation === set.generation && copy.task!.rounds > 0;
-}
-
-/** The retired record is stored first. loading.ts finishes the change. */
-export function dropCopy(state: State, writer: Writer, copy: CopyRecord): Writer {
-  retireRecord(state, volumeOf(writer, copy));
-  return forgetCopy(state, writer, copy);
-}
-
-export function forgetCopy(state: State, writer: Writer, copy: CopyRecord): Writer {
-  endWatch(state, copy);
-  return updateSet(state, writer, { ...abandoned(writer.set, [copy]), copies: writer.set.copies.filter(({ token }) => token !== copy.token) });
-}
-
-/** Gives up the tasks of a writer or a copy. */
-export function endWatch(state: State, { token, task }: Pick<CopyRecord, "token" | "task">): void {
-  dropWaiting(state, token);
-  if (task !== undefined) dropTask(state, task.taskId);
-  state.copies.watches.delete(token);
 }
 
 /** Returns why the host cannot have copies, if it has shown that. The host is then avoided. */

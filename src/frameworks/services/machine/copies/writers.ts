@@ -9,10 +9,12 @@ import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { saveVolume } from "../volumes/volumes.ts";
 import { isWriter } from "./copy-state.ts";
+import { lostSince } from "./promotion.ts";
 import { adoptReported } from "./restored-sets.ts";
 import { forgetSeed, seedOf } from "./seeds.ts";
 import type { SetRecord, Writer } from "./set-records.ts";
-import { isTransferring, isVerified, numberAfter, updateSet } from "./sets.ts";
+import { updateSet } from "./set-updates.ts";
+import { isTransferring, isVerified, numberAfter } from "./sets.ts";
 import { endTransfer } from "./transfer-log.ts";
 
 const NO_HISTORY = { hourly: 0, daily: 0 } as const;
@@ -30,10 +32,11 @@ export function writerLaunch(state: State, { service, record: { taskId } }: Inst
   if (volume.isUnused === true || (volume.set === undefined && seed === undefined && !needsSnapshots(app))) return { volume };
   const set = volume.set ?? { ...newSet(state), transfer: seed && { ...service.record.seed!.transfer, toHost: volume.host } };
   const { lineage, generation, from } = set;
+  const transfer = seed && set.transfer ? { ...set.transfer, lost: lostSince(state, seed.snapshot) } : set.transfer;
   const leaseSeconds = leaseSecondsOf(app);
   const dissolve = (!needsSnapshots(app) && set.copies.length === 0 && from === undefined && seed === undefined) || undefined;
   return {
-    volume: { ...volume, set: { ...set, launch: { taskId, leaseSeconds, dissolves: dissolve } } },
+    volume: { ...volume, set: { ...set, transfer, launch: { taskId, leaseSeconds, dissolves: dissolve } } },
     instruction: { action: "write", lineage, generation, from, seed, leaseSeconds, dissolve, keep: app.durability?.keep ?? NO_HISTORY },
   };
 }
@@ -80,6 +83,12 @@ export function reviewRefusal(state: State, { service, record }: Instance, statu
   const [writer, report] = [service.volumes.get(record.index), reportIn(status)];
   if (!isWriter(writer) || writer.set.launch?.taskId !== record.taskId || report === undefined || status!.state !== TaskState.TASK_FAILED) return;
   if (isTransferring(writer)) return;
+  const { transfer } = writer.set;
+  if (service.record.seed !== undefined && transfer?.stage === "starting" && report.problem !== undefined && report.problem.code !== "unreachable") {
+    // The next launch gets the newest snapshot again, unless the request has named one.
+    const mayRetry = service.record.seed.newestOf !== undefined && report.problem.code !== "unsupported";
+    return void (mayRetry || endTransfer(state, writer, "failed", report.problem.message));
+  }
   if (report.state?.lineage === writer.set.lineage && report.state.generation <= writer.set.generation) repairRefusal(state, writer, report);
   else adoptReported(state, writer, writer, report);
 }

@@ -4,7 +4,7 @@ import { isStateful } from "../../definitions/app.ts";
 import { healthChecksOf } from "../../launch/checks.ts";
 import { withImageCheck } from "../../launch/image.ts";
 import type { InstanceChange, StopReason } from "../../views.ts";
-import { isReplacedWriter } from "../copies/leases.ts";
+import { isReplacedWriter } from "../copies/sets.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { type InstanceRecord, keys } from "../records.ts";
 import { availableAt } from "../rollout/rollout-rules.ts";

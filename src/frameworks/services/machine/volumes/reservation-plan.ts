@@ -21,6 +21,9 @@ import type { VolumeRecord } from "../records.ts";
 import { withReservedPorts } from "./peers.ts";
 import { diskSpace, headroomOf, offeredFor, offeredVolumes, reservedPorts, reservedScalar } from "./volume-resources.ts";
 
+/** One offer may have only a part of what is free on its agent. So an instance waits this long for room to grow, and for its old ports. */
+export const RESOURCE_WAIT_MS = 10_000;
+
 export interface ReservationPlan {
   /** With the sizes that the volumes have now, and the ports that the index will have. */
   readonly record: VolumeRecord;

@@ -4,8 +4,7 @@
  * gone sends it early, and can still be cancelled.
  */
 import { TaskState, type TaskStatus } from "../../../../sdk/index.ts";
-import { retireCopies } from "../copies/kept-sets.ts";
-import { forgetCopiesOn, outlivesAgent } from "../copies/review.ts";
+import { forgetCopiesOn, outlivesAgent } from "../copies/gone-agents.ts";
 import { wakeSetsOn } from "../copies/sets.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { forgetInstance } from "../instances/instances.ts";
@@ -18,7 +17,7 @@ import { recordLoss } from "./losses.ts";
 import { purgeRemoval } from "./removals.ts";
 import { endRetentions } from "./retention.ts";
 import { persistenceId } from "./volume-resources.ts";
-import { detachVolume, endRelease } from "./volumes.ts";
+import { detachVolume, endRelease, retireCopies } from "./volumes.ts";
 
 /** No instance has such an id, because the id of a service has no capitals. */
 const PROBE_PREFIX = "AgentProbe.";
@@ -68,7 +67,7 @@ export function receiveProbeAnswer(state: State, status: TaskStatus): void {
 /** An agent that is gone never returns, so there is nothing to destroy. Its indexes get new volumes elsewhere; see losses.ts. */
 function forgetVolumesOn(state: State, agentId: string): void {
   for (const instance of waitingOn(state, agentId)) forgetInstance(state, instance);
-  forgetCopiesOn(state, agentId);
+  for (const writer of forgetCopiesOn(state, agentId)) loseVolume(state, writer);
   for (const volume of [...state.volumes.byAgent.get(agentId)]) if (!outlivesAgent(state, volume)) loseVolume(state, volume);
   for (const { record } of state.volumes.releasesByAgent.get(agentId)) endRelease(state, record.token);
 }

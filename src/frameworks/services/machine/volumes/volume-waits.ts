@@ -4,12 +4,10 @@ import { recoveryAdvice } from "../copies/index-views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { requestOffer } from "../instances/launches.ts";
 import type { State } from "../state.ts";
-import { planReservation } from "./reservation-plan.ts";
+import { planReservation, RESOURCE_WAIT_MS } from "./reservation-plan.ts";
 import { waitingOn } from "./volume-agents.ts";
 import { saveVolume } from "./volumes.ts";
 
-/** One offer may have only a part of what is free on its agent. So an instance waits this long for room to grow, and for its old ports. */
-export const RESOURCE_WAIT_MS = 10_000;
 /** Operations that the masters reject must not use up every offer of the agent. */
 const RETRY_MS = 2_000;
 /** For a moment, another offer may hold a volume. */

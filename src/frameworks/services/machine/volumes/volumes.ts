@@ -5,9 +5,10 @@
  * Only a retired record leads to a DESTROY. An unknown volume is left alone, because a restored backup may lack its record.
  */
 import type { Offer } from "../../../../sdk/index.ts";
-import { retireCopies } from "../copies/kept-sets.ts";
-import { isLatestWriter } from "../copies/loading.ts";
+import { isWriter } from "../copies/copy-state.ts";
+import { copyVolumes, isLatestWriter } from "../copies/sets.ts";
 import { raiseFormat } from "../copies/store-format.ts";
+import { endWatch } from "../copies/task-slots.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { uncountLocations } from "../placement/placement.ts";
@@ -154,4 +155,11 @@ export function endRelease(state: State, token: string): void {
   state.deadlines.clear(`release:${token}`);
   state.tracker.remove(token);
   if (stageOf(release.record) === "retired") state.delete(keys.volume(token));
+}
+
+/** Call it before the writer itself is retired. */
+export function retireCopies(state: State, volume: VolumeRecord): void {
+  if (!isWriter(volume)) return;
+  for (const each of [volume, ...volume.set.copies]) endWatch(state, each);
+  for (const copy of copyVolumes(volume)) retireRecord(state, copy);
 }
