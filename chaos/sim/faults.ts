@@ -281,7 +281,9 @@ export const strikes: { readonly [K in FaultName]: Strike } = {
     const sign = fault.forMs % 2 === 0 ? 1 : -1;
     const met = [masterOf(cluster, fault), agentOf(cluster, fault)];
     for (const { process } of met) process?.jumpWall(sign * WALL_JUMP_MS);
-    return { targets: [`master/${met[0]!.name}`, `agent/${met[1]!.name}`], undo: nothing };
+    // A snapshot is dated by the clock of its host, so a copy is shown as old until that clock is corrected.
+    const corrected = cluster.plan.builtIn?.copies && met[1]!.process;
+    return { targets: [`master/${met[0]!.name}`, `agent/${met[1]!.name}`], undo: () => corrected?.jumpWall(-sign * WALL_JUMP_MS) };
   },
   fullDisk: (cluster, fault) => {
     const { disk, name } = agentOf(cluster, fault);
