@@ -68,6 +68,7 @@ function losses(evidence: Evidence, writers: Writers): Verdict[] {
       silent.violated(`${what}, and no recovery was announced`, previous.start, start);
       continue;
     }
+    if (!mayBeRecovered(evidence, writer)) silent.violated(`${what}, and its recovery had neither a request nor a lease`, ...recoveries, start);
     // A snapshot is dated by the clock of its host.
     if (evidence.faults.all.some(({ name, from }) => name === "jumpWallClock" && from < start.t)) continue;
     stated.tested();
@@ -78,6 +79,15 @@ function losses(evidence: Evidence, writers: Writers): Verdict[] {
     }
   }
   return [silent.verdict(), stated.verdict()];
+}
+
+function mayBeRecovered(evidence: Evidence, { start }: Writer): boolean {
+  const { service, index, state } = start.value;
+  const isLeased = ({ t, value: { instruction } }: EventOf<"copyTask">): boolean =>
+    t < start.t && instruction.action === "write" && instruction.lineage === state?.lineage && instruction.leaseSeconds !== undefined;
+  const isRequest = ({ t, value }: EventOf<"recoveryRequested">): boolean =>
+    t < start.t && value.service === service && value.index === index && value.as === undefined;
+  return evidence.of("recoveryRequested").some(isRequest) || evidence.of("copyTask").some(isLeased);
 }
 
 /** The last statement of each recovery that had not yet started an instance when the previous writer started. */

@@ -60,6 +60,8 @@ test("I69: only a recovery loses writes, and only once", (t) => {
   const { all, copied } = written();
   accepted(t, starts(written().history, "b", "h-s2", 2, all), "I69");
   accepted(t, recovered().history, "I69");
+  const unasked = shown(written().history, "recovery", "starting", 0, Infinity);
+  rejected(t, starts(unasked, "b", "h-s2", 2, copied), "I69", /neither a request nor a lease/);
   rejected(t, starts(shown(written().history, "move", "starting", 0, Infinity), "b", "h-s2", 2, copied), "I69", /no recovery was announced/);
   rejected(t, starts(recovered().history.observe("writerEnd", "agent/h-s2", { task: "b" }), "c", "h-s2", 2, copied), "I69", /c did not find/);
 });
