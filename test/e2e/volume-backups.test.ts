@@ -29,6 +29,8 @@ async function startCluster(buckets?: string) {
   await cluster?.[Symbol.asyncDispose]();
   [cluster, host] = [started, started.hosts[0]];
   await host.provide("btrfs", "mkfs.btrfs");
+  // The daemons search only the standard directories.
+  await host.sh("cp /run/bin/*btrfs /usr/local/sbin || command -v btrfs");
   outside.write("/root/rclone", readFileSync(pathOf("rclone")));
   const options = `--config /dev/null --addr ${outside.address}:9000 --auth-key ${SECRETS.accessKeyId},${SECRETS.secretAccessKey}`;
   await outside.sh(`mkdir -p s3/backups; chmod +x rclone; setsid ./rclone serve s3 ${options} s3 >rclone.log 2>&1 &`);
@@ -75,7 +77,7 @@ test("apply and the first backup report a wrong bucket", async (t) => {
   writeProject("bakcups");
   await t.throwsAsync(host.sh("mesarch service apply compose.yaml"), { message: /cannot be backed up: the bucket does not exist/ });
   t.regex(await eventually("the first backup", async () => (await backupsOf("sqlite")).problem), /the bucket does not exist/);
-  t.regex((await host.run("mesarch status")).out, /bank\/sqlite.*the bucket does not exist/);
+  t.regex((await host.run("mesarch status")).out, /bank\/sqlite.*\n.*the bucket does not exist/);
 });
 
 test("21.8 a corrected definition restarts nothing, and live databases are backed up", async (t) => {

@@ -1,4 +1,4 @@
-/** What the API shows about the backups of volumes. Times are milliseconds since 1970. */
+/** The API's views of the backups of volumes. Times are milliseconds since 1970. */
 
 /** The backups of one index. */
 export interface IndexBackupsView {

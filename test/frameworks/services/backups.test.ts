@@ -153,7 +153,7 @@ test("a backup whose retention has failed counts, is reported, and is not repeat
   t.regex(cluster.backups.problem, /old backups could not be deleted/);
 });
 
-test("the owner is told about backups of other data", (t) => {
+test("an event reports backups of other data", (t) => {
   const cluster = new BackupCluster();
   cluster.apply(definition());
   cluster.finish("backup", EXIT.otherData);

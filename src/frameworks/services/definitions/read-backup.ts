@@ -17,7 +17,7 @@ export function readBackup(field: Field | undefined): Backup | undefined {
     const image = fields.nonEmpty("image");
     return {
       repository: readRepository(fields.require("repository")),
-      region: readWord(fields.nonEmpty("region")),
+      region: readRegion(fields.nonEmpty("region")),
       secrets: fields.require("secrets").object((names) => ({
         password: names.require("password").string(200),
         accessKeyId: names.require("accessKeyId").string(200),
@@ -45,7 +45,7 @@ function readRepository(field: Field): string {
   return text;
 }
 
-function readWord(field: Field | undefined): string | undefined {
+function readRegion(field: Field | undefined): string | undefined {
   const text = field?.string(100);
   return text === undefined || /^[\w.-]+$/.test(text) ? text : field!.refuse("is not the name of a region", "Use a name such as eu-central-1.");
 }

@@ -18,7 +18,8 @@ test("only a caller that may change a service can use its backups", async (t) =>
     for (const principal of ["viewer", "operator"]) t.is((await call(route, undefined, principal)).code, "refused", route);
   }
   for (const principal of ["bob", "operator"]) t.is((await call("PUT /mesarch/v1/services-from-backup", SERVICE, principal)).code, "refused");
-  for (const route of allowed) await succeed(route, undefined, "ads");
+  t.is((await call(allowed[0], undefined, "ads")).state, "waiting");
+  for (const route of allowed.slice(1)) await succeed(route, undefined, "ads");
   t.regex((await call("POST /mesarch/v1/backup/db?index=0", undefined, "ads")).message, /cannot be backed up now/);
   t.is((await call("POST /mesarch/v1/restore-backup/db?index=0&from=--help", undefined, "ads")).code, "invalid");
   await succeed("PUT /mesarch/v1/services-from-backup", { ...SERVICE, id: "second" }, "ads");

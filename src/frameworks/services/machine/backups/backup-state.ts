@@ -1,4 +1,4 @@
-/** What is stored about the backups of one index, and the part of the machine's state that concerns backups. */
+/** The stored record of the backups of one index, and the part of the machine's state that concerns backups. */
 import type { LaunchOrigin } from "../../../../sdk/index.ts";
 import type { BackupAttemptView } from "../../backup-views.ts";
 import type { BackupChoice } from "../../definitions/backup.ts";
@@ -8,7 +8,7 @@ import type { Service } from "../state.ts";
 export interface BackupRecord {
   readonly serviceId: string;
   readonly index: number;
-  /** That of the service, so that a later service with its id does not inherit the record. */
+  /** The service's `createdAt`, so that a later service with its id does not inherit the record. */
   readonly createdAt: string | undefined;
   readonly success?: { readonly at: number; readonly lineage: string; readonly repository: string } | undefined;
   /** A user has asked for a backup that begins after this time. */
@@ -39,7 +39,7 @@ export interface BackupTask {
   readonly agentId: string;
   readonly lineage?: string | undefined;
   readonly repository: string;
-  /** Of the service. */
+  /** The service's version. */
   readonly version: string;
   /** When it was launched, or else when it began to wait. */
   readonly startedAt: number;
