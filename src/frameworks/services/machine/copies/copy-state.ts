@@ -6,7 +6,7 @@ import type { VolumeRecord } from "../records.ts";
 import type { Service } from "../state.ts";
 import type { Writer } from "./set-records.ts";
 
-/** What this term has seen of one volume, which is a writer or a copy. */
+/** The observations of this term about one volume, which is a writer or a copy. */
 export interface Watch {
   /** The task that waits for an offer: of a copy, or for a writer that of a new copy or of its seal. */
   waiting?: { readonly taskId: string; readonly signature: string; readonly since: number } | undefined;
@@ -17,14 +17,14 @@ export interface Watch {
   progress?: CopyReport["progress"];
   /** Since when a writer's host has been out of contact, or a copy out of service. */
   outSince?: number | undefined;
-  /** Of a writer: why the first task of its last new copy did not start. */
+  /** For a writer: why the first task of its last new copy did not start. */
   creationFailure?: string | undefined;
-  /** Of a writer: the last event that may have renewed its lease, and when to ask the masters about its agents again. */
+  /** For a writer: the last event that may have renewed its lease, and when to ask the masters about its agents again. */
   renewedAt: number;
   probeAt: number;
-  /** Of a copy: since when its reservation has differed from the wanted one. */
+  /** For a copy: since when its reservation has differed from the wanted one. */
   unsettledSince?: number | undefined;
-  /** Of a copy: since when the offers have had no room for the instance, and why. */
+  /** For a copy: since when the offers have had no room for the instance, and why. */
   noRoom?: { readonly since: number; readonly reason: string } | undefined;
 }
 

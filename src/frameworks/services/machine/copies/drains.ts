@@ -45,7 +45,7 @@ export function isDrainCancelled(state: State, writer: Writer): boolean {
 
 /**
  * A drain is not finished while the end of a task is unacknowledged (17.4). So that acknowledgement waits for the handover, and nobody
- * is told to switch off the host that has the last writes. Returns the calls to make now.
+ * switches off the host that has the last writes. Returns the calls to make now.
  */
 export function holdDrains(state: State, calls: Call[]): Call[] {
   const { heldAcknowledgements: held, writers } = state.copies;

@@ -1,4 +1,4 @@
-/** What the loss of an agent means for the writers and copies on it. */
+/** Applies the loss of an agent to the writers and copies on it. */
 import type { VolumeRecord } from "../records.ts";
 import type { State } from "../state.ts";
 import { isWriter } from "./copy-state.ts";

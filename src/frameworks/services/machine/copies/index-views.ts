@@ -68,7 +68,7 @@ export function copyWaits(state: State, service: Service): Waiting[] {
   return empty.map((index) => ({ code: "volume", message: holdMessage(state, service, service.volumes.get(index) as Writer), indexes: [index] }));
 }
 
-/** What the owner can do while the writer's host is away. Undefined if no copy has a snapshot. */
+/** Returns advice for the owner while the writer's host is away. Undefined if no copy has a snapshot. */
 export function recoveryAdvice(service: Service, volume: VolumeRecord): string | undefined {
   const [copy] = volume.set?.copies.filter(({ snapshots }) => snapshots.length > 0).sort(byNewest) ?? [];
   if (!isWriter(volume) || copy === undefined) return undefined;

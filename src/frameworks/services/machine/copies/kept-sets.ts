@@ -1,4 +1,4 @@
-/** What happens to a writer and its copies when they leave their service, and when they return to it. */
+/** Updates a writer and its copies when they leave their service, and when they return to it. */
 import { reportIn } from "../../../../core/model/copy-labels.ts";
 import { forOwner, type LaunchPlan, TaskState, type TaskStatus } from "../../../../sdk/index.ts";
 import { scalarsOf } from "../../../common/task-parts.ts";

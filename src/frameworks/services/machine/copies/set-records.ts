@@ -1,5 +1,5 @@
 /**
- * What is stored about the copies of one index (section 21). All of it is part of the writer's `VolumeRecord`, so one write changes it,
+ * The stored state of the copies of one index (section 21). All of it is part of the writer's `VolumeRecord`, so one write changes it,
  * and the copies stay with their data through removals, wipes and restores.
  */
 import type { CopyProblem, CopyReport, SetAddress, SnapshotId } from "../../../../core/model/copy-tasks.ts";
@@ -10,7 +10,7 @@ import type { Location, VolumeRecord } from "../records.ts";
 /** The record of a volume that has, or is about to get, snapshots. */
 export type Writer = VolumeRecord & { readonly set: SetRecord };
 
-/** What an agent last reported about its volumes. */
+/** The last report of an agent about its volumes. */
 export interface Reported {
   /** Undefined until it has reported snapshots to be available. */
   readonly address?: string | undefined;
@@ -35,7 +35,7 @@ export interface SetRecord extends Reported {
   readonly verifiedIn: string;
   /** The writer's agent was declared gone, so only the copies have the data. */
   readonly isGone?: true | undefined;
-  /** Of a kept volume: the generation that has replaced it. */
+  /** For a kept volume: the generation that has replaced it. */
   readonly replacedBy?: number | undefined;
   readonly isSealed?: true | undefined;
   readonly transfer?: Transfer | undefined;

@@ -11,7 +11,7 @@ import type { VolumeHolder } from "../volumes/volume-state.ts";
 import { isWriter } from "./copy-state.ts";
 import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
 
-/** What a copy reserves for its task. */
+/** The resources that a copy reserves for its task. */
 export const COPY_AMOUNTS = { cpus: 0.01, mem: 32 } as const;
 
 export function copyOf({ set }: Writer, token: string): CopyRecord | undefined {
