@@ -1,6 +1,7 @@
 /** Two databases are backed up to S3 on one host, and restored into a new cluster by a tenant. Each test continues from the previous one. */
 import { spawnSync } from "node:child_process";
-import { cpSync, readFileSync } from "node:fs";
+import { cpSync, mkdtempDisposableSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import ava from "ava";
 import { AppCluster } from "../support/app-cluster/cluster.ts";
@@ -21,13 +22,16 @@ const saved = new Map();
 const pathOf = (program) => spawnSync("sh", ["-c", `command -v ${program}`], { encoding: "utf8" }).stdout.trim();
 const backupsOf = async (name) => (await cluster.admin.callServices("GET", `/mesarch/v1/services/bank/${name}`)).volumeBackups[0];
 
-/** Starts a cluster, and an S3 server on its outside host. `buckets` is a directory with their earlier contents. */
-async function startCluster(buckets?: string) {
-  const started = await AppCluster.start({ without: ["cron", "ingress"] });
-  const { outside } = started;
-  if (buckets !== undefined) cpSync(buckets, join(outside.disk, "root/s3"), { recursive: true });
+/** Starts a cluster, and an S3 server on its outside host. Only the buckets survive from an earlier cluster. */
+async function startCluster() {
+  using buckets = mkdtempDisposableSync(join(tmpdir(), "buckets-"));
+  if (cluster !== undefined) cpSync(join(cluster.outside.disk, "root/s3"), buckets.path, { recursive: true });
   await cluster?.[Symbol.asyncDispose]();
-  [cluster, host] = [started, started.hosts[0]];
+  cluster = undefined;
+  cluster = await AppCluster.start({ without: ["cron", "ingress"] });
+  [host] = cluster.hosts;
+  const { outside } = cluster;
+  cpSync(buckets.path, join(outside.disk, "root/s3"), { recursive: true });
   await host.provide("btrfs", "mkfs.btrfs");
   // The daemons search only the standard directories.
   await host.sh("cp /run/bin/*btrfs /usr/local/sbin || command -v btrfs");
@@ -107,7 +111,7 @@ test("a running database returns to its backup, and its volumes are kept", async
 
 test("in a new cluster, a wrong password starts nothing", async (t) => {
   t.timeout(600_000);
-  await startCluster(join(cluster.outside.disk, "root/s3"));
+  await startCluster();
   await host.sh("mesarch token create framework bank | MESARCH_IDENTITY=/root/bank.pem mesarch login");
   await storeSecrets(TENANT);
   writeProject("backups", { role: "bank" }, { password: "accessKeyId" });
@@ -121,4 +125,19 @@ test("one command restores both databases for a tenant, who can back them up aga
   t.log(await host.sh(`${TENANT}mesarch service apply compose.yaml --from-backup 2>&1`));
   for (const name of DATABASES) await assertRestored(t, name, TENANT);
   t.regex(await host.sh(`${TENANT}mesarch service backup bank/postgres 2>&1`), /is backed up/);
+});
+
+test("a service without an image is backed up, and is warned when it starts empty beside its backups", async (t) => {
+  t.timeout(600_000);
+  const { durability } = JSON.parse(await host.sh("cat compose.yaml")).services.sqlite["x-mesarch"];
+  const volumes = [{ containerPath: "data", persistent: { size: 64 } }];
+  const cmd = "echo start >> data/starts; exec sleep 1d";
+  host.write("/root/notes.json", JSON.stringify({ id: "notes", role: "bank", cmd, cpus: 0.1, mem: 64, container: { volumes }, durability }));
+  const service = (command) => host.sh(`${TENANT}mesarch service ${command} 2>&1`);
+  t.notRegex(await service("apply notes.json"), /started empty/);
+  await service("backup notes");
+  await service("remove notes --yes");
+  const [, advice] = /has started empty.* run mesarch service (restore-backup .*)/.exec(await service("apply notes.json")) ?? [];
+  await service(`${advice} --yes`);
+  t.is(await service("exec notes -- cat data/starts"), "start\nstart");
 });
