@@ -31,6 +31,8 @@ export const FREE_BYTES = TOTAL_BYTES / 2;
 export class MemorySnapshots<State extends SetState = SetState> {
   /** If set, the host cannot keep snapshots. */
   obstacle: string | undefined;
+  /** As after a failed write: no snapshot can be taken while a task may be using the set. */
+  isReadOnly: boolean = false;
   /** At 0, no set can be created and no snapshot can be added. */
   freeBytes: number = FREE_BYTES;
   /** Called after each call that has taken effect. For `send`, that is before the first chunk. */
@@ -80,7 +82,10 @@ export class MemorySnapshots<State extends SetState = SetState> {
         if (set !== undefined) this.onCall("dissolve", set);
       },
       saveState: (key, state) => change("saveState", key, undefined, (set) => (set.state = copyOfJson(state))),
-      takeSnapshot: (key, id) => change("takeSnapshot", key, id, (set) => this.#add(set, id, liveFilesOf(set))),
+      takeSnapshot: async (key, id, isIdle = false) => {
+        if (this.isReadOnly && !isIdle) throw new MesarchError("unavailable", "its file system became read-only");
+        await change("takeSnapshot", key, id, (set) => this.#add(set, id, liveFilesOf(set)));
+      },
       deleteSnapshot: (key, id) => change("deleteSnapshot", key, id, (set) => set.snapshots.delete(id)),
       restore: (key, id) => change("restore", key, id, (set) => replaceLiveFiles(set, snapshotOf(set, id))),
       deleteLiveFiles: (key) => change("deleteLiveFiles", key, undefined, (set) => replaceLiveFiles(set, undefined)),

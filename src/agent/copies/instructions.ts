@@ -85,7 +85,7 @@ export class Instructions {
       throwIfRefused(admitSeal(set, instruction));
       this.#requireAlone(task);
       const { key, state, hasLiveFiles } = set!;
-      if (state.role === "writer") await this.#sets.takeSnapshot(key);
+      if (state.role === "writer") await this.#sets.takeSnapshot(key, { isIdle: true });
       if (state.role !== "sealed") await this.#sets.update(key, { role: "sealed", followers: undefined, handedOver: undefined });
       if (hasLiveFiles) await this.#sets.store.deleteLiveFiles(key);
       task.report("never", { snapshot: historyOf(this.#sets.get(key)).at(-1) });
@@ -149,7 +149,7 @@ export class Instructions {
   /** A writer first becomes a copy whose newest snapshot has its live files. After a crash, nothing can start on half of the change. */
   async #restore(set: VolumeSet, snapshot: SnapshotId, writer: SetRecord): Promise<void> {
     const { key, state } = set;
-    const newest = state.role === "writer" ? await this.#sets.takeSnapshot(key) : historyOf(set).at(-1)!;
+    const newest = state.role === "writer" ? await this.#sets.takeSnapshot(key, { isIdle: true }) : historyOf(set).at(-1)!;
     const replaced = newest === snapshot ? state.replaced : withReplaced(state.replaced, newest);
     if (state.role === "writer") await this.#sets.update(key, { role: "copy", replaced });
     await this.#sets.store.restore(key, snapshot);

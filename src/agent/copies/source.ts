@@ -109,7 +109,7 @@ export class SnapshotSource implements CopySource {
       if (isShort(await sets.store.space(key))) throw new CopyError(SHORT_OF_SPACE);
     }
     const parent = parentFor(sets.get(key), request);
-    const snapshot = await sets.takeSnapshot(key, request.snapshots);
+    const snapshot = await sets.takeSnapshot(key, { others: request.snapshots, isIdle: service.kind === "handover" });
     if (service.kind === "handover") {
       await sets.update(key, { role: "copy", handedOver: snapshot, followers: undefined, began: undefined });
       await sets.store.deleteLiveFiles(key);

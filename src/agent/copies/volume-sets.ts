@@ -63,10 +63,10 @@ export class VolumeSets {
     return this.store.saveState(key, { ...this.get(key).state, ...changes });
   }
 
-  /** Returns the id of a new snapshot of a writer, which is newer than `others`. */
-  async takeSnapshot(key: SetKey, others?: readonly SnapshotId[]): Promise<SnapshotId> {
+  /** Returns the id of a new snapshot of a writer, which is newer than `others`. `isIdle` states that no task uses the set. */
+  async takeSnapshot(key: SetKey, { others, isIdle }: { others?: readonly SnapshotId[]; isIdle: boolean }): Promise<SnapshotId> {
     const id = nextSnapshotId(this.get(key), this.#options.clock.wall(), others);
-    await this.store.takeSnapshot(key, id);
+    await this.store.takeSnapshot(key, id, isIdle);
     this.watch(key);
     return id;
   }

@@ -151,6 +151,11 @@ export async function awaitFreedSpace(root: string): Promise<void> {
   await run(AWAIT_FREED, { root });
 }
 
+/** The kernel gives free blocks back to the host's disk only after minutes. Not every file system can take them back. */
+export async function returnFreedSpace(root: string): Promise<void> {
+  await run('fstrim "$root" 2> /dev/null || :', { root });
+}
+
 /**
  * Keeps owners, modes, times, extended attributes, hard links and holes. cp(1) survives a crash of the agent, so it writes to its
  * working directory, and not to whatever has that path later.

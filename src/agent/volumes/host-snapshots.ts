@@ -108,8 +108,8 @@ export class HostSnapshots implements SnapshotStore {
     return explained(key, "given its new state", () => this.withSetOf(key, async (set) => required(set).saveState(state)));
   }
 
-  takeSnapshot(key: SetKey, id: SnapshotId): Promise<void> {
-    return explained(key, "captured in a snapshot", () => this.#withOpenSet(key, ({ image }) => image.takeSnapshot(id)));
+  takeSnapshot(key: SetKey, id: SnapshotId, isIdle = false): Promise<void> {
+    return explained(key, "captured in a snapshot", () => this.#withOpenSet(key, ({ image }) => image.takeSnapshot(id), isIdle));
   }
 
   deleteSnapshot(key: SetKey, id: SnapshotId): Promise<void> {

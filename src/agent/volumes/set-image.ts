@@ -205,21 +205,28 @@ export class SetImage {
     }
   }
 
-  /** The image is sparse, so it has no more room than the host's disk. */
+  /** The image is sparse, so room that the host's disk lacks counts neither as free nor towards its size. */
   async space(): Promise<{ freeBytes: number; totalBytes: number }> {
-    const before = await statfs(this.#root);
+    const before = await this.#measure();
     // Waiting commits transactions, which slows the application, so a set with plenty of room does not wait.
-    if (this.#hasUnfreedSpace && before.bavail < before.blocks / 2) {
+    if (this.#hasUnfreedSpace && before.freeBytes < before.totalBytes / 2) {
       this.#hasUnfreedSpace = false;
       await btrfs.awaitFreedSpace(this.#root);
+      if (before.isLimitedByHost) await btrfs.returnFreedSpace(this.#root);
     }
-    const [{ bavail, blocks, bsize }, host] = await Promise.all([statfs(this.#root), statfs(this.file)]);
-    return { freeBytes: Math.max(0, Math.min(bavail * bsize, usableBytes(host))), totalBytes: blocks * bsize };
+    const { freeBytes, totalBytes } = await this.#measure();
+    return { freeBytes, totalBytes };
   }
 
   async usedBytes(): Promise<number> {
     const { blocks, bfree, bsize } = await statfs(this.#root);
     return (blocks - bfree) * bsize;
+  }
+
+  async #measure(): Promise<{ freeBytes: number; totalBytes: number; isLimitedByHost: boolean }> {
+    const [{ bavail, blocks, bsize }, host] = await Promise.all([statfs(this.#root), statfs(this.file)]);
+    const freeBytes = Math.max(0, Math.min(bavail * bsize, usableBytes(host)));
+    return { freeBytes, totalBytes: (blocks - bavail) * bsize + freeBytes, isLimitedByHost: freeBytes < bavail * bsize };
   }
 
   async #mount(): Promise<void> {

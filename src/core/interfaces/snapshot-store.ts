@@ -38,8 +38,11 @@ export interface SnapshotStore<State extends SetState = SetState> {
   dissolve(set: SetKey, signal: AbortSignal): Promise<void>;
   saveState(set: SetKey, state: State): Promise<void>;
 
-  /** Captures the live files of all volumes at one instant, as a power cut would leave them or newer. */
-  takeSnapshot(set: SetKey, id: SnapshotId): Promise<void>;
+  /**
+   * Captures the live files of all volumes at one instant, as a power cut would leave them or newer. `isIdle` states that no task uses
+   * the set, which lets a file system that has turned read-only be mounted again.
+   */
+  takeSnapshot(set: SetKey, id: SnapshotId, isIdle?: boolean): Promise<void>;
   deleteSnapshot(set: SetKey, id: SnapshotId): Promise<void>;
   /** Only while no task uses the set. Replaces the live files, if any, by those of the snapshot in one step. */
   restore(set: SetKey, id: SnapshotId): Promise<void>;

@@ -68,6 +68,17 @@ for (const call of ["takeSnapshot", "saveState", "deleteLiveFiles", "send"] as c
   });
 }
 
+for (const action of ["handover", "write", "seal"] as const) {
+  test(`the last snapshot for "${action}" is taken although the file system had turned read-only`, async (t) => {
+    await using world = new MemoryHosts();
+    const { a, b, first } = await stoppedPair(world);
+    a.snapshots.isReadOnly = true;
+    if (action === "handover") t.is((await b.once({ action, source: a.set })).state, "TASK_FINISHED");
+    else t.is((await a.once(action === "seal" ? { action, generation: 2 } : { action, generation: 2, from: first })).state, "TASK_FINISHED");
+    t.is(a.valueIn(a.stored.at(-1)), "2");
+  });
+}
+
 test("going back keeps the replaced data after the rest of the history has aged out (21.5)", async (t) => {
   await using world = new MemoryHosts();
   const { a, b, first } = await stoppedPair(world);

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { importFiles, planImport } from "../../../../src/agent/volumes/import-files.ts";
+import { isShort } from "../../../../src/core/copies/retention.ts";
 import { DATA, LOG, NEVER, SET, stateOf, transfer } from "../../../contracts/snapshot-store-contract.ts";
 import { MEBIBYTE } from "../../../contracts/volumes-contract.ts";
 import { Btrfs } from "../../../support/btrfs.ts";
@@ -205,6 +206,43 @@ test.serial.skipIf(Btrfs.missing)("after the host's disk was full, the next task
   await host.use(0, "second");
   t.is(await host.run("echo more >> rows; sync rows; cat rows"), "datamore");
   await host.store.takeSnapshot(DATA, "1-1");
+});
+
+test.serial.skipIf(Btrfs.missing)("on a host's disk that is smaller than the image, a set is short only when that disk is nearly full", async (t) => {
+  const disks = await VolumeHost.make(t);
+  await shell(`mount -t tmpfs -o size=200m tmpfs ${disks.work}`);
+  const [{ snapshots: store }, large] = [await disks.open(), { ...DATA, bytes: 2_048 * MEBIBYTE }];
+  await store.create([large], WRITER, NEVER);
+  t.false(isShort(await store.space(large)));
+  await shell("head -c 150M /dev/zero > rows", disks.pathOf(large));
+  await store.takeSnapshot(large, "1-1");
+  await rm(disks.pathOf(large, "rows"));
+  t.true(isShort(await store.space(large)));
+  await store.deleteSnapshot(large, "1-1");
+  t.false(isShort(await store.space(large)));
+});
+
+test.serial.skipIf(Btrfs.missing)("an image that turned read-only gives a last snapshot once no task uses it", async (t) => {
+  const disks = await VolumeHost.make(t);
+  await shell(`mount -t tmpfs -o size=64m tmpfs ${disks.work}`);
+  const host = await new SetHost(disks).fill("writer");
+  await shell("! cat /dev/zero > ballast", disks.work);
+  await host.run("for i in $(seq 2000); do echo > $i; done; ! btrfs filesystem sync .");
+  await rm(join(disks.work, "ballast"));
+  await t.throwsAsync(host.store.takeSnapshot(DATA, "1-1"), { message: /became read-only/ });
+  await host.store.takeSnapshot(DATA, "1-1", true);
+  t.is(await readFile(join(host.store.directoriesOf(DATA, "1-1")[0]!, "rows"), "utf8"), "data");
+});
+
+test.serial.skipIf(Btrfs.missing)("files that share their blocks are copied, also in a difference", async (t) => {
+  const [writer, copy] = [await SetHost.start(t, "writer"), await SetHost.start(t, "copy")];
+  await writer.run("head -c 1M /dev/urandom > a; cp --reflink=always a b");
+  await writer.store.takeSnapshot(DATA, "1-1");
+  await copy.store.receive(DATA, "1-1", writer.store.send(DATA, "1-1", undefined, NEVER), NEVER);
+  await writer.run("cp --reflink=always a c; head -c 1M /dev/urandom > d; cp --reflink=always d e");
+  await writer.store.takeSnapshot(DATA, "1-2");
+  await copy.store.receive(DATA, "1-2", writer.store.send(DATA, "1-2", "1-1", NEVER), NEVER);
+  t.is(await shell("sha256sum *", copy.store.directoriesOf(DATA, "1-2")[0]), await writer.run("sha256sum *"));
 });
 
 test.serial.skipIf(Btrfs.missing)("files can be imported into a set from the image of a host that is gone", async (t) => {
