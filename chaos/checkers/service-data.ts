@@ -24,7 +24,7 @@ export function serviceData(evidence: Evidence): readonly Verdict[] {
 function checkKept(tally: Tally, evidence: Evidence, kept: EventOf<"volumeKept">): void {
   const { volume, sentAt } = kept.value;
   tally.tested();
-  const removal = evidence.of("volumeRemoved").find(({ value }) => volumeOf(evidence, value.writers[0]!) === volume);
+  const removal = evidence.of("volumeRemoved").find(({ t, value }) => t >= sentAt && volumeOf(evidence, value.writers[0]!) === volume);
   if (removal === undefined) return;
   const requests = evidence.of("volumesReleased").filter(({ t, value }) => t >= sentAt && value.volumes.includes(volume));
   if (requests.some(({ t, value }) => t + value.retentionMs <= removal.t)) return;
