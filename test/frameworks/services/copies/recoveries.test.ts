@@ -245,6 +245,23 @@ test("21.7: after a restore of etcd, a replaced writer is not started while its 
   t.deepEqual([readyOn(cluster), cluster.view().divergedOn], [["agent1"], ["agent0"]]);
 });
 
+test("21.7: after a restore of etcd, a successor is not started if the data has returned from it", (t) => {
+  const cluster = CopyCluster.running({}, 2);
+  const restore = cluster.backUp();
+  cluster.move();
+  cluster.run(2 * MINUTE);
+  cluster.powerOff(cluster.agents[1]!);
+  cluster.recover({ isHostOff: true });
+  cluster.run(MINUTE);
+  t.deepEqual(readyOn(cluster), ["agent0"]);
+  cluster.powerOff(cluster.agents[0]!);
+  restore();
+  cluster.setReachable(cluster.agents[1]!, true);
+  cluster.run(3 * MINUTE);
+  t.deepEqual(readyOn(cluster), []);
+  t.regex(cluster.service().waiting[0]!.message, /etcd was restored/);
+});
+
 test("after a restore of etcd, an unchanged index continues once its copy has reported, or its owner has accepted it", (t) => {
   for (const isCopyUp of [true, false]) {
     const cluster = CopyCluster.running();

@@ -81,6 +81,17 @@ export function applySealEnd(state: State, writer: Writer, status: TaskStatus | 
   if (!isOver) return state.deadlines.set(`seal:${writer.token}`, Math.max(state.now + 1_000, state.copies.watch(writer.token).retryAt));
   const isOurs = report?.state?.lineage === writer.set.lineage;
   updateSet(state, writer, { isSealed: true, ...(isOurs && { address: report.address, snapshots: report.snapshots, replaced: report.replaced }) });
+  if (status?.state === TaskState.TASK_FINISHED) confirmSuccessor(state, writer);
+}
+
+/** The seal shows that the data has not returned to this volume since a restored backup was made (21.7). */
+function confirmSuccessor(state: State, { serviceId, index, set }: Writer): void {
+  const service = state.services.get(state.volumes.removals.get(serviceId)?.record.app.id ?? "");
+  const successor = service?.volumes.get(index);
+  if (!isWriter(successor) || successor.set.verifiedIn !== "" || successor.set.copies.length > 0) return;
+  if (successor.set.lineage === set.lineage && successor.set.generation === set.replacedBy) {
+    updateSet(state, successor, { verifiedIn: currentLineage(state) });
+  }
 }
 
 /** The other kept volumes with the same lineage. */

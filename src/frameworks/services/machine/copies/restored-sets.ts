@@ -15,6 +15,8 @@ import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
 interface Successor extends Pick<SetRecord, "generation" | "from" | "address"> {
   readonly token: string;
   readonly agentId: string;
+  /** A writer does not know whether it has been replaced in turn. Its running instance, the seal of its predecessor or its owner confirms it. */
+  readonly isUnconfirmed?: boolean;
 }
 
 /** For a writer that is not verified. */
@@ -53,15 +55,17 @@ export function adoptReported(state: State, writer: Writer, reporter: Pick<CopyR
   const copies = writer.set.copies.map((copy) => ({ ...copy, snapshots: [] }));
   const old = isRelabelled ? { ...writer, set: { ...writer.set, lineage: found.lineage, generation: 0, copies } } : writer;
   const { generation } = found;
-  if (found.role === "writer") return adopt(state, service, old, { generation, token: reporter.token, agentId: reporter.agentId, address });
+  const { token: own, agentId } = reporter;
+  if (found.role === "writer") return adopt(state, service, old, { generation, token: own, agentId, address, isUnconfirmed: own !== old.token });
   if (found.role === "sealed" || source?.state.generation !== generation) return;
   const token = source.volumeId.slice(0, source.volumeId.lastIndexOf("-"));
   adopt(state, service, old, { generation, token, agentId: source.agentId, address: source.address });
 }
 
-function adopt(state: State, service: Service, old: Writer, { token, agentId, generation, from, address }: Successor): void {
+function adopt(state: State, service: Service, old: Writer, { token, agentId, generation, from, address, isUnconfirmed }: Successor): void {
   const forgotten = { transfer: undefined, launch: undefined, fetchedSerial: undefined };
-  const changes = { ...forgotten, generation, from, verifiedIn: currentLineage(state), ...(address !== undefined && { address }) };
+  const verifiedIn = isUnconfirmed === true ? "" : currentLineage(state);
+  const changes = { ...forgotten, generation, from, verifiedIn, ...(address !== undefined && { address }) };
   if (token === old.token) return void updateSet(state, old, changes);
   // Another record of this volume, such as one that was set aside, must not be able to destroy it.
   if (state.copies.writers.has(token) && copyOf(old, token) === undefined) return;
