@@ -26,7 +26,9 @@ export function verifyWriter(state: State, service: Service, writer: Writer): vo
   const written = orphans.filter(({ set }) => set?.lineage === lineage).sort((a, b) => b.set!.generation - a.set!.generation);
   const [newest] = written;
   if (newest !== undefined && newest.set!.generation > generation) {
-    return adopt(state, service, writer, { ...newest.set!, token: newest.volumeToken!, agentId: newest.agentId });
+    // The instance of a host that has rebooted appears to run for a moment, so the recorded copies must still report.
+    const token = newest.volumeToken!;
+    return adopt(state, service, writer, { ...newest.set!, token, agentId: newest.agentId, isUnconfirmed: token === writer.token });
   }
   if (copies.length > 0) return void (copies.every(({ reportedIn }) => reportedIn === currentLineage(state)) && markVerified(state, service, writer));
   // A copy may have been made after the backup. Until the agents have reported, an instance of the backup can appear to run.
