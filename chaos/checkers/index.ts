@@ -149,6 +149,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I60",
   "I61",
   "I66",
+  ...Array.from({ length: 8 }, (_, index) => `I${index + 67}`),
 ]);
 
 /** Violated, or not put to the test though it was expected to be. */

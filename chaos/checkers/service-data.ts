@@ -36,6 +36,9 @@ function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, ear
   const isBetween = ({ seq }: { readonly seq: number }): boolean => earlier.seq < seq && seq < next.seq;
   // A restore of etcd is the operator's request to return to the volumes that the backup knows.
   if (evidence.of("restored").some(isBetween)) return;
+  // The framework keeps its old state until its first term after the restore.
+  const terms = evidence.of("frameworkTerm").filter(({ value }) => value.framework === "services");
+  if (evidence.of("restored").some(({ seq }) => isBetween(terms.find((term) => term.seq > seq) ?? { seq }))) return;
   tally.tested();
   // After a restore or a switch back, the index may have returned to an even earlier volume.
   const last = evidence.of("volumeServed").findLast(({ seq, value }) => seq < next.seq && value.service === service && value.index === index)!;

@@ -78,7 +78,7 @@ export function planOfSeed(seed: number, kind: PlanKind = "mixed", durationMs?: 
   if (kind === "priorities") return seed % 3 === 0 ? withBatchLoad(withBuiltIn(plan)) : withClaimants(plan);
   if (kind === "hosts" || (isMixed && seed % 8 === 5)) return withHostEpisodes(plan);
   if (kind === "releases" || (isMixed && seed % 16 === 11)) return withReleases(withBuiltIn(plan));
-  if (kind === "copies") return withCopies(withBuiltIn(plan));
+  if (kind === "copies" || (isMixed && seed % 32 === 7)) return withCopies(withBuiltIn(plan));
   if (kind === "builtIn" || (isMixed && seed % 4 === 3)) return withBuiltIn(plan);
   return isMixed && seed % 2 === 0 ? { ...plan, hostChecks: true } : plan;
 }
