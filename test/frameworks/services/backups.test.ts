@@ -262,6 +262,14 @@ test("a new service starts only after its volume is filled, however long that fa
   t.is(cluster.service().status, "running");
 });
 
+test("a restored volume counts as data before its first start", (t) => {
+  const cluster = new BackupCluster();
+  cluster.applyFromBackup();
+  cluster.finish("restore");
+  cluster.runUntil(() => cluster.service().counts.ready === 1);
+  t.is(cluster.launches("serve")[0].env.MESARCH_VOLUME_STATE, "kept");
+});
+
 test("a crash of the framework at any point of a restore never starts the instance on other data", (t) => {
   const scenarios = [
     [() => new BackupCluster(), (cluster) => cluster.applyFromBackup()],

@@ -2,6 +2,7 @@
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import type { Backup } from "../../definitions/backup.ts";
 import type { Service, State } from "../state.ts";
+import { saveVolume } from "../volumes/volumes.ts";
 import type { IndexBackups } from "./backup-state.ts";
 import { endTask, interruptTask, requestBackupTask, taskOf, updateBackups } from "./backup-tasks.ts";
 import { backupOf, dueAt, obstacleOf, readyIndexes } from "./due-times.ts";
@@ -23,6 +24,7 @@ export function reviewBackups(state: State, service: Service): void {
   let next: { readonly entry: IndexBackups; readonly at: number } | undefined;
   for (const entry of state.backups.allOf(service)) {
     const isWanted = backup !== undefined && wanted.has(entry.record.index);
+    noteRestoredData(state, entry);
     noteRestoredLineage(state, entry);
     reviewTask(state, entry, isWanted);
     if (entry.record.restore !== undefined) advanceRestore(state, entry, isWanted);
@@ -68,6 +70,12 @@ function reviewTask(state: State, entry: IndexBackups, isWanted: boolean): void 
   if (state.now < task.startedAt + MAX_WAIT_MS) return state.deadlines.setEarlier(`service:${service.record.id}`, task.startedAt + MAX_WAIT_MS);
   const reason = briefReason(state.tracker, task.taskId)?.message ?? "it got no offer";
   endTask(state, entry, { isSuccess: false, problem: `its task could not be placed on ${service.volumes.get(record.index)!.host}: ${reason}` });
+}
+
+/** An unused volume would be replaced with an empty one if its host were lost, and its first instance would be told that it is new. */
+function noteRestoredData(state: State, { service, record }: IndexBackups): void {
+  const volume = service.volumes.get(record.index);
+  if (volume?.isUnused === true && volume.token === record.restored?.token) saveVolume(state, service, { ...volume, isUnused: undefined });
 }
 
 function noteRestoredLineage(state: State, entry: IndexBackups): void {
