@@ -14,12 +14,12 @@ connection = None
 
 
 def query(sql: str) -> object:
-    """Keeps its connection open, as a pool would."""
+    """Keeps its connection open, as a pool would. Its timeouts end the wait for a dead host before the next primary is elected."""
     global connection
     with lock:
         try:
             if connection is None:
-                connection = psycopg2.connect(password=PASSWORD)
+                connection = psycopg2.connect(password=PASSWORD, connect_timeout=3, tcp_user_timeout=10_000)
                 connection.autocommit = True
             with connection.cursor() as cursor:
                 cursor.execute(sql)
