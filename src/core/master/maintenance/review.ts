@@ -3,6 +3,7 @@
  * so a new leader resumes every drain by reviewing the agents again (17.6).
  */
 import type { AgentRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
+import { instructionOf } from "../../model/copy-labels.ts";
 import { frameworksOn, isEvicting, responsesOf, runsAnything, stopsLast } from "../../registry/agent-maintenance.ts";
 import { mayRun } from "../../registry/task-view.ts";
 import * as liveness from "../agents/liveness.ts";
@@ -157,7 +158,10 @@ function isBusy(state: MasterState, agentId: string): boolean {
   return runsAnything(state.tables, agentId) || state.unaccounted.launchesOn(agentId).length > 0;
 }
 
-/** Only frameworks that are subscribed can acknowledge the end of their tasks, so the others are not waited for (17.4). */
+/**
+ * Only frameworks that are subscribed can acknowledge the end of their tasks, so the others are not waited for (17.4). The writer of
+ * a copied volume is the exception, because its last writes may still have to be handed over (21.4).
+ */
 function isVacated(state: MasterState, agentId: string, agent: AgentRecord): boolean {
   const { tables, subscriptions } = state;
   // After a restore, the registry may lack tasks of an agent that has not reconnected yet.
@@ -165,9 +169,14 @@ function isVacated(state: MasterState, agentId: string, agent: AgentRecord): boo
   if (tables.operations.pendingOn(agentId).records.size > 0) return false;
   if (!state.agents.confirmed.has(agentId)) return true;
   return [...tables.agentIndex(agentId).launches].every((launchId) => {
-    const { settled, frameworkId } = tables.tasks.get(launchId)!;
-    return settled || !subscriptions.byFramework.has(frameworkId);
+    const { settled, frameworkId, info } = tables.tasks.get(launchId)!;
+    return settled || (!subscriptions.byFramework.has(frameworkId) && !writesCopiedVolume(info));
   });
+}
+
+function writesCopiedVolume(info: TaskRecord["info"]): boolean {
+  const instruction = instructionOf(info);
+  return instruction?.ok === true && instruction.value.action === "write";
 }
 
 function putAgent(state: MasterState, tx: Tx, agentId: string, record: AgentRecord): void {

@@ -1,4 +1,5 @@
 import test from "ava";
+import { copyLabel } from "../../../../src/core/model/copy-labels.ts";
 import { fromMilliseconds } from "../../../../src/core/model/duration.ts";
 import { wallClock } from "../../../../src/core/master/state/state.ts";
 import { type Call_DrainAgent, Call_Type as CallType } from "../../../../src/wire/gen/mesos/v1/master/master.ts";
@@ -188,6 +189,21 @@ test("17.4 a drain does not wait for the acknowledgements of a disconnected fram
   drain(s, agent.id);
   agent.update("t", TaskState.TASK_KILLED);
   framework.disconnect();
+  s.advance(1_000);
+  t.is(drainState(s), DrainState.DRAINED);
+});
+
+test("17.4 a drain waits for a disconnected framework to acknowledge the end of a copied volume's writer", (t) => {
+  const label = copyLabel({ action: "write", lineage: "data", generation: 1, keep: { hourly: 0, daily: 0 } });
+  const { s, agent, framework } = running({}, { labels: { labels: [label] } });
+  drain(s, agent.id);
+  agent.update("t", TaskState.TASK_KILLED);
+  framework.disconnect();
+  s.advance(1_000);
+  t.is(drainState(s), DrainState.DRAINING);
+  framework.subscribe();
+  s.advance(1_000);
+  framework.acknowledge();
   s.advance(1_000);
   t.is(drainState(s), DrainState.DRAINED);
 });
