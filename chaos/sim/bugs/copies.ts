@@ -35,7 +35,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
     name: "a recovery states no loss after the host fell silent",
     file: `${MACHINE}/promotion.ts`,
     find: "until: now }",
-    replace: "until: takenAtOf(snapshot) + 3_000 }",
+    replace: "until: timeOf(snapshot, set) + 3_000 }",
     breaks: ["I70"],
     plan: "fenced-writer",
   },

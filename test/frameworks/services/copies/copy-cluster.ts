@@ -30,6 +30,10 @@ export class CopyCluster extends SimulatedCluster {
   readonly defects = new Map<string, "old" | "unsupported">();
   /** `after`: the writer becomes a copy, but its last snapshot does not arrive. */
   handoverFails: "before" | "after" | undefined;
+  /** How far the clocks of the agents are ahead. */
+  skewMs = 0;
+  /** While set, every round fails with it. */
+  roundProblem: CopyProblem | undefined;
   /** The writes that the instances have made, and the time during which none ran. */
   writes = 0;
   downMs = 0;
@@ -209,6 +213,7 @@ export class CopyCluster extends SimulatedCluster {
       if (instruction.leaseSerial < (writer.leaseSerial ?? 0)) return OUTDATED;
       writer.leaseSerial = instruction.leaseSerial;
     }
+    if (this.roundProblem !== undefined) return this.roundProblem;
     if (action === "handover") {
       assert(!this.tasksWith("write").some((each) => this.setOf(each) === writer && this.#runs(each)), "the instance runs during a handover");
       if (this.handoverFails === "before") return UNREACHABLE;
@@ -225,7 +230,7 @@ export class CopyCluster extends SimulatedCluster {
   }
 
   #snapshot(set: VolumeSet): string {
-    const id = snapshotId(set.state!.generation, this.now);
+    const id = snapshotId(set.state!.generation, this.now + this.skewMs);
     set.snapshots.set(id, set.writes);
     return id;
   }

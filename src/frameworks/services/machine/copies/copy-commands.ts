@@ -96,14 +96,14 @@ function recoveryCourse(state: State, writer: Writer, { from, isHostOff }: Recov
   const snapshot = from ?? (copy && newestOf(copy));
   const isDeclared = isAway || (isHostOff === true && copy !== undefined);
   if (!isDeclared && snapshot !== undefined && writer.set.snapshots.includes(snapshot)) {
-    return { reason: "rewind", stage: "stopping", toHost: writer.host, from: snapshot, lost: lostSince(state, snapshot) };
+    return { reason: "rewind", stage: "stopping", toHost: writer.host, from: snapshot, lost: lostSince(state, snapshot, writer.set) };
   }
   if (copy === undefined) throw noSnapshot(state, writer, from);
   if (!isCopyAvailable(state, copy)) throw unavailable(copy);
   if (!isDeclared && writer.set.from !== undefined) {
     throw conflict(`the instance has not started on ${writer.host} yet`, "Wait for that, or name a snapshot on that host.");
   }
-  const places = { stage: "reserving", toHost: copy.host, toAgentId: copy.agentId, lost: lostSince(state, snapshot!) } as const;
+  const places = { stage: "reserving", toHost: copy.host, toAgentId: copy.agentId, lost: lostSince(state, snapshot!, writer.set) } as const;
   return isDeclared ? { ...places, reason: "declared", from } : { ...places, reason: "rewind", from: snapshot };
 }
 
@@ -137,7 +137,7 @@ function recoverAs(
     lineage: source.lineage,
     snapshot,
     newestOf: from === undefined ? source.newestOf : undefined,
-    transfer: { ...transfer, lost: lostSince(state, snapshot) },
+    transfer: { ...transfer, lost: lostSince(state, snapshot, writer?.set) },
   };
   const edit = { id, app: stagingAppOf(currentVersion(service).app, id), seed };
   change(state, { edits: [edit], owner }, { ...options, dryRun: isPreview === true || options.dryRun });

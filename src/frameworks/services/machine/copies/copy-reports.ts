@@ -11,6 +11,7 @@ import { adoptReported } from "./restored-sets.ts";
 import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
 import { dropCopy, updateCopy } from "./set-updates.ts";
 import { abandoned, copyOf, wakeSet } from "./sets.ts";
+import { measureClock } from "./snapshot-times.ts";
 import { dropTask } from "./task-slots.ts";
 import { finishHandover } from "./transfers.ts";
 
@@ -59,13 +60,16 @@ function applyStatus(state: State, writer: Writer, token: string, status: TaskSt
   adoptReported(state, current, updated, report);
 }
 
-function changesFor(state: State, { set }: Writer, copy: CopyRecord, report: CopyReport): [Partial<CopyRecord>, Partial<SetRecord>] {
+function changesFor(state: State, writer: Writer, copy: CopyRecord, report: CopyReport): [Partial<CopyRecord>, Partial<SetRecord>] {
+  const { set } = writer;
   const { address, snapshots, replaced, problem, snapshot, source, state: found } = report;
   const task = copy.task!;
   const isFresh = !predatesRestore(state, parseCopyTaskId(task.taskId)!.uuid);
   const isOurs = found?.lineage === set.lineage;
   const isBehind = found === undefined ? copy.snapshots.length === 0 : isOurs && found.role === "copy" && found.generation <= set.generation;
   const hasFetched = isOurs && snapshot !== undefined && snapshot !== task.snapshot;
+  const isHealthy = problem === undefined && report.progress === undefined;
+  const clock = hasFetched ? measureClock(state, writer, copy, snapshot, isHealthy) : undefined;
   const isOfWriter = hasFetched && isFresh && task.generation === set.generation;
   return [
     {
@@ -73,7 +77,7 @@ function changesFor(state: State, { set }: Writer, copy: CopyRecord, report: Cop
       problem,
       ...(isOurs && { snapshots, replaced }),
       ...(isFresh && isBehind && { reportedIn: currentLineage(state) }),
-      ...(hasFetched && { task: { ...task, snapshot, rounds: task.rounds + 1 } }),
+      ...(hasFetched && { clock, task: { ...task, snapshot, rounds: task.rounds + 1 } }),
     },
     isOfWriter ? { snapshots: source?.snapshots ?? set.snapshots, fetchedSerial: Math.max(set.fetchedSerial ?? 0, task.leaseSerial ?? 0) } : {},
   ];

@@ -22,6 +22,9 @@ export interface Watch {
   /** For a writer: the last event that may have renewed its lease, and when to ask the masters about its agents again. */
   renewedAt: number;
   probeAt: number;
+  /** For a copy: when it last reported a new snapshot, and since when it has been old although the writer is up. */
+  fetchedAt?: number | undefined;
+  behindSince?: number | undefined;
   /** For a copy: since when its reservation has differed from the wanted one. */
   unsettledSince?: number | undefined;
   /** For a copy: since when the offers have had no room for the instance, and why. */

@@ -1,5 +1,5 @@
 /** Shows the copies, snapshots and transfers of a service, and explains what its indexes wait for. */
-import { compareSnapshots, takenAtOf } from "../../../../core/model/copy-tasks.ts";
+import { compareSnapshots } from "../../../../core/model/copy-tasks.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import type { CopyView, IndexCopiesView, SnapshotView, TransferView } from "../../copy-views.ts";
 import { leaseSecondsOf, wantsCopy } from "../../definitions/durability.ts";
@@ -9,9 +9,9 @@ import { currentVersion, type Service, type State } from "../state.ts";
 import { SEARCH_MS } from "./copy-placement.ts";
 import { isWriter } from "./copy-state.ts";
 import { whyNotAutomatic } from "./leases.ts";
-import { OLD_AFTER_INTERVALS } from "./review.ts";
 import type { CopyRecord, Reported, Transfer, TransferStage, Writer } from "./set-records.ts";
 import { byNewest, isCopyAway, isTransferring, isVerified, isWriterAway, launchedAt, newestOf } from "./sets.ts";
+import { oldAt, timeOf } from "./snapshot-times.ts";
 import { isMove } from "./transfer-log.ts";
 import { isLaunchHeld } from "./writers.ts";
 
@@ -72,7 +72,7 @@ export function copyWaits(state: State, service: Service): Waiting[] {
 export function recoveryAdvice(service: Service, volume: VolumeRecord): string | undefined {
   const [copy] = volume.set?.copies.filter(({ snapshots }) => snapshots.length > 0).sort(byNewest) ?? [];
   if (!isWriter(volume) || copy === undefined) return undefined;
-  const source = `its copy of ${new Date(takenAtOf(newestOf(copy)!)).toISOString()} on ${copy.host}`;
+  const source = `its copy of ${new Date(timeOf(newestOf(copy)!, volume.set, copy)).toISOString()} on ${copy.host}`;
   const obstacle = whyNotAutomatic(service, volume);
   if (obstacle === undefined) return `It is recovered automatically from ${source} when its lease has ended`;
   const note = leaseSecondsOf(currentVersion(service).app) === undefined ? "" : `It is not recovered automatically, because ${obstacle}. `;
@@ -99,8 +99,8 @@ function copyViews(state: State, service: Service, volume: VolumeRecord): CopyVi
   }
   return copies.map((copy) => {
     const snapshot = newestOf(copy);
-    const takenAt = snapshot === undefined ? undefined : takenAtOf(snapshot);
-    const isOld = state.now - (takenAt ?? 0) > OLD_AFTER_INTERVALS * (app.durability?.everySeconds ?? 0) * 1_000;
+    const takenAt = snapshot === undefined ? undefined : timeOf(snapshot, volume.set, copy);
+    const isOld = state.now >= (oldAt(state, volume as Writer, copy) ?? 0);
     const shown = takenAt === undefined ? "missing" : isOld ? "old" : "current";
     const problem = shown === "current" ? copy.problem?.message : whyBehind(state, volume as Writer, copy);
     return { host: copy.host, state: shown, takenAt, progress: state.copies.watches.get(copy.token)?.progress, problem };
@@ -110,7 +110,11 @@ function copyViews(state: State, service: Service, volume: VolumeRecord): CopyVi
 /** Undefined while the first copy is on its way. */
 function whyNoCopy(state: State, service: Service, volume: VolumeRecord): string | undefined {
   const { set, host, index, serviceId } = volume;
-  if (set?.problem !== undefined) return `${host} takes no snapshots: ${set.problem.message}`;
+  if (set?.problem !== undefined) {
+    // Volumes are converted only when an instance starts.
+    const remedy = set.address === undefined ? `. When that is corrected, run mesarch service restart ${serviceId}` : "";
+    return `${host} takes no snapshots: ${set.problem.message}${remedy}`;
+  }
   if (set?.address === undefined) {
     const isRunning = launchedAt(service, index).some(({ phase, record }) => phase === "running" && record.taskId === set?.launch?.taskId);
     return isRunning ? `the agent on ${host} is too old for copies. Upgrade it, and run mesarch service restart ${serviceId}` : undefined;
@@ -134,7 +138,7 @@ function whyBehind(state: State, writer: Writer, copy: CopyRecord): string | und
 
 function snapshotViews(state: State, service: Service, volume: VolumeRecord): SnapshotView[] {
   const listed = (host: string, { snapshots, replaced = [] }: Reported): SnapshotView[] =>
-    snapshots.map((id) => ({ id, takenAt: takenAtOf(id), host, kind: replaced.includes(id) ? "replaced" : "history" }));
+    snapshots.map((id) => ({ id, takenAt: timeOf(id, volume.set), host, kind: replaced.includes(id) ? "replaced" : "history" }));
   const own = volume.set === undefined || volume.set.isGone === true ? [] : listed(volume.host, volume.set);
   const copied = volume.set?.copies.flatMap((copy) => listed(copy.host, copy)) ?? [];
   const diverged = divergedOf(state, service, volume.index).flatMap(({ host, set }) =>

@@ -6,6 +6,7 @@ import { parseTaskId, predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import type { Writer } from "./set-records.ts";
 import { byNewest, isCopyAvailable, isDue, isWriterAway, launchedAt } from "./sets.ts";
+import { wasLeftBehind } from "./snapshot-times.ts";
 import { beginTransfer } from "./transfer-log.ts";
 
 /** The shares of a lease: for which a host may be out of contact without any effect, and for differences between clocks and the kill. */
@@ -20,7 +21,7 @@ export function recoverIfLost(state: State, service: Service, writer: Writer): v
   watch.outSince = isWriterAway(state, writer) ? (watch.outSince ?? state.now) : undefined;
   if (watch.outSince === undefined || whyNotAutomatic(service, writer) !== undefined) return;
   const { launch, transfer: last, copies } = writer.set;
-  const [target] = copies.filter((copy) => copy.snapshots.length > 0 && isCopyAvailable(state, copy)).sort(byNewest);
+  const [target] = copies.filter((copy) => copy.snapshots.length > 0 && !wasLeftBehind(copy) && isCopyAvailable(state, copy)).sort(byNewest);
   const retryAt = last?.reason === "automatic" && last.stage === "failed" && last.since > watch.outSince ? last.since + RETRY_MS : 0;
   if (target === undefined || !isDue(state, writer, Math.max(retryAt, watch.outSince + launch!.leaseSeconds! * 1_000 * PATIENCE_SHARE))) return;
   const places = { fromHost: writer.host, toHost: target.host, toAgentId: target.agentId };
@@ -35,6 +36,8 @@ export function whyNotAutomatic(service: Service, writer: Writer): string | unde
   // An earlier release launches instances without a lease, and leaves the record as it is.
   const isLeased = launch?.leaseSeconds !== undefined && launchedAt(service, writer.index).every(({ record }) => record.taskId === launch.taskId);
   if (!isLeased) return "the instance was started without a lease";
+  const filled = writer.set.copies.filter(({ snapshots }) => snapshots.length > 0);
+  if (filled.length > 0 && filled.every(wasLeftBehind)) return "the copy was already old when the host was lost";
   return fetchedSerial > abandonedSerial ? undefined : "the copy had not taken over the renewal of the lease";
 }
 

@@ -2,7 +2,7 @@
  * Begins a new generation, on a copy or on the writer's own host. The record of the new writer is stored first, and that of the old one
  * is then deleted or set aside. If a takeover finds both, the higher generation wins; see loading.ts.
  */
-import { type SnapshotId, takenAtOf } from "../../../../core/model/copy-tasks.ts";
+import type { SnapshotId } from "../../../../core/model/copy-tasks.ts";
 import { forgetInstance } from "../instances/instances.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { keys, type VolumeRecord } from "../records.ts";
@@ -12,6 +12,7 @@ import { saveVolume } from "../volumes/volumes.ts";
 import type { CopyRecord, SetRecord, Transfer, Writer } from "./set-records.ts";
 import { updateSet } from "./set-updates.ts";
 import { COPY_AMOUNTS, launchedAt, newestOf, numberAfter, targetOf, volumeOf } from "./sets.ts";
+import { timeOf } from "./snapshot-times.ts";
 import { dropWaiting, endWatch } from "./task-slots.ts";
 import { isMove, recordTransferEvent } from "./transfer-log.ts";
 
@@ -67,12 +68,12 @@ export function keepReplaced(state: State, service: Service, old: Writer, replac
 }
 
 /** The writes between these two times are missing from the snapshot. */
-export function lostSince({ now }: State, snapshot: SnapshotId): NonNullable<Transfer["lost"]> {
-  return { from: Math.min(takenAtOf(snapshot), now), until: now };
+export function lostSince({ now }: State, snapshot: SnapshotId, set: SetRecord | undefined): NonNullable<Transfer["lost"]> {
+  return { from: Math.min(timeOf(snapshot, set), now), until: now };
 }
 
 function nextGeneration(state: State, { set }: Writer, from: SnapshotId | "latest", recovered = set.transfer!.from): Partial<SetRecord> {
-  const lost = recovered === undefined ? undefined : lostSince(state, recovered);
+  const lost = recovered === undefined ? undefined : lostSince(state, recovered, set);
   const transfer: Transfer = { ...set.transfer!, stage: "starting", since: state.now, lost };
   return { generation: numberAfter(state, set.generation), from, fetchedSerial: undefined, transfer };
 }

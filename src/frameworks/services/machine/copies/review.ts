@@ -1,20 +1,18 @@
 /** Brings the copies of one service one step closer to its definition. ARCHITECTURE.md has the diagrams. */
-import { takenAtOf } from "../../../../core/model/copy-tasks.ts";
 import type { SchedulerEvent } from "../../../../sdk/index.ts";
-import { currentVersion, type Service, type State } from "../state.ts";
+import type { Service, State } from "../state.ts";
 import { loseVolume, probeAgent } from "../volumes/volume-agents.ts";
 import { reviewCopyTask } from "./copy-launches.ts";
 import { isWriter } from "./copy-state.ts";
 import { recoverIfLost } from "./leases.ts";
 import { verifyWriter } from "./restored-sets.ts";
 import type { Writer } from "./set-records.ts";
-import { isCopyAway, isDue, isTransferring, isVerified, isWriterAway, newestOf, wakeSet, wakeSetsOn } from "./sets.ts";
+import { isCopyAway, isDue, isTransferring, isVerified, isWriterAway, wakeSet, wakeSetsOn } from "./sets.ts";
+import { noteOldCopies } from "./snapshot-times.ts";
 import { dropWaiting } from "./task-slots.ts";
 import { advanceTransfer, forgetWaiting } from "./transfers.ts";
 import { keepUpCopies } from "./upkeep.ts";
 
-/** A copy counts as old after this many intervals without a snapshot. */
-export const OLD_AFTER_INTERVALS = 3;
 const PROBE_INTERVAL_MS = 10_000;
 
 /** Call it before the service launches instances. Each step may replace the record, so the next one reads it again. */
@@ -26,6 +24,7 @@ export function reviewSets(state: State, service: Service): void {
       if (isWriter(writer) && writer.isConfirmed) run(writer);
     };
     step((writer) => isVerified(state, writer) || verifyWriter(state, service, writer));
+    step((writer) => noteOldCopies(state, writer));
     step((writer) => {
       if (!isVerified(state, writer)) return dropWaiting(state, writer.token);
       if (!isTransferring(writer)) recoverIfLost(state, service, writer);
@@ -51,10 +50,6 @@ function watchHosts(state: State, service: Service, writer: Writer): void {
   if (isGone === true) forgetWaiting(state, service, writer);
   const isEmpty = copies.every(({ snapshots, task }) => snapshots.length === 0 && task === undefined);
   if (isGone === true && isEmpty && isVerified(state, writer)) return loseVolume(state, writer);
-  const intervalMs = (currentVersion(service).app.durability?.everySeconds ?? 0) * 1_000;
-  // Queries compare with the time of the last input.
-  for (const snapshot of copies.flatMap((copy) => newestOf(copy) ?? []))
-    isDue(state, writer, takenAtOf(snapshot) + OLD_AFTER_INTERVALS * intervalMs + 1);
   const doubtful = copies
     .filter((copy) => isCopyAway(state, copy) || state.copies.watch(copy.token).waiting !== undefined)
     .map(({ agentId }) => agentId);

@@ -40,7 +40,7 @@ export function forgetSeed(state: State, service: Service): void {
   if (service.record.seed !== undefined) updateService(state, service, { seed: undefined });
 }
 
-function sourceOf(state: State, { record: { seed } }: Service): Writer | undefined {
+export function sourceOf(state: State, { record: { seed } }: Service): Writer | undefined {
   const { volumeId = "" } = seed?.source ?? {};
   return state.copies.writers.get(volumeId.slice(0, volumeId.lastIndexOf("-")));
 }

@@ -10,7 +10,7 @@ import { dropWaiting } from "./task-slots.ts";
 
 /** An agent of release 0.3.0 runs the task, and never reports. */
 const FIRST_REPORT_MS = 30_000;
-const AVOIDED_MS = 3_600_000;
+const AVOIDED_MS = 600_000;
 
 /** Call it while no transfer is in progress. It destroys no snapshot unless the writer is up and has begun its generation. */
 export function keepUpCopies(state: State, service: Service, given: Writer): void {
@@ -36,7 +36,7 @@ export function noteUnsupported(state: State, writer: Writer, { agentId, host, a
   const isRunning = state.tracker.get(task?.taskId ?? "")?.status?.state === TaskState.TASK_RUNNING;
   const isSilent = address === undefined && isRunning && isDue(state, writer, task!.launchedAt + FIRST_REPORT_MS);
   if (problem?.code !== "unsupported" && !isSilent) return undefined;
-  const reason = `${host} cannot store copies: ${problem?.message ?? "its agent is too old; upgrade it"}`;
+  const reason = `${host} cannot store copies: ${problem?.message ?? "its agent is too old; upgrade it"} (it is tried again every ten minutes)`;
   for (const [id, { until }] of state.copies.unsupported) if (until <= state.now) state.copies.unsupported.delete(id);
   state.copies.unsupported.set(agentId, { reason, until: state.now + AVOIDED_MS });
   return reason;

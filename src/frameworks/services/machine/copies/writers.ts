@@ -11,7 +11,7 @@ import { saveVolume } from "../volumes/volumes.ts";
 import { isWriter } from "./copy-state.ts";
 import { lostSince } from "./promotion.ts";
 import { adoptReported } from "./restored-sets.ts";
-import { forgetSeed, seedOf } from "./seeds.ts";
+import { forgetSeed, seedOf, sourceOf } from "./seeds.ts";
 import type { SetRecord, Writer } from "./set-records.ts";
 import { updateSet } from "./set-updates.ts";
 import { isTransferring, isVerified, numberAfter } from "./sets.ts";
@@ -32,7 +32,7 @@ export function writerLaunch(state: State, { service, record: { taskId } }: Inst
   if (volume.isUnused === true || (volume.set === undefined && seed === undefined && !needsSnapshots(app))) return { volume };
   const set = volume.set ?? { ...newSet(state), transfer: seed && { ...service.record.seed!.transfer, toHost: volume.host } };
   const { lineage, generation, from } = set;
-  const transfer = seed && set.transfer ? { ...set.transfer, lost: lostSince(state, seed.snapshot) } : set.transfer;
+  const transfer = seed && set.transfer ? { ...set.transfer, lost: lostSince(state, seed.snapshot, sourceOf(state, service)?.set) } : set.transfer;
   const leaseSeconds = leaseSecondsOf(app);
   const dissolve = (!needsSnapshots(app) && set.copies.length === 0 && from === undefined && seed === undefined) || undefined;
   return {
