@@ -40,7 +40,8 @@ async function start(t, views: readonly object[], respond: (url: URL) => unknown
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const master = await FakeMaster.start("m1");
-  t.teardown(() => Promise.all([server.close(), master[Symbol.asyncDispose]()]));
+  t.teardown(() => server.close());
+  t.teardown(() => master[Symbol.asyncDispose]());
   master.lead(5);
   const address = FrameworkAddress.fromPartial({ url: `http://127.0.0.1:${server.address().port}`, isConnected: true });
   master.onOperator = () =>

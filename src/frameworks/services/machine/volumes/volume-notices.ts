@@ -39,19 +39,18 @@ function ownerNotices(service: Service): Notice[] {
 function keptNotices(state: State, { record: { id, owner } }: Service): Notice[] {
   const removals = state.volumes.removalsById.get(id).values();
   const own = removals.filter(({ record }) => record.setAside !== undefined && record.owner.principal === owner.principal);
-  return Array.from(own.take(MAX_KEPT_NOTICES), ({ record, volumes }): Notice => {
+  // protection.ts warns of diverged data.
+  const others = own.filter(({ record, volumes }) => volumes.get(record.setAside!.index)?.set?.isSealed !== true);
+  return Array.from(others.take(MAX_KEPT_NOTICES), ({ record, volumes }): Notice => {
     const { index, awaitsHost, untilPurged } = record.setAside!;
     const expiry = expiryOf(state, record);
     const until =
       awaitsHost === true && untilPurged !== true
         ? "for the return of that host"
         : `until ${expiry === undefined ? "it is purged" : new Date(expiry).toISOString()}`;
-    const isReplaced = volumes.get(index)?.set?.replacedBy !== undefined;
-    const what = isReplaced
-      ? `the volume that instance ${index} had before its recovery may have newer data, and`
-      : `another volume of instance ${index}`;
     const message =
-      `${what} is kept on ${volumes.get(index)?.host} ${until}. ` + `To use it, run mesarch service switch-back ${id} ${record.version}`;
+      `another volume of instance ${index} is kept on ${volumes.get(index)?.host} ${until}. ` +
+      `To use it, run mesarch service switch-back ${id} ${record.version}`;
     return { code: "volume_kept", message, indexes: [index] };
   });
 }
