@@ -34,6 +34,8 @@ export class CopyCluster extends SimulatedCluster {
   skewMs = 0;
   /** While set, every round fails with it. */
   roundProblem: CopyProblem | undefined;
+  /** Tasks that have ended with their host, although its agent still reports them as running. */
+  readonly halted = new Set<SimulatedTask>();
   /** The writes that the instances have made, and the time during which none ran. */
   writes = 0;
   downMs = 0;
@@ -162,7 +164,7 @@ export class CopyCluster extends SimulatedCluster {
   }
 
   #runs(task: SimulatedTask): boolean {
-    return task.status.state === TaskState.TASK_RUNNING;
+    return task.status.state === TaskState.TASK_RUNNING && !this.halted.has(task);
   }
 
   #admit(set: VolumeSet, instruction: CopyInstruction & { action: "write" }): CopyProblem | undefined {

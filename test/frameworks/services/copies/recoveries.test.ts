@@ -1,6 +1,8 @@
 /** Tests recoveries by command (21.5), behind a lease (21.6), and after a restore of etcd (21.7). */
 import test from "ava";
 import * as commands from "../../../../src/frameworks/services/machine/commands.ts";
+import type { Writer } from "../../../../src/frameworks/services/machine/copies/set-records.ts";
+import { isVerified } from "../../../../src/frameworks/services/machine/copies/sets.ts";
 import {
   accept,
   purge,
@@ -223,7 +225,10 @@ for (const to of ["agent1", "agent2"]) {
       cluster.run(30 * SECOND);
       restore();
       if (!isRunning) cluster.crash(cluster.liveTasks("/web")[0]!);
-      cluster.run(4 * MINUTE);
+      cluster.run(2 * MINUTE);
+      // The instance names its host before the copy has reported, and is no confirmation.
+      t.deepEqual(cluster.act(accept, 0), to === "agent2" && isRunning ? [0] : []);
+      cluster.run(2 * MINUTE);
       t.deepEqual([readyOn(cluster), cluster.dataOf(), cluster.view().copies[0]!.state], [[to], cluster.writes, "current"]);
     });
   }
@@ -242,6 +247,7 @@ test("21.7: after a restore of etcd, a replaced writer is not started while its 
   t.regex(cluster.service().waiting[0]!.message, /etcd was restored.*mesarch service accept \/web 0/);
   cluster.setReachable(cluster.agents[1]!, true);
   cluster.run(2 * MINUTE);
+  t.deepEqual(cluster.act(accept, 0), [0]);
   t.deepEqual([readyOn(cluster), cluster.view().divergedOn], [["agent1"], ["agent0"]]);
 });
 
@@ -260,6 +266,61 @@ test("21.7: after a restore of etcd, a successor is not started if the data has 
   cluster.run(3 * MINUTE);
   t.deepEqual(readyOn(cluster), []);
   t.regex(cluster.service().waiting[0]!.message, /etcd was restored/);
+});
+
+test("21.7: after a restore of etcd, an instance that appears to run does not confirm its writer", (t) => {
+  const cluster = CopyCluster.running({}, 2);
+  const restore = cluster.backUp();
+  cluster.move();
+  cluster.run(2 * MINUTE);
+  const [orphan] = cluster.liveTasks("/web");
+  cluster.halted.add(orphan!);
+  cluster.setReachable(cluster.agents[1]!, false);
+  cluster.run(SECOND);
+  cluster.recover({ isHostOff: true });
+  cluster.run(MINUTE);
+  t.deepEqual(readyOn(cluster), ["agent0"]);
+  cluster.powerOff(cluster.agents[0]!);
+  restore();
+  cluster.setReachable(cluster.agents[1]!, true);
+  cluster.run(5 * SECOND);
+  cluster.report(orphan!, { state: TaskState.TASK_GONE });
+  cluster.run(3 * MINUTE);
+  t.deepEqual([cluster.view().host, readyOn(cluster)], ["agent1", []]);
+  t.regex(cluster.service().waiting[0]!.message, /etcd was restored/);
+});
+
+test("21.7: after a restore of etcd, a successor that a third host has replaced is not started", (t) => {
+  const cluster = CopyCluster.running();
+  const restore = cluster.backUp();
+  for (const lost of cluster.agents.slice(0, 2)) {
+    cluster.powerOff(lost);
+    cluster.recover({ isHostOff: true });
+    cluster.run(MINUTE);
+  }
+  t.deepEqual(readyOn(cluster), ["agent2"]);
+  cluster.powerOff(cluster.agents[2]!);
+  restore();
+  for (const returning of cluster.agents.slice(0, 2)) cluster.setReachable(returning, true);
+  cluster.run(3 * MINUTE);
+  t.deepEqual([cluster.view().host, readyOn(cluster)], ["agent1", []]);
+  t.regex(cluster.service().waiting[0]!.message, /etcd was restored/);
+});
+
+test("I70: going back to a snapshot stops an orphan before it states the lost interval", (t) => {
+  const cluster = CopyCluster.running();
+  const restore = cluster.backUp();
+  cluster.crash(cluster.liveTasks("/web")[0]!);
+  cluster.run(20 * SECOND);
+  const [orphan] = cluster.liveTasks("/web");
+  restore();
+  cluster.runUntil(() => cluster.command((state) => isVerified(state, state.services.get("/web")!.volumes.get(0) as Writer)));
+  t.deepEqual(cluster.liveTasks("/web"), [orphan]);
+  cluster.recover({ from: cluster.view().snapshots!.find(({ host }) => host === "agent0")!.id });
+  cluster.runUntil(() => cluster.view().transfer!.stage === "starting");
+  t.false(cluster.liveTasks("/web").includes(orphan!));
+  cluster.runUntil(() => cluster.view().transfer!.stage === "done");
+  t.deepEqual(readyOn(cluster), ["agent0"]);
 });
 
 test("after a restore of etcd, an unchanged index continues once its copy has reported, or its owner has accepted it", (t) => {

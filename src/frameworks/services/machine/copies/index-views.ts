@@ -9,7 +9,7 @@ import { currentVersion, type Service, type State } from "../state.ts";
 import { SEARCH_MS } from "./copy-placement.ts";
 import { isWriter } from "./copy-state.ts";
 import { whyNotAutomatic } from "./leases.ts";
-import type { CopyRecord, Reported, Transfer, TransferStage, Writer } from "./set-records.ts";
+import { type CopyRecord, type Reported, type Transfer, type TransferStage, UNCONFIRMED_SUCCESSOR, type Writer } from "./set-records.ts";
 import { byNewest, isCopyAway, isTransferring, isVerified, isWriterAway, launchedAt, newestOf } from "./sets.ts";
 import { oldAt, timeOf } from "./snapshot-times.ts";
 import { isMove } from "./transfer-log.ts";
@@ -83,6 +83,7 @@ function holdMessage(state: State, service: Service, writer: Writer): string {
   const { serviceId: id, index, host, set } = writer;
   if (!isVerified(state, writer)) {
     const question = `etcd was restored, and the instance may have left ${host} after the backup was made`;
+    if (set.verifiedIn === UNCONFIRMED_SUCCESSOR) return `${question}. If ${host} was its last host, run mesarch service accept ${id} ${index}`;
     return `${question}. It waits for the report of its copy. To start on ${host} without that, run mesarch service accept ${id} ${index}`;
   }
   if (isTransferring(writer)) return `it is being ${isMove(set.transfer!) ? "moved" : "recovered"}: ${transferView(set.transfer!).message}`;

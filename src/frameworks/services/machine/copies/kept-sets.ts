@@ -10,7 +10,7 @@ import { volumeResources } from "../volumes/volume-resources.ts";
 import type { Removal } from "../volumes/volume-state.ts";
 import { beginRelease } from "../volumes/volumes.ts";
 import { isWriter } from "./copy-state.ts";
-import type { Writer } from "./set-records.ts";
+import { UNCONFIRMED_SUCCESSOR, type Writer } from "./set-records.ts";
 import { updateSet } from "./set-updates.ts";
 import { abandoned, COPY_AMOUNTS, copyVolumes, isTransferring, isWriterAway, numberAfter } from "./sets.ts";
 import { endWatch, requestCopyTask } from "./task-slots.ts";
@@ -81,14 +81,14 @@ export function applySealEnd(state: State, writer: Writer, status: TaskStatus | 
   if (!isOver) return state.deadlines.set(`seal:${writer.token}`, Math.max(state.now + 1_000, state.copies.watch(writer.token).retryAt));
   const isOurs = report?.state?.lineage === writer.set.lineage;
   updateSet(state, writer, { isSealed: true, ...(isOurs && { address: report.address, snapshots: report.snapshots, replaced: report.replaced }) });
-  if (status?.state === TaskState.TASK_FINISHED) confirmSuccessor(state, writer);
+  if (isOurs && report.state.role === "copy" && report.state.generation === writer.set.replacedBy) confirmSuccessor(state, writer);
 }
 
-/** The seal shows that the data has not returned to this volume since a restored backup was made (21.7). */
+/** This volume has followed its successor, so it counts as the report of a copy (21.7). Any other predecessor knows nothing about it. */
 function confirmSuccessor(state: State, { serviceId, index, set }: Writer): void {
   const service = state.services.get(state.volumes.removals.get(serviceId)?.record.app.id ?? "");
   const successor = service?.volumes.get(index);
-  if (!isWriter(successor) || successor.set.verifiedIn !== "" || successor.set.copies.length > 0) return;
+  if (!isWriter(successor) || successor.set.verifiedIn !== UNCONFIRMED_SUCCESSOR || successor.set.copies.length > 0) return;
   if (successor.set.lineage === set.lineage && successor.set.generation === set.replacedBy) {
     updateSet(state, successor, { verifiedIn: currentLineage(state) });
   }

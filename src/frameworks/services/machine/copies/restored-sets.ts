@@ -7,7 +7,7 @@ import { ownedOrphans } from "../instances/orphans.ts";
 import { currentLineage, predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { keepReplaced, promote } from "./promotion.ts";
-import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
+import { type CopyRecord, type SetRecord, UNCONFIRMED_SUCCESSOR, type Writer } from "./set-records.ts";
 import { updateSet } from "./set-updates.ts";
 import { copyOf, isTransferring, isWriterAway, launchedAt } from "./sets.ts";
 import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
@@ -15,7 +15,7 @@ import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
 interface Successor extends Pick<SetRecord, "generation" | "from" | "address"> {
   readonly token: string;
   readonly agentId: string;
-  /** A writer does not know whether it has been replaced in turn. Its running instance, the seal of its predecessor or its owner confirms it. */
+  /** A writer does not know whether it has been replaced in turn. Nor does its instance show that: it appears to run for a moment after a reboot. */
   readonly isUnconfirmed?: boolean;
 }
 
@@ -26,10 +26,10 @@ export function verifyWriter(state: State, service: Service, writer: Writer): vo
   const written = orphans.filter(({ set }) => set?.lineage === lineage).sort((a, b) => b.set!.generation - a.set!.generation);
   const [newest] = written;
   if (newest !== undefined && newest.set!.generation > generation) {
-    // The instance of a host that has rebooted appears to run for a moment, so the recorded copies must still report.
-    const token = newest.volumeToken!;
-    return adopt(state, service, writer, { ...newest.set!, token, agentId: newest.agentId, isUnconfirmed: token === writer.token });
+    return adopt(state, service, writer, { ...newest.set!, token: newest.volumeToken!, agentId: newest.agentId, isUnconfirmed: true });
   }
+  // The recorded copies are those of its predecessor, so only kept-sets.ts or its owner confirms it.
+  if (writer.set.verifiedIn === UNCONFIRMED_SUCCESSOR) return;
   if (copies.length > 0) return void (copies.every(({ reportedIn }) => reportedIn === currentLineage(state)) && markVerified(state, service, writer));
   // A copy may have been made after the backup. Until the agents have reported, an instance of the backup can appear to run.
   const runs = newest?.volumeToken === writer.token || launchedAt(service, writer.index).some(({ phase }) => phase === "running");
@@ -66,7 +66,8 @@ export function adoptReported(state: State, writer: Writer, reporter: Pick<CopyR
 
 function adopt(state: State, service: Service, old: Writer, { token, agentId, generation, from, address, isUnconfirmed }: Successor): void {
   const forgotten = { transfer: undefined, launch: undefined, fetchedSerial: undefined };
-  const verifiedIn = isUnconfirmed === true ? "" : currentLineage(state);
+  const unverified = token === old.token ? old.set.verifiedIn : UNCONFIRMED_SUCCESSOR;
+  const verifiedIn = isUnconfirmed === true ? unverified : currentLineage(state);
   const changes = { ...forgotten, generation, from, verifiedIn, ...(address !== undefined && { address }) };
   if (token === old.token) return void updateSet(state, old, changes);
   // Another record of this volume, such as one that was set aside, must not be able to destroy it.

@@ -1,7 +1,9 @@
 /** Takes a move or a recovery through its stages (21.4, 21.5). Each step depends only on what is stored, so any term can continue it. */
 import type { CopyProblem } from "../../../../core/model/copy-tasks.ts";
+import { TaskState } from "../../../../sdk/index.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { forgetInstance, stopInstance } from "../instances/instances.ts";
+import { ownedOrphans, stopOrphan } from "../instances/orphans.ts";
 import { countReady, DrainCapacity } from "../placement/drain-capacity.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { isSyncTask } from "./copy-launches.ts";
@@ -74,7 +76,12 @@ const STEPS: Readonly<Record<Exclude<TransferStage, "done" | "failed">, Step>> =
     for (const instance of launchedAt(service, writer.index)) {
       if (instance.record.stopReason === undefined) stopInstance(state, instance, reason === "drain" ? "drained" : "requested");
     }
-    const hasEnded = launchedAt(service, writer.index).length === 0 || (reason === "declared" && isWriterAway(state, writer));
+    // After a restore of etcd, the instance that writes may have no record.
+    const orphans = ownedOrphans(state, writer.serviceId, writer.owner).filter(({ record }) => record.launch.volumeToken === writer.token);
+    for (const orphan of orphans) if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
+    const isOrphanWriting = orphans.some(({ status }) => reason !== "declared" || status.state !== TaskState.TASK_UNREACHABLE);
+    const isWritten = isOrphanWriting || launchedAt(service, writer.index).length > 0;
+    const hasEnded = !isWritten || (reason === "declared" && isWriterAway(state, writer));
     if (!hasEnded || target?.task !== undefined) return;
     if (target === undefined) rewindInPlace(state, writer);
     else if (reason === "declared") replaceWriter(state, service, writer);
