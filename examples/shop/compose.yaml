@@ -17,6 +17,7 @@ services:
       POSTGRES_PASSWORD_FILE: /run/secrets/shop-password
     secrets: [shop-password]
     volumes: [data:/var/lib/postgresql/data]
+    x-mesarch: { durability: { copies: 1, everySeconds: 10 } }
     healthcheck:
       # Over TCP, because the image first runs a temporary server on a Unix socket.
       test: pg_isready -q -h 127.0.0.1 -U shop

@@ -30,7 +30,7 @@ async function bootHosts(t, count) {
   t.teardown(end);
   for (const host of hosts) {
     await installContainerTools(host, ["containerd", "unbound", "curl"]);
-    await host.provide("haproxy");
+    await host.provide("haproxy", "btrfs", "mkfs.btrfs");
     await host.sh("ln -s /run/tests/examples .");
     host.write("/root/exports", ENVIRONMENT);
   }
@@ -48,7 +48,16 @@ async function run(t, host, line) {
     return out;
   };
   // A reader is slower than this test, so a query may be repeated.
-  return /^(curl|mesarch (status|service (status|events)))/.test(line) ? eventually(line, attempt) : attempt();
+  return /^(curl|mesarch (status|service (status|events|copies)))/.test(line) ? eventually(line, attempt) : attempt();
+}
+
+/** Waits as the reader does, until the copy has all orders. Returns the name of the database's host. */
+async function hostWithCurrentCopy(admin) {
+  const start = Date.now();
+  return eventually("a newer copy", async () => {
+    const [{ host, copies }] = (await admin.json("service status shop/db")).copies;
+    return copies[0]?.takenAt > start && host;
+  });
 }
 
 test.serial.skipIf(Local.missing)("the tutorial runs, updates and breaks a service on mesarch dev", async (t) => {
@@ -65,7 +74,7 @@ test.serial.skipIf(Local.missing)("the tutorial runs, updates and breaks a servi
   await dev;
 });
 
-test.serial.skipIf(Shop.missing)("the tutorial deploys the shop on three hosts without a registry, and loses one", async (t) => {
+test.serial.skipIf(Shop.missing)("the tutorial deploys the shop on three hosts without a registry, and loses the database's host", async (t) => {
   t.timeout(900_000);
   const [h1, h2, h3, machine] = await bootHosts(t, 4);
   const places = { "your machine": [machine], "each host": [h1, h2, h3], h1: [h1], "h2 and h3": [h2, h3] };
@@ -79,22 +88,25 @@ test.serial.skipIf(Shop.missing)("the tutorial deploys the shop on three hosts w
       if (line.includes("scp -r dist/packages root@$host:;")) {
         for (const { disk } of [h1, h2, h3]) cpSync(join(host.disk, "root/dist/packages"), join(disk, "root/packages"), { recursive: true });
       } else if (line.startsWith("poweroff")) {
+        const password = await h1.sh("cat shop-password");
+        for (const { line: repeated } of commandsIn(hostsPart)) if (repeated.includes("shop-password")) await run(t, h1, repeated);
+        t.is(await h1.sh("cat shop-password"), password, "a repeated step keeps the database's password");
         await host.cutPower();
         const listed = new RegExp(`ready +${host.name} `);
-        await eventually("the loss to be noticed", async () => !listed.test(await h1.sh("mesarch service status shop/web")));
+        await eventually("the loss to be noticed", async () => !listed.test(await places["another host"][0].sh("mesarch service status shop/web")));
       } else if (line.startsWith("mesarch join")) {
         t.regex(joinCommand, new RegExp(`^${line.replaceAll(/ADDRESS|TOKEN/g, "\\S+")}$`));
         await run(t, host, joinCommand);
       } else {
         const output = await run(t, host, line);
         joinCommand ??= /^mesarch join .*--master.*/m.exec(output)?.[0];
-        if (line === "mesarch service status shop/db") places["that host"] = [/\bh2\b/.test(output) ? h3 : h2];
+        if (line.startsWith("mesarch service copies")) {
+          const victim = await hostWithCurrentCopy(h1);
+          places["that host"] = [h1, h2, h3].filter(({ name }) => name === victim);
+          places["another host"] = [[h1, h2, h3].find(({ name }) => name !== victim)];
+        }
       }
     }
   }
-  t.true(JSON.parse(await h1.sh("curl http://localhost")).length >= 4, "the orders from before and after the loss");
-
-  const password = await h1.sh("cat shop-password");
-  for (const { line } of commandsIn(hostsPart)) if (line.includes("shop-password")) await run(t, h1, line);
-  t.is(await h1.sh("cat shop-password"), password, "a repeated step keeps the database's password");
+  t.true(JSON.parse(await places["another host"][0].sh("curl http://localhost")).length >= 4, "the orders from before and after the loss");
 });

@@ -55,7 +55,7 @@ export class AppCluster extends HostCluster {
   protected override async prepare(host: IsolatedHost): Promise<void> {
     host.write("/etc/resolv.conf", `nameserver ${this.outside.address}\n`);
     await installContainerTools(host, ["containerd", "unbound", "curl"]);
-    await host.provide("haproxy");
+    await host.provide("haproxy", "btrfs", "mkfs.btrfs");
   }
 
   /**
