@@ -7,7 +7,7 @@ import { join } from "node:path";
 import test from "ava";
 import { AppCluster, CONFIGS } from "../support/app-cluster/cluster.ts";
 import { missingPostgres } from "../support/app-cluster/postgres-image.ts";
-import { CONTAINER_AGENT, installContainerTools } from "../support/container-tools.ts";
+import { CONTAINER_AGENT, installBtrfs, installContainerTools } from "../support/container-tools.ts";
 import { eventually } from "../support/eventually.ts";
 import { missingProgram } from "../support/host-programs.ts";
 import { isolatedHosts } from "../support/isolated-hosts.ts";
@@ -30,7 +30,8 @@ async function bootHosts(t, count) {
   t.teardown(end);
   for (const host of hosts) {
     await installContainerTools(host, ["containerd", "unbound", "curl"]);
-    await host.provide("haproxy", "btrfs", "mkfs.btrfs");
+    await host.provide("haproxy");
+    await installBtrfs(host);
     await host.sh("ln -s /run/tests/examples .");
     host.write("/root/exports", ENVIRONMENT);
   }

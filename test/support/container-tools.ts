@@ -36,3 +36,9 @@ export async function installContainerTools(host: IsolatedHost, more: readonly s
     ["mount -t tmpfs -o mode=755 tmpfs /usr/local/sbin", "cd /usr/local/sbin", ...wrappers, `chmod 755 ${programs.join(" ")}`].join("\n"),
   );
 }
+
+/** Call it after `installContainerTools`. */
+export async function installBtrfs(host: IsolatedHost): Promise<void> {
+  await host.provide("btrfs", "mkfs.btrfs");
+  await host.sh("cp $(command -v btrfs) $(command -v mkfs.btrfs) /usr/local/sbin; rm -f /run/bin/*btrfs");
+}

@@ -3,7 +3,7 @@
  * ingresses and cron. The outside host has the client, an image registry and the hosts' name server.
  */
 import { SYSTEM_PATH } from "../../../src/util/programs/environment.ts";
-import { CONTAINER_AGENT, ContainerHosts, installContainerTools } from "../container-tools.ts";
+import { CONTAINER_AGENT, ContainerHosts, installBtrfs, installContainerTools } from "../container-tools.ts";
 import { eventually } from "../eventually.ts";
 import { missingProgram } from "../host-programs.ts";
 import { type IsolatedHost, isolatedHosts } from "../isolated-hosts.ts";
@@ -14,7 +14,7 @@ import { BASE_LAYER } from "./layers.ts";
 import type * as Registry from "./registry.ts";
 
 const REGISTRY = "registry.example";
-const PROGRAMS = ["containerd", "haproxy", "unbound", "curl"];
+const PROGRAMS = ["containerd", "haproxy", "unbound", "curl", "btrfs"];
 
 /** Long timeouts keep a busy machine from causing elections. */
 export const CONFIGS: Readonly<Record<string, string>> = {
@@ -55,7 +55,8 @@ export class AppCluster extends HostCluster {
   protected override async prepare(host: IsolatedHost): Promise<void> {
     host.write("/etc/resolv.conf", `nameserver ${this.outside.address}\n`);
     await installContainerTools(host, ["containerd", "unbound", "curl"]);
-    await host.provide("haproxy", "btrfs", "mkfs.btrfs");
+    await host.provide("haproxy");
+    await installBtrfs(host);
   }
 
   /**
