@@ -123,7 +123,7 @@ test("21.5 the returning host's newer data is kept, and can be opened as another
   await forEach(async (name) => {
     const diverged = await eventually("the diverged data", async () => (await snapshotsOf(name)).find(({ kind }) => kind === "diverged"));
     t.is(diverged.host, "h2");
-    t.regex(await h1.sh(`mesarch service status bank/${name} 2>&1`), /diverged/);
+    t.regex(await h1.sh(`mesarch service status bank/${name} 2>&1`), /on h2 may have writes/);
     await h1.sh(`mesarch service recover bank/${name} --from ${diverged.id} --as old/${name} --yes`);
     const { transfers, sum } = await readDatabase(h1, `old/${name}`);
     t.is(sum, 0);
