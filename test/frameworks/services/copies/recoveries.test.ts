@@ -307,6 +307,27 @@ test("21.7: after a restore of etcd, a successor that a third host has replaced 
   t.regex(cluster.service().waiting[0]!.message, /etcd was restored/);
 });
 
+for (const isSealed of [false, true]) {
+  test(`I72: after a restore of etcd, a copy that has become a ${isSealed ? "sealed" : "replaced"} writer since is kept`, (t) => {
+    const cluster = CopyCluster.running();
+    const restore = cluster.backUp();
+    cluster.move();
+    cluster.run(30 * SECOND);
+    cluster.powerOff(cluster.agents[1]!);
+    cluster.recover({ isHostOff: true });
+    cluster.run(20 * SECOND);
+    cluster.setReachable(cluster.agents[1]!, isSealed);
+    cluster.run(10 * SECOND);
+    restore();
+    cluster.run(10 * SECOND);
+    cluster.setReachable(cluster.agents[1]!, true);
+    cluster.run(30 * SECOND);
+    t.deepEqual(cluster.act(accept, 0), [0]);
+    cluster.run(2 * MINUTE);
+    t.like(cluster.view(), { host: "agent0", divergedOn: ["agent1"], copies: [{ state: "current" }] });
+  });
+}
+
 test("I70: going back to a snapshot stops an orphan before it states the lost interval", (t) => {
   const cluster = CopyCluster.running();
   const restore = cluster.backUp();

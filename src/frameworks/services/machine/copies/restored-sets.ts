@@ -8,8 +8,8 @@ import { currentLineage, predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { keepReplaced, promote } from "./promotion.ts";
 import { type CopyRecord, type SetRecord, UNCONFIRMED_SUCCESSOR, type Writer } from "./set-records.ts";
-import { updateSet } from "./set-updates.ts";
-import { copyOf, isTransferring, isWriterAway, launchedAt } from "./sets.ts";
+import { forgetCopy, updateSet } from "./set-updates.ts";
+import { copyOf, isTransferring, isVerified, isWriterAway, launchedAt, volumeOf } from "./sets.ts";
 import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
 
 interface Successor extends Pick<SetRecord, "generation" | "from" | "address"> {
@@ -51,6 +51,9 @@ export function adoptReported(state: State, writer: Writer, reporter: Pick<CopyR
   const { state: found, source, address } = report;
   const service = state.services.get(writer.serviceId);
   if (service === undefined || found === undefined) return;
+  const copy = copyOf(writer, reporter.token);
+  const isReplaced = found.role === "sealed" || (found.role === "writer" && found.generation < writer.set.generation);
+  if (copy !== undefined && found.lineage === writer.set.lineage && isReplaced) return keepDiverged(state, service, writer, copy, found.generation);
   // The backup may be from before the volume got its snapshots. Its own state then decides.
   const isRelabelled = found.lineage !== writer.set.lineage && reporter.token === writer.token && predatesRestore(state, writer.token);
   if (!isRelabelled && (found.lineage !== writer.set.lineage || found.generation <= writer.set.generation)) return;
@@ -62,6 +65,19 @@ export function adoptReported(state: State, writer: Writer, reporter: Pick<CopyR
   if (found.role === "sealed" || source?.state.generation !== generation) return;
   const token = source.volumeId.slice(0, source.volumeId.lastIndexOf("-"));
   adopt(state, service, old, { generation, token, agentId: source.agentId, address: source.address });
+}
+
+/** The copy was a writer after the backup was made, so it may have writes that its successor lacks. It confirms no writer. */
+function keepDiverged(state: State, service: Service, writer: Writer, copy: CopyRecord, generation: number): void {
+  const { lineage, verifiedIn } = writer.set;
+  forgetCopy(state, isVerified(state, writer) ? writer : { ...writer, set: { ...writer.set, verifiedIn: UNCONFIRMED_SUCCESSOR } }, copy);
+  const set = { lineage, generation, verifiedIn, copies: [], address: copy.address, snapshots: copy.snapshots };
+  keepReplaced(
+    state,
+    service,
+    { ...volumeOf(writer, copy), amounts: writer.amounts, ports: writer.ports, set },
+    Math.max(generation, writer.set.generation),
+  );
 }
 
 function adopt(state: State, service: Service, old: Writer, { token, agentId, generation, from, address, isUnconfirmed }: Successor): void {

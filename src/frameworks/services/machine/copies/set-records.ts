@@ -7,7 +7,7 @@ import type { LaunchOrigin } from "../../../../sdk/index.ts";
 import type { TransferView } from "../../copy-views.ts";
 import type { Location, VolumeRecord } from "../records.ts";
 
-/** The `verifiedIn` of a writer that has taken the place of the one in a restored backup, and may have been replaced in turn (21.7). */
+/** The `verifiedIn` of a writer that has changed since a restored backup was made, and that its recorded copies cannot confirm (21.7). */
 export const UNCONFIRMED_SUCCESSOR = "";
 
 /** The record of a volume that has, or is about to get, snapshots. */
