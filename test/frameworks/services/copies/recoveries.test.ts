@@ -72,7 +72,7 @@ test("the data of a returning host is sealed and kept until it is purged, and ca
   cluster.run(20 * SECOND);
   const diverged = cluster.view().snapshots!.filter(({ kind }) => kind === "diverged");
   t.like(diverged, [{ host: "agent0" }]);
-  t.regex(cluster.service().notices![0]!.message, /may have newer data, and is kept on agent0 until it is purged/);
+  t.deepEqual(cluster.view().divergedOn, ["agent0"]);
   t.throws(() => cluster.recover({ from: diverged[0]!.id }), { message: /a recovery has replaced/ });
   cluster.recover({ from: diverged[0]!.id, as: "/rescued" });
   cluster.run(10 * SECOND);
