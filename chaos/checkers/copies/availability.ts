@@ -29,6 +29,9 @@ function leases(evidence: Evidence): Verdict {
     if (expiry === undefined || evidence.kills(task).some(({ invokedAt, actor }) => invokedAt <= expiry.t && !actor.startsWith("framework/")))
       continue;
 
+    // A move ends the copy's task when it begins to stop the instance, whose kill follows only after its deregistration.
+    if (evidence.of("instanceStopping").some((event) => event.value.task === task && event.t < expiry.t)) continue;
+
     const renewedAt = expiry.t - instruction.leaseSeconds * 1_000;
     const faults = faultsFrom(renewedAt - RECONNECT_MS);
     const control = faults.filter((fault) => !concerns(fault, hosts) || fault.target.includes(">m"));

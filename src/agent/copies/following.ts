@@ -20,7 +20,7 @@ export interface FollowingOptions {
   readonly clock: Clock;
 }
 
-/** Resolves when the signal has fired, and no round or renewal is in progress. Never rejects. */
+/** Resolves when the signal has fired or there is nothing to do, and no round or renewal is in progress. Never rejects. */
 export async function follow(task: CopyTask, instruction: Instructed<"follow">, options: FollowingOptions, signal: AbortSignal): Promise<void> {
   await Promise.all([runRounds(task, instruction, options, signal), renewLease(task, instruction, options, signal)]);
 }
@@ -28,6 +28,7 @@ export async function follow(task: CopyTask, instruction: Instructed<"follow">, 
 async function runRounds(task: CopyTask, instruction: Instructed<"follow">, options: FollowingOptions, signal: AbortSignal): Promise<void> {
   const { sets, fetcher, clock } = options;
   const { source, lineage, generation, leaseSerial } = instruction;
+  if (instruction.isPaused === true) return;
   const everyMs = instruction.everySeconds * 1000;
   for (let failures = 0; !signal.aborted;) {
     let nextAt = clock.now() + everyMs;

@@ -66,7 +66,7 @@ const ACTIONS: Readonly<Record<CopyInstruction["action"], Check>> = {
     keep,
     dissolve: optional(oneOf(true, false)),
   }),
-  follow: fields({ source, everySeconds: seconds, keep, leaseSerial: optional(count) }),
+  follow: fields({ source, everySeconds: seconds, keep, leaseSerial: optional(count), isPaused: optional(oneOf(true, false)) }),
   handover: fields({ source }),
   seal: fields({}),
   read: fields({

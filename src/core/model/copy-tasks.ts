@@ -56,6 +56,8 @@ export interface FollowInstruction {
   readonly keep: Retention;
   /** If set, the task renews the writer's lease. It is higher than that of every earlier task (21.6). */
   readonly leaseSerial?: number | undefined;
+  /** The task only renews the lease, and neither fetches nor deletes snapshots. */
+  readonly isPaused?: boolean | undefined;
 }
 
 /** The writer, whose task has ended, becomes a copy, and its last snapshot is fetched. Then the task finishes (21.4). */

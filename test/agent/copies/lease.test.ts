@@ -105,6 +105,17 @@ test("once a newer copy has fetched a snapshot, the older one never renews, even
   t.is(follower.report!.problem!.code, "outdated");
 });
 
+test("a paused follower renews the lease, and fetches nothing (21.6)", async (t) => {
+  await using world = new MemoryHosts();
+  const { a, b, writer, follower } = await copiedPair(world, { leaseSeconds: SECONDS });
+  await b.finish(follower);
+  const paused = await b.run({ action: "follow", source: a.set, everySeconds: 1, leaseSerial: 2, isPaused: true });
+  a.receiver = "nobody";
+  await world.pass(5 * LEASE);
+  t.true(a.isRunning(writer));
+  t.deepEqual([paused.report!.snapshot, paused.report!.snapshots], [undefined, follower.report!.snapshots]);
+});
+
 test("the lease of a task that is being killed is not renewed (21.6)", async (t) => {
   await using world = new MemoryHosts();
   const { a, writer } = await copiedPair(world, { leaseSeconds: SECONDS });

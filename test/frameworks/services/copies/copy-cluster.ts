@@ -19,6 +19,7 @@ interface VolumeSet {
   state?: SetState;
   writes: number;
   readonly snapshots: Map<string, number>;
+  replaced?: string[];
   source?: CopyReport["source"];
   leaseSerial?: number;
 }
@@ -155,6 +156,7 @@ export class CopyCluster extends SimulatedCluster {
       address: `${task.agent.id}:5051`,
       state: set.state,
       snapshots: [...set.snapshots.keys()],
+      replaced: set.replaced,
       source: set.source,
       snapshot,
       problem,
@@ -179,7 +181,7 @@ export class CopyCluster extends SimulatedCluster {
     } else if (from !== "latest" || state.role !== "writer") {
       const writes = from === "latest" ? [...set.snapshots.values()].at(-1) : set.snapshots.get(from);
       if (writes === undefined) return OUTDATED;
-      if (state.role === "writer") this.#snapshot(set);
+      if (state.role === "writer") set.replaced = [this.#snapshot(set)];
       set.writes = writes;
     }
     set.state = dissolve === true ? undefined : { lineage, generation, role: "writer" };
@@ -198,6 +200,7 @@ export class CopyCluster extends SimulatedCluster {
       return this.report(task, { state: TaskState.TASK_FINISHED });
     }
     if (instruction.action !== "follow" && instruction.action !== "handover") return;
+    if (instruction.action === "follow" && instruction.isPaused === true) return;
     const result = this.#fetch(task, set, instruction);
     Object.assign(progress, typeof result === "string" ? { snapshot: result, problem: undefined } : { problem: result });
     if (instruction.action === "follow") progress.nextAt = this.now + instruction.everySeconds * SECOND;

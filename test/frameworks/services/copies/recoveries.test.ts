@@ -413,3 +413,26 @@ test("the rounds pause until a new service has fetched its snapshot", (t) => {
   cluster.run(15 * SECOND);
   t.deepEqual([cluster.view(0, "/staging").transfer!.stage, cluster.view().copies[0]!.state], ["done", "current"]);
 });
+
+test("I73: while the rounds pause for a new service, the copy still renews the lease", (t) => {
+  const cluster = CopyCluster.running(AUTOMATIC, Array(2).fill({ resources: "cpus:4;mem:1000;disk:8192;ports:[31000-31999]" }));
+  const follower = () => instructionIn(cluster.tasksWith("follow")[0]!);
+  const { leaseSerial } = follower();
+  cluster.apply({ id: "/filler", cpus: 1, mem: 512 });
+  cluster.run(5 * SECOND);
+  cluster.recover({ as: "/staging" });
+  cluster.run(10 * SECOND);
+  t.true(follower().isPaused && follower().leaseSerial > leaseSerial);
+  cluster.addAgent();
+  cluster.run(20 * SECOND);
+  t.deepEqual([cluster.view(0, "/staging").transfer!.stage, follower().isPaused], ["done", undefined]);
+});
+
+test("I72: the data that an older snapshot has replaced outlasts a move to a third host", (t) => {
+  const cluster = CopyCluster.running();
+  cluster.recover({ from: cluster.view().snapshots!.find(({ host }) => host === "agent0")!.id });
+  cluster.run(30 * SECOND);
+  cluster.move({ to: "agent2" });
+  cluster.run(MINUTE);
+  t.deepEqual([readyOn(cluster), cluster.volumeHosts], [["agent2"], ["agent0", "agent1", "agent2"]]);
+});

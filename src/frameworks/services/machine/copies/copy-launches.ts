@@ -18,8 +18,8 @@ import { updateCopy } from "./set-updates.ts";
 import { addressOf, COPY_AMOUNTS, historyStart, isCopyAway, isDue, isTransferring, isVerified, numberAfter, targetOf, volumeOf } from "./sets.ts";
 import { dropWaiting, requestCopyTask } from "./task-slots.ts";
 
-/** `offers` launches nothing. It keeps the offers coming, with which copy-offers.ts reserves room. */
-type Purpose = "follow" | "sync" | "handover" | "offers";
+/** `offers` launches nothing. It keeps the offers coming, with which copy-offers.ts reserves room. `renew` follows without rounds. */
+type Purpose = "follow" | "renew" | "sync" | "handover" | "offers";
 
 /** The interval while a move waits for a recent round. */
 const SYNC_SECONDS = 5;
@@ -81,8 +81,9 @@ export function newTask(
   const leaseSerial = purpose !== "handover" && isRenewer(state, writer, token) ? numberAfter(state, lastSerial) : undefined;
   const { everySeconds, keep } = app.durability ?? FALLBACK_SETTINGS;
   const seconds = purpose === "sync" ? Math.min(everySeconds, SYNC_SECONDS) : everySeconds;
+  const isPaused = purpose === "renew" || undefined;
   const instruction: CopyInstruction =
-    purpose === "handover" ? { ...common, action: "handover" } : { ...common, action: "follow", everySeconds: seconds, keep, leaseSerial };
+    purpose === "handover" ? { ...common, action: "handover" } : { ...common, action: "follow", everySeconds: seconds, keep, leaseSerial, isPaused };
   const signature = signatureOf(state, app, writer, token, purpose);
   const task = { taskId, action: instruction.action, signature, generation, leaseSerial, launchedAt: state.now, origin: originOf(offer), rounds: 0 };
   return { task, instruction, serials: { lastSerial: leaseSerial ?? lastSerial } };
@@ -117,8 +118,9 @@ function purposeOf(state: State, app: App, writer: Writer, copy: CopyRecord): Pu
     if (isTarget && transfer!.stage === "handover") return "handover";
     if (["fencing", "stopping", "handover"].includes(transfer!.stage)) return undefined;
   }
-  if (isPinned(state, writer)) return undefined;
-  return wantsCopy(app) && from === undefined && isGone !== true && writer.isImporting !== true ? "follow" : undefined;
+  if (!wantsCopy(app) || from !== undefined || isGone === true || writer.isImporting === true) return undefined;
+  if (!isPinned(state, writer)) return "follow";
+  return isRenewer(state, writer, copy.token) ? "renew" : undefined;
 }
 
 /** The writer refuses a task whose serial is not the highest, so only one copy gets serials: the one that stays if there are two. */
@@ -132,6 +134,7 @@ function signatureOf(state: State, app: App, writer: Writer, token: string, purp
   const { generation, address, transfer } = writer.set;
   const { everySeconds, keep } = app.durability ?? FALLBACK_SETTINGS;
   const sizes = persistentVolumes(app).map(({ persistent }) => persistent.size);
-  const details = purpose === "follow" ? [everySeconds, keep.hourly, keep.daily, isRenewer(state, writer, token), ...sizes] : [transfer!.id];
+  const details =
+    purpose === "follow" || purpose === "renew" ? [everySeconds, keep.hourly, keep.daily, isRenewer(state, writer, token), ...sizes] : [transfer!.id];
   return [purpose, currentLineage(state), generation, writer.token, address, ...details].join(" ");
 }

@@ -58,7 +58,9 @@ function surplusOf(state: State, writer: Writer, viable: readonly CopyRecord[]):
     // After a move, the copy with the longer history may not have fetched yet.
     const mayBeBetter = (copy: CopyRecord): boolean =>
       viable.includes(copy) && !isCopyAway(state, copy) && copy.problem === undefined && historyStart(copy) < historyStart(best);
-    return copies.filter((copy) => copy !== best && !mayBeBetter(copy));
+    // What an older snapshot has replaced exists only on the host where that happened.
+    const hasReplaced = (copy: CopyRecord): boolean => viable.includes(copy) && (copy.replaced?.length ?? 0) > 0;
+    return copies.filter((copy) => copy !== best && !mayBeBetter(copy) && !hasReplaced(copy));
   }
   const [newest] = copies.filter(({ snapshots }) => snapshots.length > 0).sort(byNewest);
   return copies.filter((copy) => copy !== newest && !viable.includes(copy));
