@@ -38,11 +38,20 @@ export class Writers {
       const previous = latest.get(family);
       const leftAt = this.all.findLast((other) => other.start.value.volume === volume)?.start.t ?? 0;
       const isRequested = evidence.of("returnRequested").some(({ t, value }) => leftAt < t && t <= start.t && value.volumes.includes(volume));
-      const writer = { start, endedAt: ends.get(task) ?? Infinity, previous, hasReturned: isRequested && previous?.start.value.volume !== volume };
+      const hasReturned = (isRequested && previous?.start.value.volume !== volume) || this.#followsReturn(evidence, start, previous);
+      const writer = { start, endedAt: ends.get(task) ?? Infinity, previous, hasReturned };
       latest.set(family, writer);
       this.#byTask.set(start.value.task, writer);
       this.all.push(writer);
     }
+  }
+
+  /** The volume to which a user switched back was recovered on its copy before it had an instance. The start finds that volume's own writes. */
+  #followsReturn(evidence: Evidence, start: EventOf<"writerStart">, previous: Writer | undefined): boolean {
+    if (previous === undefined) return false;
+    const returned = evidence.of("returnRequested").flatMap(({ t, value }) => (previous.start.t < t && t <= start.t ? value.volumes : []));
+    const left = leftBy(previous, start.t);
+    return Object.keys(start.value.found).some((task) => !(task in left) && returned.includes(this.of(task)?.start.value.volume ?? ""));
   }
 
   /** Volumes have the same family if they have ever had the same lineage, so a conversion and its reversal keep it. */
