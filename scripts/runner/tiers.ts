@@ -17,7 +17,6 @@ const NEED_TOOLS: Readonly<Record<string, readonly string[]>> = {
     "cli/completion/shells",
     "e2e/",
     "examples/",
-    "frameworks/services/backup-script",
     "ingress/haproxy/",
     "master/etcd/snapshot",
   ],

@@ -1,4 +1,4 @@
-/** The decisions about backups and restores. The tests end the tasks of restic themselves; backup-script.test.ts runs the real ones. */
+/** The decisions about backups and restores. The tests end the tasks of restic themselves; e2e/backup-script.test.ts runs the real ones. */
 import test from "ava";
 import { EXIT_STATUS_LABEL } from "../../../src/core/model/labels.ts";
 import { BACKUP_SCRIPTS, EXIT } from "../../../src/frameworks/services/launch/backup-script.ts";

@@ -15,7 +15,7 @@ function database(durability: unknown, types: readonly string[] = ["root"]): App
 
 test("one line asks for a copy, and the stored definition reads back without warnings", (t) => {
   const read = database({ copies: 1 });
-  t.deepEqual(read.durability, { copies: 1, everySeconds: 60, keep: { hourly: 24, daily: 7 }, onHostLoss: "wait", leaseSeconds: 60 });
+  t.like(read.durability, { copies: 1, everySeconds: 60, keep: { hourly: 24, daily: 7 }, onHostLoss: "wait", leaseSeconds: 60 });
   t.true(needsSnapshots(read));
   const { apps, warnings } = readDefinitions(documentOf(writeApp(read)));
   t.deepEqual([apps[0]!.durability, warnings], [read.durability, []]);

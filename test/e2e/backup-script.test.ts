@@ -5,11 +5,11 @@ import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, s
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import ava from "ava";
-import { freePorts } from "../../../src/cli/dev/free-ports.ts";
-import { BACKUP_SCRIPTS, EXIT } from "../../../src/frameworks/services/launch/backup-script.ts";
-import { type BackupJob, backupVariables } from "../../../src/frameworks/services/launch/backup-task.ts";
-import { eventually } from "../../support/eventually.ts";
-import { missingProgram } from "../../support/host-programs.ts";
+import { freePorts } from "../../src/cli/dev/free-ports.ts";
+import { BACKUP_SCRIPTS, EXIT } from "../../src/frameworks/services/launch/backup-script.ts";
+import { type BackupJob, backupVariables } from "../../src/frameworks/services/launch/backup-task.ts";
+import { eventually } from "../support/eventually.ts";
+import { missingProgram } from "../support/host-programs.ts";
 
 const test = ava.serial.skipIf(missingProgram("restic", "rclone", "busybox"));
 const KEYS = { RESTIC_PASSWORD: "password", AWS_ACCESS_KEY_ID: "test-access-key", AWS_SECRET_ACCESS_KEY: "test-secret-key" };
