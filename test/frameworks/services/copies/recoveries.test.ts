@@ -436,3 +436,19 @@ test("I72: the data that an older snapshot has replaced outlasts a move to a thi
   cluster.run(MINUTE);
   t.deepEqual([readyOn(cluster), cluster.volumeHosts], [["agent2"], ["agent0", "agent1", "agent2"]]);
 });
+
+test("I72: a copy with replaced data stays while it is out of service, and its successor renews the lease", (t) => {
+  const cluster = CopyCluster.running({ durability: { everySeconds: 10, onHostLoss: "recover" } });
+  cluster.recover({ from: cluster.view().snapshots!.find(({ host }) => host === "agent0")!.id });
+  cluster.run(30 * SECOND);
+  cluster.move();
+  cluster.run(MINUTE);
+  cluster.drain(cluster.agentOn("agent0"), "safe");
+  cluster.run(12 * MINUTE);
+  t.deepEqual([readyOn(cluster), cluster.volumeHosts], [["agent1"], ["agent0", "agent1", "agent2"]]);
+  const renewers = cluster.tasksWith("follow").filter((task) => instructionIn(task).leaseSerial !== undefined);
+  t.deepEqual(
+    renewers.map(({ agent }) => agent.id),
+    ["agent2"],
+  );
+});

@@ -16,6 +16,7 @@ import { isPinned } from "./seeds.ts";
 import type { CopyRecord, CopyTask, SetRecord, Writer } from "./set-records.ts";
 import { updateCopy } from "./set-updates.ts";
 import { addressOf, COPY_AMOUNTS, historyStart, isCopyAway, isDue, isTransferring, isVerified, numberAfter, targetOf, volumeOf } from "./sets.ts";
+import { wasLeftBehind } from "./snapshot-times.ts";
 import { dropWaiting, requestCopyTask } from "./task-slots.ts";
 
 /** `offers` launches nothing. It keeps the offers coming, with which copy-offers.ts reserves room. `renew` follows without rounds. */
@@ -125,7 +126,9 @@ function purposeOf(state: State, app: App, writer: Writer, copy: CopyRecord): Pu
 
 /** The writer refuses a task whose serial is not the highest, so only one copy gets serials: the one that stays if there are two. */
 function isRenewer(state: State, { set }: Writer, token: string): boolean {
-  const [first] = set.copies.filter((copy) => !isCopyAway(state, copy)).sort((a, b) => historyStart(a) - historyStart(b));
+  const present = set.copies.filter((copy) => !isCopyAway(state, copy));
+  // A copy that is kept for its replaced data may be out of service for ever.
+  const [first] = present.sort((a, b) => Number(wasLeftBehind(a)) - Number(wasLeftBehind(b)) || historyStart(a) - historyStart(b));
   return set.launch?.leaseSeconds !== undefined && (first ?? set.copies[0] ?? { token }).token === token;
 }
 

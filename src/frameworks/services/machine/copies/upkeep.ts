@@ -58,12 +58,15 @@ function surplusOf(state: State, writer: Writer, viable: readonly CopyRecord[]):
     // After a move, the copy with the longer history may not have fetched yet.
     const mayBeBetter = (copy: CopyRecord): boolean =>
       viable.includes(copy) && !isCopyAway(state, copy) && copy.problem === undefined && historyStart(copy) < historyStart(best);
-    // What an older snapshot has replaced exists only on the host where that happened.
-    const hasReplaced = (copy: CopyRecord): boolean => viable.includes(copy) && (copy.replaced?.length ?? 0) > 0;
     return copies.filter((copy) => copy !== best && !mayBeBetter(copy) && !hasReplaced(copy));
   }
   const [newest] = copies.filter(({ snapshots }) => snapshots.length > 0).sort(byNewest);
-  return copies.filter((copy) => copy !== newest && !viable.includes(copy));
+  return copies.filter((copy) => copy !== newest && !viable.includes(copy) && !hasReplaced(copy));
+}
+
+/** What an older snapshot has replaced exists only on the host where that happened. So such a copy stays, even while it is out of service. */
+function hasReplaced({ replaced = [] }: CopyRecord): boolean {
+  return replaced.length > 0;
 }
 
 function isInService(state: State, copy: CopyRecord): boolean {
