@@ -23,6 +23,8 @@ const AGENT_RESOURCES = "cpus:4;mem:4096";
 /** The same room for tasks, and some for their executors and volumes. */
 const WITH_EXECUTORS = "cpus:4.4;mem:4096;disk:1024";
 const WITH_BUILT_IN = "cpus:6;mem:4096;disk:2048;ports:[31000-31007]";
+/** Each set reserves 256 MiB of headroom, and kept volumes and those that a restore has forgotten stay until the end. */
+const WITH_COPIES = "cpus:6;mem:4096;disk:4096;ports:[31000-31007]";
 /** So much history is kept: more than the last leader leads, who has to see to what others left. */
 export const COMPACT_AFTER_MS = 200_000;
 const SMALL_BATCHES = { batchLimit: { defaultRows: 1, maxRows: 7, retryAfterMs: 3_000 }, pacing: { intervalMs: 40, burst: 1 } };
@@ -74,7 +76,8 @@ export class SimCluster {
     const addresses = this.masters.map(({ address }) => address);
     const agentsWorld = { seed, time, network, masters: addresses, told: plan.told ?? plan.masters, write, syncMs: plan.syncMs, hasClusterNetwork: plan.clusterNetwork !== undefined, hasCopies: plan.builtIn?.copies !== undefined };
     const needsMore = plan.frameworks.some(({ inExecutors, grouped, volumes }) => (inExecutors ?? grouped ?? volumes) !== undefined);
-    const resources = plan.builtIn !== undefined ? WITH_BUILT_IN : needsMore ? WITH_EXECUTORS : AGENT_RESOURCES;
+    const forBuiltIn = agentsWorld.hasCopies ? WITH_COPIES : WITH_BUILT_IN;
+    const resources = plan.builtIn !== undefined ? forBuiltIn : needsMore ? WITH_EXECUTORS : AGENT_RESOURCES;
     this.agents = Array.from({ length: plan.agents }, (_, i) => new AgentHost(agentsWorld, `a${i + 1}`, resources, zoneOf(plan, i)));
     const clientsWorld = { seed, time, network, masters: addresses, write };
     this.frameworks = plan.frameworks.map((framework) => new SimFramework({ ...clientsWorld, healAt: healAt(plan) }, framework));

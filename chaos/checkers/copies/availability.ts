@@ -55,14 +55,13 @@ function isBetweenAgents({ target }: FaultWindow, hosts: readonly string[]): boo
   return target.split(">").every((name) => hosts.includes(name));
 }
 
-/** The hosts of the tasks that renewed leases of this lineage at one time, and that had no other end than the framework's kill by another. */
+/** The hosts of the tasks that renewed leases of this lineage at one time, and that still ran at another. */
 function followersAt(evidence: Evidence, lineage: string, time: number, until: number): string[] {
   return evidence.of("copyTask").flatMap(({ value: { task, host, instruction } }) => {
     const life = evidence.witnesses.byTask.get(task)?.[0];
     if (instruction.action !== "follow" || instruction.lineage !== lineage || instruction.leaseSerial === undefined || life === undefined) return [];
     const killedAt = evidence.kills(task).find(({ actor }) => actor.startsWith("framework/"))?.invokedAt ?? Infinity;
-    const endedAt = life.exit?.t ?? Infinity;
-    return life.start.t < time && killedAt > time && (endedAt > until || killedAt <= endedAt) ? [host] : [];
+    return life.start.t < time && killedAt > time && (life.exit?.t ?? Infinity) > until ? [host] : [];
   });
 }
 

@@ -3,6 +3,7 @@ import type { IndexCopiesView } from "../../../src/frameworks/services/copy-view
 import { wantsCopy } from "../../../src/frameworks/services/definitions/durability.ts";
 import type { Queries } from "../../../src/frameworks/services/machine/views/queries.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
+import type { VolumeView } from "../../../src/frameworks/services/views.ts";
 import type { CopyObservations } from "../../history/copy-events.ts";
 import type { Instances } from "../built-in/instances.ts";
 import { tokenOf } from "../built-in/service-commands.ts";
@@ -87,7 +88,10 @@ export class CopiesWorkload implements BuiltInWorkload {
     if (queries === undefined) return [];
     return this.#copiedIndexes(queries).flatMap(({ service, index, copies, transfer }) => {
       const isAtRest = transfer === undefined || transfer.stage === "done" || transfer.stage === "failed";
-      const isCurrent = copies.length === 1 && copies[0]!.state === "current";
+      // A second copy stays only for the data that a recovery has replaced.
+      const snapshots = queries.copies(service).find((each) => each.index === index)?.snapshots ?? [];
+      const ordinary = copies.filter(({ host }) => !snapshots.some((each) => each.host === host && each.kind === "replaced"));
+      const isCurrent = copies.length > 0 && ordinary.length <= 1 && copies.every(({ state }) => state === "current");
       return isAtRest && isCurrent ? [] : [`instance ${index} of ${service} has ${JSON.stringify({ copies, transfer })}`];
     });
   }
@@ -117,9 +121,20 @@ export class CopiesWorkload implements BuiltInWorkload {
       if ((writers[0]?.host ?? host) !== host) return this.#services.commands.wipe(services, service, volume, true);
       return services.accept(service, index);
     }
+    const waiting = waits.length === 0 ? undefined : queries.volumes(service).find((each) => each.index === index);
+    if (waiting !== undefined && this.#isForgottenCopy(services, waiting)) return this.#services.commands.wipe(services, service, waiting, true);
     if (hostState === "gone" && copies.some(({ state }) => state !== "missing")) return this.#recover(services, subject);
     const isPlain = copies.some(({ problem }) => problem?.includes("takes no snapshots") === true);
     return isPlain && queries.service(service)?.deploymentId === undefined ? services.restart(service) : undefined;
+  }
+
+  /** Whether a restored backup predates the volume's set, which is no longer the writer (21.7). */
+  #isForgottenCopy({ routing }: Services, volume: VolumeView): boolean {
+    const { history } = this.#cluster;
+    const token = tokenOf(volume);
+    const state = history.flatMap((event) => (event.op === "setChanged" && event.value.volume === token ? event.value : [])).at(-1)?.state;
+    if (state === undefined || state.role === "writer" || !history.some(({ op }) => op === "restored")) return false;
+    return routing.machine.read(({ copies }) => copies.writers.get(token)?.set.lineage) !== state.lineage;
   }
 
   #copiedIndexes(queries: Queries): Index[] {

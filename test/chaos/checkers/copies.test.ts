@@ -108,7 +108,7 @@ test("I72: the last copy goes only with its writer's volume, or when it is no lo
 test("I73: a lease outlasts the loss of the masters or of the copy, but not of both", (t) => {
   const set = { lineage: "L", generation: 1, keep: KEEP };
   const source = { agentId: "s1", address: "h-s1:6051", volumeId: "v" };
-  const expires = (...targets: string[]): Story => {
+  const leased = (...targets: string[]): Story => {
     const history = calm().joins("s2").running("f", { agent: "s2" });
     history.observe("copyTask", "agent/h-s2", {
       task: "f",
@@ -116,9 +116,11 @@ test("I73: a lease outlasts the loss of the masters or of the copy, but not of b
       instruction: { ...set, action: "follow", source, everySeconds: 1, leaseSerial: 1 },
     });
     history.observe("copyTask", "agent/h-s1", { task: "a", host: "h-s1", instruction: { ...set, action: "write", leaseSeconds: 10 } });
-    starts(history, "a", "h-s1", 1).fault("some", ...targets);
-    return history.beats("f", 10_000).observe("leaseExpired", "agent/h-s1", { task: "a", host: "h-s1" });
+    return starts(history, "a", "h-s1", 1).fault("some", ...targets);
   };
+  const ends = (history: Story): Story => history.observe("leaseExpired", "agent/h-s1", { task: "a", host: "h-s1" });
+  const expires = (...targets: string[]): Story => ends(leased(...targets).beats("f", 10_000));
+  accepted(t, ends(leased("master/m1").killed("f").after(10_000)), "I73");
   rejected(t, expires("master/m1"), "I73", /its copy could renew it/);
   rejected(t, expires("host/h-s2"), "I73", /the framework could renew it/);
   rejected(t, expires("h-s1>h-s2"), "I73", /the framework could renew it/);
