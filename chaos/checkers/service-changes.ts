@@ -95,6 +95,8 @@ function launchProblem(evidence: Evidence, writers: Writers, process: Process, c
   const found = writers.of(task)?.start.value.found;
   const hasWritten = ({ value }: Process): boolean => (found === undefined ? volumeOf(evidence, value.task) === volume : value.task in found);
   const writer = earlier.findLast((other) => known.has(other) && volume !== undefined && hasWritten(other));
-  if (writer !== undefined && writer.value.release !== release) return `release ${writer.value.release} had used its volume`;
-  return undefined;
+  if (writer === undefined || writer.value.release === release) return undefined;
+  // A recovery can bring back the data of an earlier release, which a later one may use.
+  const isEarlier = found !== undefined && !since.some(({ value }) => value.release === writer.value.release);
+  return isEarlier ? undefined : `release ${writer.value.release} had used its volume`;
 }
