@@ -20,7 +20,7 @@ const MAX_NAMED_HOSTS = 3;
 const STAGES: Readonly<Record<TransferStage, readonly [shown: TransferView["stage"], waitsFor?: string]>> = {
   copying: ["copying", "creating a copy on the new host"],
   reserving: ["copying", "reserving room for the instance"],
-  syncing: ["copying", "fetching a recent snapshot, until the service can do without the instance"],
+  syncing: ["copying", "fetching a recent snapshot"],
   fencing: ["fencing", "waiting for the end of the old instance's lease"],
   stopping: ["stopping", "stopping the instance"],
   handover: ["stopping", "fetching the last snapshot"],
@@ -49,7 +49,9 @@ export function indexViews(state: State, service: Service, withSnapshots: boolea
 export function transferView(transfer: Transfer, problem?: string): TransferView {
   const { id, fromHost, toHost, startedAt, lost, message } = transfer;
   const [stage, waitsFor] = STAGES[transfer.stage];
-  const shown = message ?? (stage === "starting" ? problem : undefined) ?? waitsFor;
+  const awaitsCapacity = transfer.stage === "syncing" && transfer.reason === "drain";
+  const usual = awaitsCapacity ? `${waitsFor}, and waiting until the service can do without the instance` : waitsFor;
+  const shown = message ?? (stage === "starting" ? problem : undefined) ?? usual;
   return { id, kind: isMove(transfer) ? "move" : "recovery", stage, fromHost, toHost, startedAt, lost, message: shown };
 }
 
