@@ -1,4 +1,4 @@
-/** What the API shows about the standby copies of volumes, and the requests that move or recover an instance. Times are milliseconds since 1970. */
+/** The API's views of the standby copies of volumes, and the requests that move or recover an instance. Times are milliseconds since 1970. */
 
 export interface SnapshotView {
   readonly id: string;
@@ -29,9 +29,9 @@ export interface TransferView {
   readonly fromHost: string;
   readonly toHost: string | undefined;
   readonly startedAt: number;
-  /** Of a recovery: the writes between these two times are not in the recovered data. */
+  /** For a recovery: the writes between these two times are not in the recovered data. */
   readonly lost?: { readonly from: number; readonly until: number } | undefined;
-  /** What it waits for, or why it failed. */
+  /** The reason for its wait or its failure. */
   readonly message?: string | undefined;
 }
 

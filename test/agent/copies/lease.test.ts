@@ -78,7 +78,7 @@ test("a writer that has exited by itself is not reported as expired (21.6)", asy
   t.like(writer, { state: "TASK_FINISHED", report: { problem: undefined } });
 });
 
-test("a restarted agent goes on renewing without any master (21.6)", async (t) => {
+test("a restarted agent keeps renewing without any master (21.6)", async (t) => {
   await using world = new MemoryHosts();
   const { a, writer } = await copiedPair(world, { leaseSeconds: SECONDS });
   a.receiver = "nobody";

@@ -35,7 +35,7 @@ test("a copy keeps one snapshot of each recent hour and day, and its newest (21.
   );
 });
 
-test("rounds go on without masters, which then get one old report and the latest (21.9)", async (t) => {
+test("rounds continue without masters, which then get one old report and the latest (21.9)", async (t) => {
   await using world = new MemoryHosts();
   const { a, b, follower } = await copiedPair(world);
   const before = follower.statuses.length;

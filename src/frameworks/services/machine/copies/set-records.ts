@@ -51,7 +51,7 @@ export interface CopyRecord extends Location, Reported, Pick<VolumeRecord, "toke
   readonly task?: CopyTask | undefined;
   /** The lineage of the store in which it has reported no higher generation (21.7). */
   readonly reportedIn?: string | undefined;
-  /** What to add to the times of this generation's snapshots to get the framework's time. */
+  /** The offset from the times of this generation's snapshots to the framework's time. */
   readonly clock?: { readonly generation: number; readonly offsetMs: number } | undefined;
   /** Its newest snapshot when it was last found to be old although the writer was up. */
   readonly leftBehindAt?: SnapshotId | undefined;

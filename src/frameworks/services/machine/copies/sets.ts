@@ -91,7 +91,7 @@ export function isWriterAway(state: State, { agentId, serviceId, index, set }: V
   );
 }
 
-/** Not being away is no proof, because a new term has not heard of every host yet. */
+/** This is not the opposite of `isWriterAway`, because a new term does not know the state of every host yet. */
 export function isWriterUp(state: State, service: Service, writer: Writer): boolean {
   if (isWriterAway(state, writer)) return false;
   return state.roster.isListed || launchedAt(service, writer.index).some(({ phase }) => phase === "running");

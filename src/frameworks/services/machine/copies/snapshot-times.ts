@@ -63,7 +63,7 @@ export function noteOldCopies(state: State, given: Writer): void {
   }
 }
 
-/** Whether the writer went on after the copy had become old. */
+/** Whether the writer kept running after the copy had become old. */
 export function wasLeftBehind(copy: CopyRecord): boolean {
   return copy.leftBehindAt !== undefined && copy.leftBehindAt === newestOf(copy);
 }

@@ -64,7 +64,7 @@ function surplusOf(state: State, writer: Writer, viable: readonly CopyRecord[]):
   return copies.filter((copy) => copy !== newest && !viable.includes(copy) && !hasReplaced(copy));
 }
 
-/** What an older snapshot has replaced exists only on the host where that happened. So such a copy stays, even while it is out of service. */
+/** Data that a recovery has replaced exists only on the host of that recovery. So such a copy stays, even while it is out of service. */
 function hasReplaced({ replaced = [] }: CopyRecord): boolean {
   return replaced.length > 0;
 }
