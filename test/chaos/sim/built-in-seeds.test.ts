@@ -50,6 +50,7 @@ for (const [seed, situation] of [
   [501011, "a restore brings back a maintenance window of a machine that is not down"],
   [501195, "a release step exceeds its time limit while its agent is frozen"],
   [501315, "an agent with a full disk cannot report an orphan's address"],
+  [530751, "an agent returns to a framework that took over while it was unreachable"],
 ]) {
   test.serial(`a seed passes in which ${situation}`, async (t) => {
     t.deepEqual((await judge(planOfSeed(seed))).flaws, []);

@@ -89,10 +89,7 @@ export function tellStandings(state: MasterState, tx: Tx, { id, frameworkId }: S
     const verdict = record?.frameworkId === frameworkId && !isExecutor(record) ? verdictOfMaster(tables, record) : undefined;
     const subscription = subscriptions.get(id);
     if (record === undefined || verdict === undefined || subscription === undefined) return;
-    const status = masterStatus(state, next.now, { taskId: taskIdOf(record), agentId: record.agentId }, verdict);
-    // For a new instance of the framework this can be the first status of a running task, so it needs the address and the health.
-    const details = verdict.reason === Reason.REASON_AGENT_REREGISTERED ? reconciledStatus(state, next.now, record, verdict) : undefined;
-    sayStatus(next, subscription, { ...details, ...status });
+    sayStatus(next, subscription, statusOf(state, next.now, record, verdict));
     settled.told(state, next, record);
   });
 }
@@ -115,10 +112,16 @@ export function tellReturn(state: MasterState, tx: Tx, agentId: string): void {
     const record = tables.tasks.get(launchId);
     const verdict = record === undefined || isExecutor(record) ? undefined : returned(tables, record);
     if (record === undefined || verdict === undefined) return;
-    sendUpdate(state, next, record, masterStatus(state, next.now, { taskId: taskIdOf(record), agentId }, verdict));
+    sendUpdate(state, next, record, statusOf(state, next.now, record, verdict));
     notices.task(state, next, record);
     mesosEvents.taskAdded(state, next, record);
   });
+}
+
+/** For a new instance of the framework, a task's return can be its first status, so that needs the address and the health. */
+function statusOf(state: MasterState, now: number, record: TaskRecord, verdict: Verdict): TaskStatus {
+  const details = verdict.reason === Reason.REASON_AGENT_REREGISTERED ? reconciledStatus(state, now, record, verdict) : undefined;
+  return { ...details, ...masterStatus(state, now, { taskId: taskIdOf(record), agentId: record.agentId }, verdict) };
 }
 
 /** Of a task's state, what no agent says. */
