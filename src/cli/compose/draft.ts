@@ -3,6 +3,7 @@ import { parseDockerParameters } from "../../core/validation/docker/parameters.t
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import type { Image, MountedFile, Volume } from "../../frameworks/services/definitions/app.ts";
 import type { Variables } from "./interpolate.ts";
+import type { LocalImage } from "./local-images.ts";
 import { entriesOf, type Keys, type Report } from "./report.ts";
 import type { ReadLocal } from "./sources.ts";
 
@@ -20,6 +21,8 @@ export interface Project {
   readonly isLocal: boolean;
   /** The values to store, by the names of the secrets. */
   readonly secrets: Map<string, Uint8Array>;
+  /** By their references. */
+  readonly localImages: Map<string, LocalImage>;
   /** The first service that uses each volume or public port. */
   readonly volumeUsers: Map<string, string>;
   readonly portUsers: Map<number, string>;

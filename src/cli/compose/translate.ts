@@ -28,7 +28,7 @@ export interface ComposeInput extends Pick<Project, "publishes" | "isLocal"> {
   readonly profiles: readonly string[];
 }
 
-export interface Translation extends Pick<Project, "httpPorts"> {
+export interface Translation extends Pick<Project, "httpPorts" | "localImages"> {
   /** A group, as `mesarch service apply` reads it from a file. */
   readonly group: { readonly id: string; readonly apps: readonly Json[] };
   /** These must be stored before the group is applied. */
@@ -63,6 +63,7 @@ export function translateCompose(input: ComposeInput): Translation {
     report,
     network: settings?.network ?? CLUSTER_NETWORK,
     secrets: new Map(),
+    localImages: new Map(),
     volumeUsers: new Map(),
     portUsers: new Map(),
     httpPorts: new Set(),
@@ -79,6 +80,7 @@ export function translateCompose(input: ComposeInput): Translation {
     group: { id: `/${name}`, apps },
     secrets: project.secrets,
     httpPorts: project.httpPorts,
+    localImages: project.localImages,
     needsClusterNetwork: settings?.network === undefined && active.some((draft) => draft.network === "project"),
     notes: notesOf(all),
     warnings: describeProblems(report.warnings),

@@ -78,6 +78,14 @@ export interface App {
   readonly imageHealthCheck?: DockerCheckSettings | false | undefined;
   /** A single instance gets a persistent volume for its image's `VOLUME`s; see image-volumes.ts. `false` declares their data disposable. */
   readonly imageVolumes?: { readonly size?: number | undefined } | false | undefined;
+  /** The digest that the image's tag had when this version was applied. Every instance runs that image. */
+  readonly imageDigest?: string | undefined;
+  /** Its containers resolve short names to addresses that outlast instances, and have Docker's resolver at 127.0.0.11. */
+  readonly stableAddresses?: true | undefined;
+  /** The id of a service with one instance. This service runs on that instance's host, and mounts its volumes by `sharedPath`. */
+  readonly volumesFrom?: string | undefined;
+  /** An instance that exits with 0 stays ended until the service is changed or restarted. Absent: every instance is restarted. */
+  readonly restartPolicy?: "on-failure" | undefined;
   readonly releaseStep?: ReleaseStep | undefined;
   /** A rollout without progress for this long fails and stops. */
   readonly progressDeadlineSeconds?: number | undefined;
@@ -123,13 +131,28 @@ export interface Image {
   readonly pullConfig?: { readonly secret: string } | undefined;
 }
 
-export type Volume = HostVolume | PersistentVolume | SecretVolume;
+export type Volume = HostVolume | PersistentVolume | SecretVolume | SharedVolume | ImageVolume;
 
 export interface HostVolume {
   readonly containerPath: string;
   /** A relative path is inside the sandbox, where it can name a persistent volume. */
   readonly hostPath: string;
   readonly mode: "RO" | "RW";
+  /** An image whose files a directory of a persistent volume gets once, while it is new. */
+  readonly fillFrom?: string | undefined;
+}
+
+export interface SharedVolume extends Omit<HostVolume, "hostPath"> {
+  /** A persistent volume of the service in `volumesFrom`, by its container path, followed by a directory in it. */
+  readonly sharedPath: string;
+}
+
+/** Shows the files of another image, read-only. */
+export interface ImageVolume {
+  readonly containerPath: string;
+  readonly image: string;
+  /** A file or directory of that image. Default: its root. */
+  readonly imagePath?: string | undefined;
 }
 
 export interface PersistentVolume {

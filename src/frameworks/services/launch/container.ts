@@ -43,7 +43,7 @@ export function volumeMode(mode: "RO" | "RW"): Volume_Mode {
 /** Persistent volumes are resources, so they are not listed here. */
 function volumeOf(launch: Launch, volume: Volume): ContainerInfo["volumes"] {
   const { containerPath } = volume;
-  if ("persistent" in volume) return [];
+  if ("persistent" in volume || "sharedPath" in volume || "image" in volume) return [];
   if ("secret" in volume) {
     return [{ containerPath, mode: Volume_Mode.RO, source: { type: Volume_Source_Type.SECRET, secret: secretOf(launch, volume.secret) } }];
   }
