@@ -87,6 +87,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     marathonVariables: fields.get("marathonVariables")?.boolean() === false ? false : undefined,
     startOrder: readStartOrder(fields.nonEmpty("startOrder"), hasVolumes),
     refillsVolumes: readRefillsVolumes(fields.get("refillsVolumes"), hasVolumes),
+    restartPolicy: fields.nonEmpty("restartPolicy")?.oneOf(["always", "on-failure"]) === "on-failure" ? "on-failure" : undefined,
     durability: readDurability(fields.get("durability")),
     minReadySeconds: fields.get("minReadySeconds")?.number(SECONDS),
     priority: readPriority(fields.nonEmpty("priority")),
