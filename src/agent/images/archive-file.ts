@@ -12,8 +12,35 @@ import type { ArchiveReference } from "../../core/model/image-reference.ts";
 /** Without O_NONBLOCK, opening a pipe would wait for its writer. */
 const READ = constants.O_RDONLY | constants.O_NONBLOCK;
 
+export interface OpenArchive {
+  readonly file: FileHandle;
+  readonly path: string;
+  /** The text after `#`, which names one of the archive's images. */
+  readonly chosen?: string | undefined;
+}
+
+/** A path of the form `FILE#NAME` names an image in FILE, unless a file with the whole name can be opened. */
+export async function openArchive(reference: ArchiveReference, user: UserIds | undefined): Promise<OpenArchive> {
+  try {
+    return { file: await openFile(reference, user), path: reference.path };
+  } catch (error) {
+    const parts = splitChoice(reference);
+    if (parts === undefined) throw error;
+    return { file: await openFile({ ...reference, path: parts.path }, user), ...parts };
+  }
+}
+
+export async function openArchiveFile(reference: ArchiveReference, user: UserIds | undefined): Promise<FileHandle> {
+  return (await openArchive(reference, user)).file;
+}
+
+function splitChoice({ path, tag }: ArchiveReference): Omit<OpenArchive, "file"> | undefined {
+  const at = path.lastIndexOf("#");
+  return tag !== undefined || at === -1 ? undefined : { path: path.slice(0, at), chosen: path.slice(at + 1) };
+}
+
 /** `user` is that of a restricted run. It does not apply to the archives that the operator provides by `--docker-registry`, which have a tag. */
-export async function openArchiveFile({ path, tag }: ArchiveReference, user: UserIds | undefined): Promise<FileHandle> {
+async function openFile({ path, tag }: ArchiveReference, user: UserIds | undefined): Promise<FileHandle> {
   if (user !== undefined && tag === undefined) {
     // One message for all causes, so that it does not reveal which files exist.
     return openAs(path, user).catch((cause: unknown) => {
@@ -27,8 +54,11 @@ export async function openArchiveFile({ path, tag }: ArchiveReference, user: Use
 }
 
 /** Changes whenever the archive is replaced or rewritten. Returns undefined if it does not exist. */
-export async function archiveRevision({ path, tag = "" }: ArchiveReference): Promise<string | undefined> {
-  const stats = await stat(path, { bigint: true }).catch(() => undefined);
+export async function archiveRevision(reference: ArchiveReference): Promise<string | undefined> {
+  const { path, tag = "" } = reference;
+  const stats = await stat(path, { bigint: true })
+    .catch(() => stat(splitChoice(reference)?.path ?? path, { bigint: true }))
+    .catch(() => undefined);
   return stats && `${stats.dev}:${stats.ino}:${stats.size}:${stats.mtimeNs}:${stats.ctimeNs}:${tag}`;
 }
 

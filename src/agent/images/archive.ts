@@ -1,8 +1,10 @@
 /** Reads an image from an uncompressed tar file that `docker save` wrote, or that contains an OCI image layout. */
 import type { FileHandle } from "node:fs/promises";
+import { basename } from "node:path";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { UserIds } from "../../core/model/run-user.ts";
-import { openArchiveFile } from "./archive-file.ts";
+import { type Choice, chooseImage, type IndexEntry, listIndex } from "./archive-choice.ts";
+import { openArchive } from "./archive-file.ts";
 import { type Descriptor, digestOf, readConfigFile } from "./manifest.ts";
 import type { ArchiveReference } from "../../core/model/image-reference.ts";
 import { MAX_DOCUMENT_BYTES, type Source } from "./source.ts";
@@ -15,24 +17,24 @@ export class ArchiveSource implements Source {
   readonly name: string;
   readonly #file: FileHandle;
   readonly #entries: ReadonlyMap<string, Entry>;
-  readonly #tag: string | undefined;
+  readonly #choice: Choice;
   /** Maps digests to paths in the archive, for blobs that are not stored under their digest. */
   readonly #names = new Map<string, string>();
 
-  private constructor(path: string, file: FileHandle, entries: ReadonlyMap<string, Entry>, tag: string | undefined) {
-    this.name = path;
+  private constructor(file: FileHandle, entries: ReadonlyMap<string, Entry>, choice: Choice) {
+    this.name = choice.path;
     this.#file = file;
     this.#entries = entries;
-    this.#tag = tag;
+    this.#choice = choice;
   }
 
   /** Rejects with `not_found` or `invalid`. */
   static async open(reference: ArchiveReference, user?: UserIds): Promise<ArchiveSource> {
-    const { path, tag } = reference;
-    const file = await openArchiveFile(reference, user);
+    const { file, path, chosen } = await openArchive(reference, user);
+    const choice = { path, name: chosen ?? reference.tag, mustMatch: reference.tag === undefined };
     try {
       if (!(await file.stat()).isFile()) throw new MesarchError("invalid", "it is not a file");
-      return new ArchiveSource(path, file, await readIndex(file), tag);
+      return new ArchiveSource(file, await readIndex(file), choice);
     } catch (error) {
       await file.close();
       throw error instanceof MesarchError ? new MesarchError(error.code, `${path}: ${error.message}`, { remedy: error.remedy, cause: error }) : error;
@@ -72,19 +74,18 @@ export class ArchiveSource implements Source {
     await this.#file.close();
   }
 
-  /** Restricts the index to the manifests with the requested tag. Returns the whole index if none has it. */
+  /** Restricts the index to the manifests of the chosen image. */
   #filterIndex(bytes: Uint8Array): Uint8Array {
-    const index = JSON.parse(new TextDecoder().decode(bytes)) as { manifests: { annotations?: Record<string, string> }[] };
-    const tagged = index.manifests.filter(({ annotations = {} }) =>
-      ["io.containerd.image.name", "org.opencontainers.image.ref.name"].some((key) => this.#matchesTag(annotations[key])),
-    );
-    return tagged.length === 0 ? bytes : Buffer.from(JSON.stringify({ ...index, manifests: tagged }));
+    const index = JSON.parse(new TextDecoder().decode(bytes)) as { manifests: IndexEntry[] };
+    const manifests = chooseImage(listIndex(index.manifests), this.#choice);
+    return manifests.length === index.manifests.length ? bytes : Buffer.from(JSON.stringify({ ...index, manifests }));
   }
 
   /** Converts Docker's manifest.json to an OCI manifest. The layers are uncompressed, so their digests are the configuration's diff IDs. */
   async #convertDockerManifest(bytes: Uint8Array): Promise<Uint8Array> {
     const images = JSON.parse(new TextDecoder().decode(bytes)) as { Config: string; RepoTags?: string[] | null; Layers: string[] }[];
-    const { Config, Layers } = images.find(({ RepoTags }) => RepoTags?.some((tag) => this.#matchesTag(tag))) ?? images[0]!;
+    const listed = images.map((entry) => ({ entry, id: basename(entry.Config, ".json").replace("sha256:", ""), names: entry.RepoTags ?? [] }));
+    const { Config, Layers } = chooseImage(listed, this.#choice)[0]!;
     const config = await this.#readFile(Config);
     const { diffIds } = readConfigFile(config);
     const describe = (mediaType: string, digest: string, name: string): Descriptor => {
@@ -97,10 +98,6 @@ export class ArchiveSource implements Source {
       layers: Layers.map((name, at) => describe(LAYER, diffIds[at] ?? "", name)),
     };
     return Buffer.from(JSON.stringify(manifest));
-  }
-
-  #matchesTag(tag: string | undefined): boolean {
-    return tag !== undefined && this.#tag !== undefined && (tag === this.#tag || tag.endsWith(`/${this.#tag}`) || tag === this.#tag.split(":")[1]);
   }
 
   #nameOf(digest: string): string {

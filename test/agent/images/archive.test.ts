@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
@@ -64,7 +64,8 @@ test("a legacy docker save archive is read, including layers that are links to t
   const link = "mkdir second; ln -s ../first/layer.tar second/layer.tar";
   for (const format of ["gnu", "pax", "ustar"]) {
     const path = await pack(t, files, link, `--format=${format}`);
-    t.is(await commandIn(path), "one", format);
+    await t.throwsAsync(commandIn(path), { code: "invalid", message: /several images: team.app:1, registry.example.team.app:2$/ });
+    t.is(await commandIn(`${path}#team/app:1`), "one", format);
     t.is(await commandIn(path, "team/app:2"), "two", format);
   }
 });
@@ -79,7 +80,43 @@ test("the tag selects the image in an OCI layout", async (t) => {
   }));
   const path = await pack(t, { "index.json": JSON.stringify({ manifests }), ...inLayout(images[0]!), ...inLayout(images[1]!) });
   t.is(await commandIn(path, "app:2"), "two");
-  t.is(await commandIn(path), "one");
+  await t.throwsAsync(commandIn(path), { code: "invalid", message: /x.tar contains several images: 1, 2$/ });
+  await t.throwsAsync(commandIn(path, "app:3"), { code: "invalid", message: /x.tar has no image app:3, but only 1, 2$/ });
+});
+
+/** Each entry names the command of its image, and further fields of its descriptor. */
+function packLayout(t: ExecutionContext, entries: readonly (readonly [string, object])[]): Promise<string> {
+  const images = entries.map(([name]) => buildImage([layer], { Cmd: [name] }));
+  const manifests = images.map(({ manifest }, at) => ({ digest: digestOf(manifest), size: manifest.length, ...entries[at]![1] }));
+  return pack(t, Object.assign({ "index.json": JSON.stringify({ manifests }) }, ...images.map(inLayout)));
+}
+
+function savedAs(name: string): object {
+  return { annotations: { "io.containerd.image.name": `docker.io/library/${name}`, "org.opencontainers.image.ref.name": name.split(":")[1] } };
+}
+
+test("a name after # selects among images that have the same tag, and an id among those that have none", async (t) => {
+  const path = await packLayout(t, [["db", savedAs("db:1")], ["web", savedAs("web:1")], ["unnamed", {}]]);
+  t.is(await commandIn(`${path}#web:1`), "web");
+  t.is(await commandIn(path, "web:1"), "web");
+  const { message } = await t.throwsAsync(commandIn(path), { message: /db:1, docker.io.library.web:1, [0-9a-f]{12}$/ });
+  t.is(await commandIn(`${path}#${message.slice(-12)}`), "unnamed");
+});
+
+test("several tags, several platforms and attestations are one image", async (t) => {
+  const on = (architecture: string, os = "linux"): object => ({ platform: { os, architecture } });
+  const tags = await packLayout(t, [["web", savedAs("web:1")], ["web", savedAs("web:latest")]]);
+  t.is(await commandIn(tags), "web");
+  await t.throwsAsync(commandIn(`${tags}#db`), { message: /has no image db, but only/ });
+  const platforms = await packLayout(t, [["other", on("s390x")], ["own", on(hostPlatform().architecture)], ["proof", on("unknown", "unknown")]]);
+  t.is(await commandIn(platforms), "own");
+});
+
+test("a file whose name contains # is read as a whole", async (t) => {
+  const path = await packLayout(t, [["web", savedAs("web:1")]]);
+  await copyFile(await packLayout(t, [["literal", {}]]), `${path}#web:1`);
+  t.is(await commandIn(`${path}#web:1`), "literal");
+  t.is(await commandIn(`${path}#web:1#${digestOf(buildImage([layer], { Cmd: ["literal"] }).manifest)}`), "literal");
 });
 
 test("a file that holds no image is rejected with the reason", async (t) => {
