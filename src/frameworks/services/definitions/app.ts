@@ -237,6 +237,10 @@ export function persistentVolumes({ container }: App): PersistentVolume[] {
   return container?.volumes.filter((volume) => "persistent" in volume) ?? [];
 }
 
+export function sharedVolumes({ container }: App): SharedVolume[] {
+  return container?.volumes.filter((volume) => "sharedPath" in volume) ?? [];
+}
+
 /** An instance of a stateful service owns volumes, so it runs on one agent and never twice at the same time. */
 export function isStateful(app: App): boolean {
   return persistentVolumes(app).length > 0;

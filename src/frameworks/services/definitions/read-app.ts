@@ -16,6 +16,7 @@ import { readImageUse } from "./read-image-use.ts";
 import { readNetworking } from "./read-networking.ts";
 import { checkStep, readRelease } from "./read-release.ts";
 import { readRoutes, type RoutesReader } from "./read-routes.ts";
+import { checkSharing, readVolumesFrom } from "./read-sharing.ts";
 import { readLabels, readSecretName, SECONDS } from "./read-values.ts";
 import { readTemplates } from "./templates.ts";
 
@@ -93,12 +94,14 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     priority: readPriority(fields.nonEmpty("priority")),
     spread: fields.get("spread")?.boolean() === false ? false : undefined,
     everyHost,
+    volumesFrom: readVolumesFrom(fields.nonEmpty("volumesFrom"), id),
     routes: routesIn(fields.get("routes"), { networks, ports, labels }),
     ...release,
   };
   checkStep(fields, app);
   if (everyHost) checkEveryHost(fields, app);
   checkRoles(fields, app);
+  checkSharing(fields, app);
   checkDurability(fields, app);
   if (hasVolumes && app.killSelection === "OLDEST_FIRST") {
     fields.require("killSelection").warn("has no effect: a service with persistent volumes gives up its highest indexes", "Remove it.");

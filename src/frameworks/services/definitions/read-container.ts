@@ -2,6 +2,7 @@
 import type { Field, Fields } from "../../common/documents/field.ts";
 import type { App, Container, Image, PersistentVolume, Volume } from "./app.ts";
 import { limits } from "./limits.ts";
+import { readSharedPath } from "./read-sharing.ts";
 import { readSecretName, refuseDuplicates } from "./read-values.ts";
 
 export interface ContainerNetworking {
@@ -89,10 +90,12 @@ function readVolume(fields: Fields, secrets: App["secrets"]): Volume {
   const containerPath = readPath(fields.require("containerPath"));
   const mode = fields.nonEmpty("mode")?.oneOf(["RO", "RW"]) ?? "RW";
   const [hostPath, persistent, secret] = [fields.nonEmpty("hostPath"), fields.get("persistent"), fields.nonEmpty("secret")];
-  if ([hostPath, persistent, secret].filter(Boolean).length !== 1) {
-    fields.self.refuse("a volume needs exactly one of hostPath, persistent and secret", "Give each source an entry of its own.");
+  const sharedPath = fields.nonEmpty("sharedPath");
+  if ([hostPath, persistent, secret, sharedPath].filter(Boolean).length !== 1) {
+    fields.self.refuse("a volume needs exactly one of hostPath, persistent, sharedPath and secret", "Give each source an entry of its own.");
   }
   if (secret) return { containerPath, secret: readSecretName(secret, secrets) };
+  if (sharedPath) return { containerPath, sharedPath: readSharedPath(sharedPath, readPath(sharedPath)), mode };
   if (hostPath) return { containerPath, hostPath: readPath(hostPath), mode };
   if (containerPath.includes("/") || containerPath === ".") {
     const remedy = `Use a name such as "data", and add a second volume {"containerPath": ${JSON.stringify(containerPath)}, "hostPath": "data"}.`;
