@@ -19,3 +19,12 @@ export interface GuestMount {
   readonly target: string;
   readonly isReadOnly: boolean;
 }
+
+/** Every guest with an image has this Docker parameter. An agent that does not know guests refuses it, instead of ignoring the label. */
+export const GUEST_PARAMETER = { key: "mesarch-guest", value: "true" } as const;
+
+/**
+ * A label of a guest's last status, if it ended because of its holder. That is no crash. The state is TASK_DROPPED if the holder
+ * was not running when the guest was to start, and usually TASK_KILLED if the holder has ended or is being killed.
+ */
+export const HOLDER_GONE_LABEL = "mesarch.holder_gone";

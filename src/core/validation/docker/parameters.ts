@@ -4,7 +4,9 @@ import { accept, type Checked, refuse } from "../../model/checked.ts";
 import { COPY_IMAGE_ANNOTATION, FILE_ACCESS_ANNOTATION, parseFileAccess } from "../../model/docker-annotations.ts";
 import { dockerParameterName } from "../../model/docker-parameter-name.ts";
 import { splitAssignment } from "../../model/docker-values.ts";
+import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, parseMountArgument } from "../../model/image-mounts.ts";
 import { parseStopTimeout } from "../../model/kill-grace.ts";
+import { GUEST_PARAMETER } from "../../model/shared-volumes.ts";
 import { parseSignal } from "../../model/signals.ts";
 import type { Parameter } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { DEFAULTS } from "./defaults.ts";
@@ -16,6 +18,8 @@ import { DockerSettings, flag, isFilePath, type ParameterParser, type ParameterT
 
 /** Names and labels are those of the task, and its output is in its sandbox. */
 const withoutEffect: ParameterParser = () => true;
+
+const isMountArgument: ParameterParser = (value) => parseMountArgument(value) !== undefined || "use a JSON array of a mount point and one argument";
 
 const PARAMETERS: ParameterTable = {
   ...DEFAULTS,
@@ -50,6 +54,10 @@ const PARAMETERS: ParameterTable = {
     const access = parseFileAccess(value);
     return access === undefined ? "use MODE:UID:GID:PATH" : settings.add("fileAccess", access);
   },
+  // The agent reads these three while it provides images and volumes.
+  [FILL_FROM_PARAMETER]: isMountArgument,
+  [IMAGE_PATH_PARAMETER]: isMountArgument,
+  [GUEST_PARAMETER.key]: (value) => value === GUEST_PARAMETER.value,
   label: withoutEffect,
   "label-file": withoutEffect,
   "log-driver": withoutEffect,

@@ -2,6 +2,7 @@
 import type { Field, Fields } from "../../common/documents/field.ts";
 import type { App, Container, Image, PersistentVolume, Volume } from "./app.ts";
 import { limits } from "./limits.ts";
+import { checkImageMounts, refuseWritableImage } from "./read-image-mounts.ts";
 import { readSharedPath } from "./read-sharing.ts";
 import { readSecretName, refuseDuplicates } from "./read-values.ts";
 
@@ -36,8 +37,10 @@ export function readContainer(field: Field | undefined, secrets: App["secrets"])
     fields.misplaced(["image", "forcePullImage", "privileged", "parameters"].slice(docker ? 0 : 1), "container.docker");
     const strayNetwork = fields.nonEmpty("network");
     strayNetwork?.warn(docker?.network ? "has no effect here" : "is read as container.docker.network", "Move it to container.docker.");
+    const container = { type, docker: image, volumes: readVolumes(fields.get("volumes"), secrets) };
+    checkImageMounts(container, fields.get("volumes")?.list(limits.volumes) ?? []);
     return {
-      container: { type, docker: image, volumes: readVolumes(fields.get("volumes"), secrets) },
+      container,
       networking: { network: docker?.network ?? strayNetwork, dockerMappings: docker?.mappings, portMappings: fields.nonEmpty("portMappings") },
     };
   });
@@ -91,12 +94,20 @@ function readVolume(fields: Fields, secrets: App["secrets"]): Volume {
   const mode = fields.nonEmpty("mode")?.oneOf(["RO", "RW"]) ?? "RW";
   const [hostPath, persistent, secret] = [fields.nonEmpty("hostPath"), fields.get("persistent"), fields.nonEmpty("secret")];
   const sharedPath = fields.nonEmpty("sharedPath");
-  if ([hostPath, persistent, secret, sharedPath].filter(Boolean).length !== 1) {
-    fields.self.refuse("a volume needs exactly one of hostPath, persistent, sharedPath and secret", "Give each source an entry of its own.");
+  const image = fields.nonEmpty("image");
+  if ([hostPath, persistent, secret, sharedPath, image].filter(Boolean).length !== 1) {
+    fields.self.refuse("a volume needs exactly one of hostPath, persistent, sharedPath, image and secret", "Give each source an entry of its own.");
   }
   if (secret) return { containerPath, secret: readSecretName(secret, secrets) };
-  if (sharedPath) return { containerPath, sharedPath: readSharedPath(sharedPath, readPath(sharedPath)), mode };
-  if (hostPath) return { containerPath, hostPath: readPath(hostPath), mode };
+  if (image) {
+    refuseWritableImage(fields);
+    const imagePath = fields.nonEmpty("imagePath");
+    return { containerPath, image: readImageName(image), ...(imagePath && { imagePath: readPath(imagePath) }) };
+  }
+  const fillFrom = persistent ? undefined : fields.nonEmpty("fillFrom");
+  const filling = fillFrom && { fillFrom: readImageName(fillFrom) };
+  if (sharedPath) return { containerPath, sharedPath: readSharedPath(sharedPath, readPath(sharedPath)), mode, ...filling };
+  if (hostPath) return { containerPath, hostPath: readPath(hostPath), mode, ...filling };
   if (containerPath.includes("/") || containerPath === ".") {
     const remedy = `Use a name such as "data", and add a second volume {"containerPath": ${JSON.stringify(containerPath)}, "hostPath": "data"}.`;
     fields.require("containerPath").refuse("must be a directory name in the sandbox for a persistent volume", remedy);

@@ -1,9 +1,11 @@
 /** Builds the ContainerInfo of an instance. */
 import { fileAccessAnnotation } from "../../../core/model/docker-annotations.ts";
+import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, mountParameter } from "../../../core/model/image-mounts.ts";
+import { GUEST_PARAMETER } from "../../../core/model/shared-volumes.ts";
 import { SHORT_TCP_TIMEOUTS_LABEL } from "../../../core/model/sysctls.ts";
-import { type TaskInfo, Volume_Mode, Volume_Source_Type } from "../../../sdk/index.ts";
+import { Image_Type, type TaskInfo, Volume_Mode, Volume_Source_Type } from "../../../sdk/index.ts";
 import { type ContainerInfo, containerInfoOf, type NetworkInfo } from "../../common/task-parts.ts";
-import { type Labels, type MountedFile, usesHostNetwork, type Volume } from "../definitions/app.ts";
+import { type Image, type Labels, type MountedFile, usesHostNetwork, type Volume } from "../definitions/app.ts";
 import { secretOf, secretValue } from "./environment.ts";
 import { containerPortOf, type Launch } from "./launch.ts";
 
@@ -14,7 +16,7 @@ export function containerOf(launch: Launch): ContainerInfo | undefined {
   const { app } = launch;
   const image = app.container?.docker;
   const volumes = (app.container?.volumes ?? []).flatMap((volume) => volumeOf(launch, volume));
-  const parameters = [...(image?.parameters ?? [])];
+  const parameters = [...(image?.parameters ?? []), ...volumeParameters(app.container?.volumes ?? [])];
   for (const file of app.files ?? []) {
     volumes.push(fileVolumeOf(launch, file));
     parameters.push({ key: "annotation", value: fileAccessAnnotation(file) });
@@ -43,11 +45,20 @@ export function volumeMode(mode: "RO" | "RW"): Volume_Mode {
 /** Persistent volumes are resources, so they are not listed here. */
 function volumeOf(launch: Launch, volume: Volume): ContainerInfo["volumes"] {
   const { containerPath } = volume;
-  if ("persistent" in volume || "sharedPath" in volume || "image" in volume) return [];
+  if ("persistent" in volume || "sharedPath" in volume) return [];
+  if ("image" in volume) return [{ containerPath, mode: Volume_Mode.RO, image: { type: Image_Type.DOCKER, docker: { name: volume.image } } }];
   if ("secret" in volume) {
     return [{ containerPath, mode: Volume_Mode.RO, source: { type: Volume_Source_Type.SECRET, secret: secretOf(launch, volume.secret) } }];
   }
   return [{ containerPath, hostPath: volume.hostPath, mode: volumeMode(volume.mode) }];
+}
+
+function volumeParameters(volumes: readonly Volume[]): Image["parameters"] {
+  const parameters = volumes.flatMap((volume) => {
+    if ("imagePath" in volume && volume.imagePath !== undefined) return [mountParameter(IMAGE_PATH_PARAMETER, volume.containerPath, volume.imagePath)];
+    return "fillFrom" in volume && volume.fillFrom !== undefined ? [mountParameter(FILL_FROM_PARAMETER, volume.containerPath, volume.fillFrom)] : [];
+  });
+  return volumes.some((volume) => "sharedPath" in volume) ? [...parameters, GUEST_PARAMETER] : parameters;
 }
 
 function fileVolumeOf(launch: Launch, { path, text, base64 = "", secret: name }: MountedFile): ContainerInfo["volumes"][number] {
