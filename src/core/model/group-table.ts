@@ -3,7 +3,10 @@
  * computes the tables. An agent follows those of its containers, and puts them into each container's network namespace and resolver.
  */
 
-/** A task with this label gets the table of the domain in its `DNS_SEARCH_VARIABLE`. */
+/**
+ * A task with this label gets the table of the domain in its `DNS_SEARCH_VARIABLE`. The value lists the names that lead to the container's
+ * own address, separated by commas, because programs bind to them: its service's short name and aliases. It is empty with a primary check.
+ */
 export const STABLE_ADDRESSES_LABEL = "mesarch.stable_addresses";
 
 /** RFC 2544 reserves this range, so no real server has it. Its addresses are translated before a packet leaves its container. */
