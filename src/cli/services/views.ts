@@ -84,13 +84,14 @@ export function stageText({ kind, stage, fromHost, toHost, message }: TransferVi
   return `${kind}${course}${stage === "failed" ? " failed" : ""}: ${message ?? (stage === "done" ? "waiting until the instance is ready" : stage)}`;
 }
 
-export function progressOf({ status, counts, app, desired }: ServiceView): string {
+export function progressOf({ status, counts, app, desired, ended = 0 }: ServiceView): string {
   if (status === "removing") return `${counts.running + counts.staged + counts.unreachable} left`;
   const others = {
     "of an earlier version": counts.ready - counts.updated,
     starting: counts.staged,
     stopping: counts.stopping,
     unreachable: counts.unreachable,
+    "ended with status 0": ended,
   };
   return [
     `${counts.updated}/${desired ?? app.instances} ready`,

@@ -48,6 +48,7 @@ function duringStep({ rollout, releaseStep, waiting }: Facts): Health | undefine
 function withoutInstances(view: Facts): Health | undefined {
   const { app, desired, rollout, releaseStep } = view;
   if (desired > 0 || rollout?.state === "blocked") return undefined;
+  if (view.ended !== undefined) return view.status === "deploying" ? undefined : outsideRollout(view);
   if (isStep(app)) {
     const hasFailed = releaseStep?.state === "failed" || releaseStep?.state === "unknown";
     return hasFailed ? { state: "failing", reason: releaseStep.message } : { state: "healthy", reason: "the step has completed" };
@@ -97,7 +98,8 @@ function outsideRollout(view: Facts): Health {
   const warning = unreachable ?? noticeOf(view, "cancelled", "volume_too_small", "constraint_unmet");
   if (warning !== undefined) return { state: "degraded", reason: warning };
   if (waiting[0] !== undefined) return { state: "waiting", reason: `an instance cannot be moved: ${waiting[0].message}` };
-  return { state: "healthy", reason: "all instances are ready" };
+  if (view.ended === undefined) return { state: "healthy", reason: "all instances are ready" };
+  return { state: "healthy", reason: `all instances ${desired > 0 ? "are ready or " : ""}have ended with status 0` };
 }
 
 function shortage(view: Facts, reason: string): Health {

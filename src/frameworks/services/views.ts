@@ -19,8 +19,10 @@ export interface ServiceView {
   readonly status: "running" | "deploying" | "degraded" | "suspended" | "removing";
   /** This and the next three are absent in the responses of release 0.2.0. */
   readonly health: Health;
-  /** The number of instances that it should have. */
+  /** The number of instances that should be running. */
   readonly desired: number;
+  /** The number of further instances that have exited with 0 and stay ended, if there are any. */
+  readonly ended?: number;
   /** How many instances have ended unexpectedly since it was created. */
   readonly restarts: number;
   readonly unstable: UnstableIndexes;
@@ -85,7 +87,7 @@ export interface UnstableIndexes {
 export interface HistoryEvent {
   /** For a repeated event, the last time. */
   readonly at: number;
-  readonly kind: "rollout" | "restart" | "check" | "move" | "health" | "primary";
+  readonly kind: "rollout" | "restart" | "check" | "move" | "health" | "primary" | "end";
   readonly message: string;
   /** For `health`: the new state. */
   readonly state?: HealthState | undefined;

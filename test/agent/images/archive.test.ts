@@ -96,7 +96,11 @@ function savedAs(name: string): object {
 }
 
 test("a name after # selects among images that have the same tag, and an id among those that have none", async (t) => {
-  const path = await packLayout(t, [["db", savedAs("db:1")], ["web", savedAs("web:1")], ["unnamed", {}]]);
+  const path = await packLayout(t, [
+    ["db", savedAs("db:1")],
+    ["web", savedAs("web:1")],
+    ["unnamed", {}],
+  ]);
   t.is(await commandIn(`${path}#web:1`), "web");
   t.is(await commandIn(path, "web:1"), "web");
   const { message } = await t.throwsAsync(commandIn(path), { message: /db:1, docker.io.library.web:1, [0-9a-f]{12}$/ });
@@ -105,10 +109,17 @@ test("a name after # selects among images that have the same tag, and an id amon
 
 test("several tags, several platforms and attestations are one image", async (t) => {
   const on = (architecture: string, os = "linux"): object => ({ platform: { os, architecture } });
-  const tags = await packLayout(t, [["web", savedAs("web:1")], ["web", savedAs("web:latest")]]);
+  const tags = await packLayout(t, [
+    ["web", savedAs("web:1")],
+    ["web", savedAs("web:latest")],
+  ]);
   t.is(await commandIn(tags), "web");
   await t.throwsAsync(commandIn(`${tags}#db`), { message: /has no image db, but only/ });
-  const platforms = await packLayout(t, [["other", on("s390x")], ["own", on(hostPlatform().architecture)], ["proof", on("unknown", "unknown")]]);
+  const platforms = await packLayout(t, [
+    ["other", on("s390x")],
+    ["own", on(hostPlatform().architecture)],
+    ["proof", on("unknown", "unknown")],
+  ]);
   t.is(await commandIn(platforms), "own");
 });
 

@@ -120,7 +120,8 @@ export async function serviceDetails(context: ApiContext, user: User, name: stri
   const view = viewOf(context.services, visible);
   if (view === undefined) throw notFound(visible.id);
   // An owner waits for the checks of a held instance before restoring a backup into it, so here it is ready when it passes them.
-  const instances = queries.instances(view.id).map((each) => (each.hold === "ready" ? { ...each, isReady: true } : each));
+  const live = queries.instances(view.id).map((each) => (each.hold === "ready" ? { ...each, isReady: true } : each));
+  const instances = [...live, ...queries.endedInstances(view.id)].sort((a, b) => a.index - b.index);
   const details = { ...view, instances, versions: queries.definitionVersions(view.id), protection: protectionOf(view) };
   return (await explainServices(context, user, [details]))[0]!;
 }

@@ -29,7 +29,8 @@ export function checkSharing(fields: Fields, app: App): void {
     return;
   }
   const field = fields.require("volumesFrom");
-  if (isStateful(app)) field.refuse("cannot be combined with persistent volumes", `Keep the data in a volume of ${app.volumesFrom}, with sharedPath.`);
+  if (isStateful(app))
+    field.refuse("cannot be combined with persistent volumes", `Keep the data in a volume of ${app.volumesFrom}, with sharedPath.`);
   if (app.everyHost === true) field.refuse("cannot be combined with everyHost", "Remove one of them.");
   if (app.durability !== undefined) {
     fields.require("durability").refuse("cannot be combined with volumesFrom", `Set it on ${app.volumesFrom}, which has the volumes.`);

@@ -9,12 +9,14 @@ import { rememberSecret } from "./changes/secrets.ts";
 import { readVersion } from "./changes/stored-versions.ts";
 import { finishLoadingSets } from "./copies/loading.ts";
 import { rememberSlot } from "./every-host/slots.ts";
+import { loadEnded } from "./instances/ended.ts";
 import { addInstance, reviewInstance } from "./instances/instances.ts";
 import { loadOrphan } from "./instances/orphans.ts";
 import { parseTaskId, predatesRestore } from "./instances/task-ids.ts";
 import type {
   AcmeRecord,
   CertificateRecord,
+  EndedRecord,
   GrantRecord,
   GroupRecord,
   HistoryRecord,
@@ -109,6 +111,11 @@ const loaders = {
     reviewInstance(state, instance);
     if (stopReason !== undefined) beginDrain(state, instance);
     return service.record.owner.principal;
+  },
+  "ended/": (state, value): Loaded => {
+    const record = parse<EndedRecord>(value);
+    const service = state.services.get(record.serviceId);
+    return service !== undefined && loadEnded(service, record) ? service.record.owner.principal : undefined;
   },
   "orphan/": (state, value): Loaded => {
     loadOrphan(state, parse<OrphanRecord>(value));

@@ -10,6 +10,7 @@
  *     volume/<token>             VolumeRecord, written before the resources are reserved; it includes the copies of the volume
  *     lost/<token>               VolumeRecord, written before that of the volume is deleted; releases up to 0.3.0 ignore it
  *     instance/<task id>         InstanceRecord, written before the task is launched
+ *     ended/<id>@<place>         EndedRecord, written before that of its instance is deleted; releases up to 0.3.0 ignore it
  *     backup/<id>@<index>        BackupRecord, encrypted; for a restore, written before the record of a new service
  *     orphan/<task id>           OrphanRecord; releases up to 0.3.0 ignore this key and the next
  *     restore/state              RestoreRecord, once the agents have had time to report after a restore of etcd
@@ -203,6 +204,16 @@ export interface InstanceRecord {
   readonly openPorts?: readonly number[] | undefined;
 }
 
+/** An instance that has exited with 0, and stays ended; see instances/ended.ts. */
+export interface EndedRecord extends Pick<InstanceRecord, "taskId" | "serviceId" | "index" | "version" | "runVersion"> {
+  /** Its index, or with `everyHost` the id of its agent. */
+  readonly place: string;
+  readonly agentId: string;
+  readonly host: string;
+  readonly startedAt: number;
+  readonly volumeToken?: string | undefined;
+}
+
 /** An instance whose record was lost with a restore of etcd; see orphans.ts. */
 export interface OrphanRecord {
   readonly taskId: string;
@@ -343,6 +354,7 @@ export const keys = {
   volume: (token: string): string => `volume/${token}`,
   lostVolume: (token: string): string => `lost/${token}`,
   instance: (taskId: string): string => `instance/${taskId}`,
+  ended: (id: string, place: string): string => `ended${id}@${place}`,
   backups: (id: string, index: number): string => `backup${id}@${index}`,
   orphan: (taskId: string): string => `orphan/${taskId}`,
   restore: "restore/state",

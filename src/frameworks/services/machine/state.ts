@@ -11,7 +11,7 @@ import { type Instance, InstanceState } from "./instances/instance-state.ts";
 import { OrphanState } from "./instances/orphan-state.ts";
 import type { PlacementTerms } from "./placement/placement.ts";
 import { PlacementState } from "./placement/placement-state.ts";
-import { type GroupRecord, type InstanceRecord, keys, type ServiceRecord, type VersionRecord } from "./records.ts";
+import { type EndedRecord, type GroupRecord, type InstanceRecord, keys, type ServiceRecord, type VersionRecord } from "./records.ts";
 import { type Progress, RolloutState } from "./rollout/rollout-state.ts";
 import { RoutingState } from "./routing/routing-state.ts";
 import type { Settings } from "./settings.ts";
@@ -24,6 +24,8 @@ export interface Service extends VolumeHolder {
   readonly versions: Map<string, VersionRecord & { readonly bytes: number }>;
   /** By task id. */
   readonly instances: Map<string, Instance>;
+  /** By their places. */
+  readonly ended: Map<string, EndedRecord>;
   /** By `backoffKey`. A takeover resets them. */
   readonly backoffs: Map<string, Backoff>;
   /** By run version. The tracker compares an offer once with all tasks that share a placement function. */

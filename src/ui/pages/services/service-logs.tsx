@@ -72,7 +72,7 @@ function sourcesOf({
   rollout,
 }: ServiceReport): LogSource[] {
   const running = instances.filter(
-    ({ phase, hostState }) => phase === "running" && hostState === undefined,
+    ({ phase, hostState }) => (phase === "running" || phase === "ended") && hostState === undefined,
   );
   const failed =
     lastFailure?.host && (running.length === 0 || unstable?.restarting.includes(lastFailure.index))

@@ -74,6 +74,7 @@ function Details({ service }: Props): JSX.Element {
           {counts.unreachable > 0
             ? `${formatNumber(counts.unreachable)} unreachable`
             : `${formatNumber(counts.running)} running`}
+          {service.ended !== undefined && `, ${formatNumber(service.ended)} ended with status 0`}
           {app.everyHost && ", one on every host"}
         </Stat>
         <Stat label="Restarts" value={formatNumber(service.restarts ?? 0)}>

@@ -75,6 +75,8 @@ export function dueAt(entry: IndexBackups, backup: Backup, isReady: boolean): nu
   return Math.max(entry.record.requestedAt ?? retryAt(entry) ?? planned, entry.pausedUntil ?? 0);
 }
 
-export function readyIndexes({ instances }: Service): Set<number> {
-  return new Set(instances.values().flatMap(({ isReady, record }) => (isReady ? [record.index] : [])));
+/** Includes those whose instance has exited with 0. */
+export function readyIndexes({ instances, ended }: Service): Set<number> {
+  const ready = instances.values().flatMap(({ isReady, record }) => (isReady ? [record.index] : []));
+  return new Set([...ready, ...ended.values().map(({ index }) => index)]);
 }

@@ -10,6 +10,7 @@ export function addService(state: State, record: ServiceRecord): Service {
     record,
     versions: new Map(),
     instances: new Map(),
+    ended: new Map(),
     volumes: new Map(),
     lostVolumes: new Map(),
     backoffs: new Map(),

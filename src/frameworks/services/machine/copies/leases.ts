@@ -2,6 +2,7 @@
 import { reportIn } from "../../../../core/model/copy-labels.ts";
 import { isTerminal, TaskState, type TaskStatus } from "../../../../sdk/index.ts";
 import { leaseSecondsOf } from "../../definitions/durability.ts";
+import { staysEnded } from "../instances/ended.ts";
 import { parseTaskId, predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import type { Writer } from "./set-records.ts";
@@ -33,6 +34,7 @@ export function whyNotAutomatic(service: Service, writer: Writer): string | unde
   const { launch, fetchedSerial = 0, abandonedSerial = 0 } = writer.set;
   if (leaseSecondsOf(currentVersion(service).app) === undefined) return "onHostLoss is wait";
   if (!service.record.indexes.includes(writer.index) || writer.isImporting === true) return "the instance is stopped";
+  if (staysEnded(service, writer.index)) return "the instance has ended";
   // An earlier release launches instances without a lease, and leaves the record as it is.
   const isLeased = launch?.leaseSeconds !== undefined && launchedAt(service, writer.index).every(({ record }) => record.taskId === launch.taskId);
   if (!isLeased) return "the instance was started without a lease";

@@ -2,6 +2,7 @@
 import type { CopyProblem } from "../../../../core/model/copy-tasks.ts";
 import { TaskState } from "../../../../sdk/index.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
+import { staysEnded } from "../instances/ended.ts";
 import { forgetInstance, stopInstance } from "../instances/instances.ts";
 import { ownedOrphans, stopOrphan } from "../instances/orphans.ts";
 import { countReady, DrainCapacity } from "../placement/drain-capacity.ts";
@@ -99,7 +100,8 @@ const STEPS: Readonly<Record<Exclude<TransferStage, "done" | "failed">, Step>> =
     const launched = launchedAt(service, writer.index);
     for (const instance of launched) if (instance.record.launch!.agentId !== writer.agentId) forgetInstance(state, instance);
     const isReady = writer.set.from === undefined && launched.some((each) => each.phase === "running" && (each.isReady || each.hold === "ready"));
-    if (isReady || !service.record.indexes.includes(writer.index)) endTransfer(state, writer, "done");
+    const hasRun = writer.set.from === undefined && staysEnded(service, writer.index);
+    if (isReady || hasRun || !service.record.indexes.includes(writer.index)) endTransfer(state, writer, "done");
   },
 };
 

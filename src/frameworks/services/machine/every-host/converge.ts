@@ -5,6 +5,7 @@
  * available. For example, 30 hosts have a batch of 3. If the new version crashes or does not fit, those 3 never leave the batch, and
  * the other 27 keep the old version. A host that was already full, silent or draining never enters it, so it holds nothing up.
  */
+import { dropEnded } from "../instances/ended.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { forgetInstance, stopInstance } from "../instances/instances.ts";
 import { isOutOfContact } from "../instances/lifecycle.ts";
@@ -82,6 +83,8 @@ function reviewSlots(state: State, coverage: Coverage, bySlot: Map<Slot, Instanc
       continue;
     }
     if (agentState !== "removed" && agentState !== "emptied") indexes.push(slot.index);
+    const ended = service.ended.get(slot.agentId);
+    if (ended !== undefined && instance?.isAvailable === true) dropEnded(state, service, ended);
     if (instance === undefined) {
       if (launches < CHANGES_PER_STEP && fillSlot(state, coverage, slot)) {
         launches += 1;
@@ -125,6 +128,8 @@ type Progress = "done" | "outdated" | "in_batch" | "starting" | "full" | "skippe
 function progressOf(state: State, service: Service, slot: Slot, instance: Instance | undefined): Progress {
   const { runVersion } = currentVersion(service);
   const hasTakenTurn = slot.runVersion === runVersion;
+  const ended = service.ended.get(slot.agentId);
+  if (instance === undefined && ended !== undefined && (ended.runVersion === runVersion || isPaused(service))) return "done";
   if (instance === undefined) return hasTakenTurn ? "in_batch" : "starting";
   if (isOutOfContact(instance)) return isSuspect(instance) ? "in_batch" : "skipped";
   if (instance.phase === "waiting") {

@@ -22,7 +22,10 @@ export function fallbackOf(service: Service): string | undefined {
 
 /** A crash must not spread an unproven version to a host whose turn has not come. Undefined means that nothing may start yet. */
 export function versionFor(service: Service, slot: Slot): string | undefined {
+  const { runVersion } = currentVersion(service);
+  const ended = service.ended.get(slot.agentId);
+  if (ended !== undefined) return ended.runVersion === runVersion || isPaused(service) ? undefined : runVersion;
   const fallback = fallbackOf(service);
   if (fallback !== undefined && (isPaused(service) || slot.runVersion === fallback)) return fallback;
-  return service.record.deployment?.phase === "blocked" ? undefined : currentVersion(service).runVersion;
+  return service.record.deployment?.phase === "blocked" ? undefined : runVersion;
 }

@@ -21,6 +21,7 @@ import { recordFailedChecks, recordFailure, recordInstanceEvent, recordRestart }
 import { healthOf, stateName } from "../views/instance-view.ts";
 import { isCreated } from "../volumes/lifecycle.ts";
 import { confirmVolume, saveVolume } from "../volumes/volumes.ts";
+import { acceptExit } from "./ended.ts";
 import { addImageVolumes, recordImage } from "./images.ts";
 import type { Instance } from "./instance-state.ts";
 import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
@@ -138,6 +139,7 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   const cause = record.stopReason === "unhealthy" ? healthFailureOf(instance) : error instanceof Error ? error.message : status?.message;
   instance.status = { state: taskState, message: cause?.slice(0, MAX_MESSAGE_LENGTH) };
   instance.silence = undefined;
+  if (!EVICTIONS.has(status?.reason) && acceptExit(state, instance, status)) return forgetInstance(state, instance);
   const hasFailed =
     record.stopReason === "reserving" ? !isCreated(service.volumes.get(record.index)) : (record.stopReason ?? "unhealthy") === "unhealthy";
   const wasIntended = !hasFailed || EVICTIONS.has(status?.reason);

@@ -8,6 +8,7 @@ import { reviewSets } from "../copies/review.ts";
 import { isLaunchHeld } from "../copies/writers.ts";
 import { convergeHosts } from "../every-host/converge.ts";
 import { reviewCoverage } from "../every-host/selection.ts";
+import { dropEnded, endedAtCurrent, reviewEnded, staysEnded } from "../instances/ended.ts";
 import { restartUnhealthy } from "../instances/health-restarts.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { publishListing, stopInstance } from "../instances/instances.ts";
@@ -18,6 +19,7 @@ import { dropOneOffs } from "../instances/one-offs.ts";
 import { replaceOrphans } from "../instances/orphan-replacement.ts";
 import { queueReplacements, silentInstances } from "../instances/replacements.ts";
 import { resolveSurplus } from "../instances/surplus.ts";
+import type { EndedRecord } from "../records.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";
 import { recordEvent } from "../views/history.ts";
 import { stageOf } from "../volumes/lifecycle.ts";
@@ -32,7 +34,7 @@ import { fallbackIndexesOf, isHalted } from "./rollout-rules.ts";
 import { isStopped, needsStep } from "./rollout-view.ts";
 import { type Member, type Mode, type Plan, planRollout } from "./rollout.ts";
 
-type InstanceMember = Member & { readonly instance: Instance };
+type InstanceMember = Member & ({ readonly instance: Instance } | { readonly ended: EndedRecord });
 
 /** Keeps one step short. The rest follows in the next steps. */
 const LAUNCHES_PER_STEP = 100;
@@ -44,6 +46,7 @@ export function converge(state: State, service: Service): void {
   queueReplacements(state, service, silent);
   replaceOrphans(state, service);
   reviewCoverage(state, service);
+  reviewEnded(state, service);
   if (isRemoving(service)) return remove(state, service);
   // After a takeover, nothing is decided on partial knowledge. The master answers a reconciliation immediately.
   if (service.instances.values().some(({ phase }) => phase === "unconfirmed")) return;
@@ -73,7 +76,10 @@ function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   const { app, runVersion } = currentVersion(service);
   resolveSurplus(state, service, mode !== "rolling");
   const { stops, launches } = planOf(service, mode);
-  for (const [{ instance }, reason] of stops) stopInstance(state, instance, reason);
+  for (const [member, reason] of stops) {
+    if ("ended" in member) dropEnded(state, service, member.ended);
+    else stopInstance(state, member.instance, reason);
+  }
   let [wakeAt, launched] = [Infinity, 0];
   const lastNewIndex = app.startOrder === "SEQUENTIAL" ? firstUnreadyIndex(service) : Infinity;
   const unplaced = launches.length === 0 ? new Set<number>() : unplacedPeers(service, app);
@@ -127,9 +133,10 @@ function nextStep(state: State, service: Service, index: number, unplaced: Reado
   return isNamed && volume === undefined ? "reserve" : "wait";
 }
 
-function firstUnreadyIndex({ record, instances }: Service): number {
+function firstUnreadyIndex(service: Service): number {
+  const { record, instances } = service;
   const ready = new Set(instances.values().flatMap((instance) => (instance.isReady ? [instance.record.index] : [])));
-  return Math.min(...record.indexes.filter((index) => !ready.has(index)));
+  return Math.min(...record.indexes.filter((index) => !ready.has(index) && !staysEnded(service, index)));
 }
 
 function planOf(service: Service, mode: Mode): Plan<InstanceMember> {
@@ -143,7 +150,7 @@ function planOf(service: Service, mode: Mode): Plan<InstanceMember> {
     mode,
     defersScaling: mode === "blocked" && deployment!.defersScaling === true,
     indexes,
-    members: instances.map(memberOf),
+    members: [...service.ended.values().map(endedMember), ...instances.map(memberOf)],
     target: runVersion,
     fallback: proven[0] === runVersion ? undefined : proven[0],
     strategy: app.upgradeStrategy,
@@ -170,10 +177,26 @@ function memberOf(instance: Instance): InstanceMember {
   };
 }
 
+function endedMember(ended: EndedRecord): InstanceMember {
+  const { index, runVersion } = ended;
+  return {
+    ended,
+    index,
+    runVersion,
+    isLaunched: true,
+    isReady: true,
+    mayRecover: false,
+    isOutOfContact: false,
+    isStopping: false,
+    isDisplaced: false,
+  };
+}
+
 /** Each index has an available instance of the current version, and no instance of another version or index is left. */
 function hasConverged(service: Service): boolean {
   const { runVersion } = currentVersion(service);
   const missing = new Set(service.record.indexes);
+  for (const { index } of isHalted(service) ? service.ended.values() : endedAtCurrent(service)) missing.delete(index);
   for (const { record, isAvailable, isLost } of service.instances.values()) {
     const isOutdated = record.runVersion !== runVersion && !isHalted(service);
     if (!isLost && (isOutdated || record.stopReason !== undefined)) return false;

@@ -1,6 +1,7 @@
 /** Tracks which services belong to which deployment, and which services wait for others. */
 import { ancestorsOf } from "../../definitions/ids.ts";
 import type { DeploymentView } from "../../views.ts";
+import { endedAtCurrent } from "../instances/ended.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
 import type { Deployment } from "./rollout-state.ts";
 import { failureOf } from "./rollout-view.ts";
@@ -77,9 +78,10 @@ function awaitsOnlyStart(dependent: Service, id: string): boolean {
   return dependent.record.deployment?.phase === "blocked" && currentVersion(dependent).app.awaitOnlyStartOf?.includes(id) === true;
 }
 
-/** Whether the service's rollout has a running instance of the new version. */
+/** Whether the service's rollout has a running or ended instance of the new version. */
 function hasStarted(service: Service): boolean {
   if (service.record.deployment?.phase !== "rolling") return false;
+  if (endedAtCurrent(service).length > 0) return true;
   const { runVersion } = currentVersion(service);
   return service.instances
     .values()

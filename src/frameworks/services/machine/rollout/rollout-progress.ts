@@ -1,4 +1,5 @@
 /** Measures the progress of a rollout as a score that scaling neither raises nor lowers. */
+import { endedAtCurrent } from "../instances/ended.ts";
 import { currentVersion, type Service } from "../state.ts";
 import type { Progress } from "./rollout-state.ts";
 import { liveStep, needsStep } from "./rollout-view.ts";
@@ -8,7 +9,7 @@ export function scoreOf(service: Service, indexes: readonly number[], awaited: R
   if (needsStep(service)) return liveStep(service)?.state === "running" ? 1 : 0;
   const { runVersion } = currentVersion(service);
   const wanted = new Set(indexes);
-  let score = 0;
+  let score = endedAtCurrent(service).filter(({ index }) => wanted.has(index)).length;
   for (const { record, isAvailable } of service.instances.values()) {
     if (record.runVersion === runVersion && wanted.has(record.index)) score += Number(isAvailable);
     else if (awaited?.has(record.index) ?? true) score -= 1;

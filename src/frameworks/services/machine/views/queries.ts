@@ -29,6 +29,7 @@ import { backupViews, restoreWaits } from "../backups/backup-views.ts";
 import { jobAccess } from "../changes/job-access.ts";
 import { copyWaits, indexViews } from "../copies/index-views.ts";
 import { describeHostWait, hostNotices } from "../every-host/notices.ts";
+import { endedViews } from "../instances/ended.ts";
 import { appearsUnreachable } from "../instances/listing.ts";
 import { unstableIndexes } from "../instances/stability.ts";
 import { type Finding, tryChange, tryReplacements, tryStep, tryWaiting } from "../placement/demands.ts";
@@ -72,6 +73,8 @@ export class Queries {
     const { app, version, runVersion } = currentVersion(service);
     const { record, lastFailure } = service;
     const counts = countsOf(service);
+    const ended = endedViews(this.#state, service).length;
+    const desired = record.indexes.length - ended;
     const deploymentId = isDeploying(service) ? record.deployment!.id : undefined;
     const waiting = waitingOf(this.#state, service);
     return withHealth({
@@ -80,8 +83,9 @@ export class Queries {
       app,
       version,
       runVersion,
-      status: statusOf(service, counts),
-      desired: record.indexes.length,
+      status: statusOf(service, counts, desired),
+      desired,
+      ...(ended > 0 && { ended }),
       restarts: service.history.restarts,
       unstable: unstableIndexes(this.#state, service),
       deploymentId,
@@ -139,6 +143,12 @@ export class Queries {
   /** Ordered by index, and then oldest first. */
   instances(id: string): InstanceView[] {
     return Array.from(this.#state.services.get(id)?.instances.values() ?? [], instanceView).sort((a, b) => a.index - b.index);
+  }
+
+  /** Those that have exited with 0 and stay ended. */
+  endedInstances(id: string): InstanceView[] {
+    const service = this.#state.services.get(id);
+    return service === undefined ? [] : endedViews(this.#state, service);
   }
 
   instance(taskId: string): InstanceView | undefined {
@@ -306,8 +316,7 @@ export class Queries {
   }
 }
 
-function statusOf(service: Service, { ready }: InstanceCounts): ServiceView["status"] {
-  const wanted = service.record.indexes.length;
+function statusOf(service: Service, { ready }: InstanceCounts, wanted: number): ServiceView["status"] {
   if (isRemoving(service)) return "removing";
   if (isDeploying(service)) return failureOf(service) === undefined ? "deploying" : "degraded";
   return currentVersion(service).app.instances === 0 ? "suspended" : ready < wanted ? "degraded" : "running";
