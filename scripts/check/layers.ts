@@ -54,6 +54,7 @@ const AGENT_ADAPTERS = [
   "health-checks",
   "volumes",
   "daemon-ports",
+  "services-api",
 ].map((name) => `agent/${name}`);
 const SERVERS = ["security", "api", "api/host", "api/grpc", "api/http"];
 
@@ -125,6 +126,7 @@ export const layers: readonly Layer[] = [
   { path: "agent/dns", imports: [...AGENT_ADAPTER, "agent/networks"] },
   { path: "agent/health-checks", imports: AGENT_ADAPTER },
   { path: "agent/daemon-ports", imports: [...AGENT_ADAPTER, "agent/containers", "agent/health-checks"] },
+  { path: "agent/services-api", imports: [...AGENT_ADAPTER, "security"] },
   { path: "agent", imports: [...SHELL, ...MACHINE, "core/agent", "core/copies", "api", "agent/util"] },
   {
     path: "agent/assembly",

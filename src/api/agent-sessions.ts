@@ -10,7 +10,7 @@ import { type EdgeCaller, plainCaller } from "../core/model/caller.ts";
 import { limits } from "../core/model/limits.ts";
 import { acceptOrigin } from "./call-traces.ts";
 import type { AgentMessage, Greeting, MasterBatch, MasterList, MasterMessage } from "../wire/gen/mesarch/v1/agents.ts";
-import type { ServiceDns } from "../wire/gen/mesarch/v1/service_dns.ts";
+import type { ServiceDns, ServicesInstances } from "../wire/gen/mesarch/v1/service_dns.ts";
 import { HeldParts } from "./held-parts.ts";
 import { HostAccessFeed } from "./host-access-feed.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
@@ -44,6 +44,7 @@ interface Stream {
   /** Told last. */
   masters: MasterList | undefined;
   serviceDns?: ServiceDns | undefined;
+  servicesInstances?: ServicesInstances | undefined;
   /** Of this session. */
   readonly parts: HeldParts;
   /** Bytes of the present batch: the parts of a list in it count once, together. */
@@ -155,7 +156,10 @@ export class AgentSessions {
       const { body } = output.message;
       if (body?.$case === "confirm") stream.caller.audit?.("register agent", { agentId: body.value.agentId }, 200);
       if (body?.$case === "refusal") stream.caller.audit?.("register agent", undefined, 403, body.value.reason);
-      if (body?.$case === "confirm" || body?.$case === "launch" || body?.$case === "ping") this.#sendServiceDns(stream);
+      if (body?.$case === "confirm" || body?.$case === "launch" || body?.$case === "ping") {
+        this.#sendServiceDns(stream);
+        this.#sendServicesInstances(stream);
+      }
       if (body?.$case === "confirm") this.#hostAccess.add(stream);
       if (body?.$case === "ping") this.#hostAccess.refresh();
       stream.sink.send(output.message, stream.fence);
@@ -293,6 +297,13 @@ export class AgentSessions {
     if (value === undefined || value === stream.serviceDns) return;
     stream.serviceDns = value;
     stream.sink.send({ body: { $case: "serviceDns", value } }, stream.fence);
+  }
+
+  #sendServicesInstances(stream: Stream): void {
+    const value = this.#leadership?.servicesInstances?.();
+    if (value === undefined || value === stream.servicesInstances) return;
+    stream.servicesInstances = value;
+    stream.sink.send({ body: { $case: "servicesInstances", value } }, stream.fence);
   }
 
   #close(stream: Stream, reason: string): void {

@@ -56,9 +56,11 @@ export class Delegation {
     if (user.kind === "anybody") return AuthorizeResponse.create({ unauthenticated: AUTHENTICATION_REQUIRED.message });
     const { principal } = user;
     const excluded = denial(policy, user, "viewCluster");
-    if (excluded !== undefined) return AuthorizeResponse.create({ unauthenticated: excluded });
+    const agent = user.kind === "agent" || user.kind === undefined ? principal : undefined;
+    if (excluded !== undefined) return AuthorizeResponse.create({ unauthenticated: excluded, agent });
     return AuthorizeResponse.create({
       principal,
+      agent,
       isOpen: user.kind === undefined && policy.acls === undefined,
       denials: request.checks.map((check) => this.#checkDenial(user, check) ?? ""),
       ...(request.launch && (await this.#authorizeLaunch(request, request.launch, framework, user))),

@@ -2,7 +2,7 @@ import type { Epoch } from "../util/base/epoch.ts";
 import type { Input, SessionId, SubscriptionId } from "../core/master/step/input.ts";
 import type { BatchMark } from "../wire/gen/mesarch/v1/registry.ts";
 import type { HostAccess } from "../wire/gen/mesarch/v1/network.ts";
-import type { ServiceDns } from "../wire/gen/mesarch/v1/service_dns.ts";
+import type { ServiceDns, ServicesInstances } from "../wire/gen/mesarch/v1/service_dns.ts";
 import type { Address } from "../wire/gen/mesos/v1/mesos.ts";
 
 /** What the doors may do with the leadership this master holds. */
@@ -13,6 +13,8 @@ export interface LeadershipAccess {
   readonly mark?: () => BatchMark | undefined;
   /** Returns the same object until the list changes. */
   readonly serviceDns?: () => ServiceDns | undefined;
+  /** Returns the same object until the list changes. */
+  readonly servicesInstances?: () => ServicesInstances | undefined;
   /** Returns the same object until the list changes. */
   readonly hostAccess?: () => HostAccess;
   /** `bytes`: what it takes, on the wire or in memory. False when the master cannot take it now: answer 503. */

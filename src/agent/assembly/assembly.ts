@@ -2,6 +2,7 @@
 import type { Clock } from "../../util/async/clock.ts";
 import type { Scope } from "../../util/async/scope.ts";
 import type { Random } from "../../util/base/random.ts";
+import type { ServicesApi } from "../../core/interfaces/services-api.ts";
 import type { WorkPaths } from "../checkpoint/paths.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { AgentReference } from "./agent-reference.ts";
@@ -16,4 +17,5 @@ export interface Assembly {
   readonly random: Random;
   readonly log: Logger;
   readonly agent: AgentReference;
+  readonly services: ServicesApi;
 }

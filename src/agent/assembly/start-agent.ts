@@ -23,6 +23,7 @@ import { DurationWindow } from "../../telemetry/metrics/duration-window.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import type { AgentPorts } from "../agent.ts";
 import type { AgentProcessInfo } from "../reporting/mesos-report.ts";
+import { ServicesClient, withServicesInstances } from "../services-api/services-client.ts";
 import { AgentReference } from "./agent-reference.ts";
 import { type AgentOptions, compileAgentOptions, type CompiledAgentOptions } from "./agent-start-options.ts";
 import type { Assembly } from "./assembly.ts";
@@ -95,7 +96,8 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const { security } = options;
   const paths = workPaths(options.workDirectory);
   const reference = new AgentReference();
-  const assembly: Assembly = { options, paths, scope, clock, random, log, agent: reference };
+  const services = new ServicesClient(() => security?.material?.());
+  const assembly: Assembly = { options, paths, scope, clock, random, log, agent: reference, services };
 
   const checkpoint = deps.checkpoint ?? (await scope.start(() => DirectoryCheckpoint.open(paths.root, random)));
   const host = await openTaskHost(assembly, deps.containers);
@@ -106,7 +108,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   reference.forwarder = forwarder;
   const privatePorts = await openPrivatePorts(assembly, firewall);
   const masters = withHostAccess(openDialer(assembly, deps.dialer), privatePorts.receive, reference.clusterId);
-  const dialer = withForwarder(masters, forwarder, reference.clusterId);
+  const dialer = withServicesInstances(withForwarder(masters, forwarder, reference.clusterId), services, reference.clusterId);
   const network = await openClusterNetwork(assembly, host, firewall);
   const access = new AgentAccess({ policy: options.policy, facts: reference.report, runOf: reference.runOf });
   const address = hostPort(options.advertiseHost, await openGrpcServer(assembly, access, taskOperations(assembly, host.processes?.streams)));

@@ -47,6 +47,15 @@ export interface ActiveFramework {
   measure(): Promise<readonly Sample[]>;
 }
 
+/** An endpoint that only agents may call. Its requests are not audited, and get no turns. */
+export interface AgentEndpoint {
+  /** It serves this path, and those below it. */
+  readonly path: string;
+  /** Whether a standby handles a request itself. Otherwise it forwards the request to the active instance, if it knows one. */
+  readonly isOnStandbys?: boolean;
+  handle(request: ApiRequest): Promise<ApiResponse>;
+}
+
 export interface Framework {
   /** It subscribes under this name, and clients find it by that. */
   readonly name: string;
@@ -54,6 +63,7 @@ export interface Framework {
   readonly labels?: Readonly<Record<string, string>>;
   readonly watchHosts?: boolean;
   readonly watchAgents?: boolean;
+  readonly agentEndpoints?: readonly AgentEndpoint[];
   /** Loads the stored state. Requests wait until it resolves. */
   start(term: Term, context: FrameworkContext): Promise<ActiveFramework>;
 }

@@ -15,7 +15,7 @@ import {
   type Term,
   Users,
 } from "../../sdk/index.ts";
-import type { ActiveFramework, Framework, FrameworkContext, Reporting } from "./framework.ts";
+import type { ActiveFramework, AgentEndpoint, Framework, FrameworkContext, Reporting } from "./framework.ts";
 import { json } from "./routes.ts";
 import { FAILURE_PAUSE_MS, runTerm } from "./run-term.ts";
 import { isRead, Turns } from "./turns.ts";
@@ -71,14 +71,18 @@ export async function hostFramework(framework: Framework, options: HostOptions):
     ];
     return { checks, isLeader: active !== undefined };
   };
+  const agentEndpoint = (path: string): AgentEndpoint | undefined =>
+    framework.agentEndpoints?.find((each) => path === each.path || path.startsWith(`${each.path}/`));
+  const isLocal = (path: string): boolean => path === "/metrics" || agentEndpoint(path)?.isOnStandbys === true;
   await using server = await serveApi({
     ...options,
     users,
     origins,
+    agents: { users, hasPath: (path) => agentEndpoint(path) !== undefined },
     handlePublic: (path, headers, query) => probeResponse(path, query, readiness) ?? publicResponse(path, headers, active),
     forwardTo: ({ path }) =>
-      active !== undefined || path === "/metrics" || instance?.activeAddress === server.url ? undefined : instance?.activeAddress,
-    handle: (request) => (request.path === "/metrics" ? metrics(request, reporting) : handle(request, () => active, turns, reporting)),
+      active !== undefined || isLocal(path) || instance?.activeAddress === server.url ? undefined : instance?.activeAddress,
+    handle: (request) => agentEndpoint(request.path)?.handle(request) ?? (request.path === "/metrics" ? metrics(request, reporting) : handle(request, () => active, turns, reporting)),
     onError: (error) => log.error("a request failed", { error }),
   });
   const { url } = server;

@@ -274,6 +274,7 @@ export class Leadership {
       clusterId: this.#deps.follower.tables.meta!.clusterId,
       mark: () => this.#marks.newest(),
       serviceDns: () => loop.machine.state.instances.serviceDns,
+      servicesInstances: () => loop.machine.state.instances.servicesInstances,
       hostAccess: () => loop.machine.state.tables.agents.accessList.current(loop.machine.state.tables.meta).access,
       submit: (input, bytes) => loop.submit(input, bytes),
       room: (share, of) => loop.room(share, of),

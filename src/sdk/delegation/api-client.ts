@@ -1,13 +1,14 @@
 /** Calls the HTTP API of a framework that it finds by name, through takeovers of that framework and failovers of the masters. */
-import type { IncomingMessage } from "node:http";
 import { delay, withDeadline, timeoutSignal } from "../../util/async/abort.ts";
 import { systemClock } from "../../util/async/clock.ts";
-import { type ErrorCode, errorTable, MesarchError } from "../../util/base/errors.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { loadIdentity } from "../../security/identity-file.ts";
 import type { FrameworkAddress } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { OperatorClient } from "../operator/operator.ts";
 import { headersOf, type TraceHeaders } from "../tracing.ts";
-import { NotConnected, readMessage, sendRequest } from "./api-connection.ts";
+import { type ApiReply, NotConnected, readReply, replyError, sendRequest } from "../../security/api-connection.ts";
+
+export type { ApiReply };
 
 export interface ApiClientOptions {
   /** The framework's name, such as `services`. */
@@ -31,13 +32,6 @@ export interface ApiCall {
   /** Whether the call is sent again if its reply is lost. Default: true for GET and PUT. */
   readonly isIdempotent?: boolean;
   readonly signal?: AbortSignal | undefined;
-}
-
-export interface ApiReply {
-  readonly status: number;
-  readonly headers: IncomingMessage["headers"];
-  /** Undefined if the body is empty, and a string if it is not JSON. */
-  readonly body: unknown;
 }
 
 const MAX_REPLY_BYTES = 256 * 1024 * 1024;
@@ -112,10 +106,7 @@ export class ApiClient {
         signal,
         isReplaced: () => replaced.signal.aborted,
       });
-      const bytes = await readMessage(response, MAX_REPLY_BYTES).catch((cause: unknown) => {
-        throw new MesarchError("unavailable", `the API at ${url} did not complete its reply`, { cause });
-      });
-      return { status: response.statusCode!, headers: response.headers, body: parsed(bytes.toString()) };
+      return await readReply(response, url, MAX_REPLY_BYTES);
     } finally {
       replaced.abort();
     }
@@ -147,36 +138,4 @@ export class ApiClient {
   #find(signal: AbortSignal): Promise<FrameworkAddress> {
     return this.#options.operator.findFramework(this.#options.name, { allowStale: true, signal });
   }
-}
-
-function parsed(text: string): unknown {
-  try {
-    return text === "" ? undefined : JSON.parse(text);
-  } catch {
-    return text;
-  }
-}
-
-const codesByStatus: Readonly<Record<number, ErrorCode>> = {
-  401: "unauthenticated",
-  403: "refused",
-  404: "not_found",
-  409: "conflict",
-  429: "exhausted",
-  503: "unavailable",
-};
-
-function replyError(reply: ApiReply): MesarchError {
-  const { status, body } = reply;
-  const { message, code, remedy } = (typeof body === "object" && body !== null ? body : { message: body }) as Record<string, unknown>;
-  const known = typeof code === "string" && Object.hasOwn(errorTable, code) ? (code as ErrorCode) : undefined;
-  return new MesarchError(
-    known ?? codesByStatus[status] ?? (status < 500 ? "invalid" : "internal"),
-    typeof message === "string" ? message : `HTTP status ${status}`,
-    {
-      remedy: typeof remedy === "string" ? remedy : undefined,
-      // Causes are printed below the message.
-      cause: Object.defineProperty({ ...reply }, "toString", { value: () => `the API responded with status ${status}` }),
-    },
-  );
 }

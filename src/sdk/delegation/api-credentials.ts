@@ -3,7 +3,7 @@ import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import { TLSSocket } from "node:tls";
 import { MesarchError } from "../../util/base/errors.ts";
 import { chainOf } from "../../core/model/certificate-chain.ts";
-import { isFramework } from "./api-connection.ts";
+import { isFramework } from "../../security/api-connection.ts";
 import type { UserCredentials } from "./users.ts";
 
 /** Marks a forwarded request. Its value lists the user's certificates in base64, and may be empty. */

@@ -11,7 +11,7 @@ import { type Consumer, Shares } from "../../util/base/shares.ts";
 import { foreignHostName, isCrossOriginChange } from "../../core/model/cross-site.ts";
 import { hostPort, isLoopback } from "../../core/model/host-port.ts";
 import { StoredIdentity } from "../../security/stored-identity.ts";
-import { NotConnected, readMessage, sendRequest } from "./api-connection.ts";
+import { NotConnected, readMessage, sendRequest } from "../../security/api-connection.ts";
 import { credentialsOf, FORWARDED_HEADER, forwardedHeaders } from "./api-credentials.ts";
 import type { User, UserCredentials, Users } from "./users.ts";
 
@@ -48,6 +48,8 @@ export interface ApiServerOptions {
   /** The file of the framework's identity. With it the server accepts only TLS. Default: none. */
   readonly identity?: string | undefined;
   readonly users: Pick<Users, "authenticate">;
+  /** The paths that only agents may call. Agents may call no others. Default: none. */
+  readonly agents?: { readonly hasPath: (path: string) => boolean; readonly users: Pick<Users, "authenticateAgent"> } | undefined;
   /** The other origins whose pages may call the API with an Authorization header, such as a `MasterOrigins`. Default: none. */
   readonly origins?: { has(origin: string): boolean | Promise<boolean> } | undefined;
   /** A `MesarchError` that it throws is sent as `{message, code, remedy}`, with the status of its code. */
@@ -72,6 +74,10 @@ const CONNECTIONS = 2_048;
 const REQUESTS = 512;
 const BODY_BYTES = 64 * 1024 * 1024;
 const RECHECK_MS = 2_000;
+/** Every agent may have a long poll open, so their requests have a pool of their own, and are checked again less often. */
+const AGENT_REQUESTS = 16_384;
+const REQUESTS_PER_AGENT = 32;
+const AGENT_RECHECK_MS = 30_000;
 /** A connection that sends nothing is closed after this long. */
 const HEADERS_MS = 10_000;
 const FORWARDED_REQUEST_HEADERS = ["accept", "content-type", "idempotency-key", "sec-mesarch-client", "traceparent", "tracestate"];
@@ -99,13 +105,8 @@ export async function serveApi(options: ApiServerOptions): Promise<ApiServer> {
     const material = identity?.material();
     if (material !== used) (server as SecureServer).setSecureContext((used = material)!);
   });
-  const connections = new Shares(CONNECTIONS);
-  server.on("connection", (socket: Socket) => {
-    const consumer: Consumer = { key: socket.remoteAddress ?? "", tier: "open" };
-    if (connections.tryAcquire(consumer)) socket.once("close", () => connections.release(consumer));
-    else socket.destroy();
-  });
   const requests = new RequestHandler(options, identity);
+  server.on("connection", (socket: Socket) => requests.admit(socket));
   server.on("request", (request: IncomingMessage, response: ServerResponse) => void requests.serve(request, response));
   await once(server.listen(port, ip), "listening").catch((cause: unknown) => {
     throw new MesarchError("conflict", `cannot listen on ${hostPort(ip, port)}: ${(cause as Error).message}`, {
@@ -126,10 +127,28 @@ class RequestHandler {
   readonly #identity: StoredIdentity | undefined;
   readonly #requests = new Shares(REQUESTS);
   readonly #bodyBytes = new Shares(BODY_BYTES);
+  readonly #agentRequests = new Shares(AGENT_REQUESTS, REQUESTS_PER_AGENT);
+  readonly #connections = new Shares(CONNECTIONS);
+  /** The connections that count in `#connections`. The key also identifies the TLS socket that wraps one. */
+  readonly #counted = new Map<string, Consumer>();
 
   constructor(options: ApiServerOptions, identity: StoredIdentity | undefined) {
     this.#options = options;
     this.#identity = identity;
+  }
+
+  admit(socket: Socket): void {
+    const consumer: Consumer = { key: socket.remoteAddress ?? "", tier: "open" };
+    const key = connectionKey(socket);
+    this.#uncount(key);
+    if (!this.#connections.tryAcquire(consumer)) return void socket.destroy();
+    this.#counted.set(key, consumer);
+    socket.once("close", () => this.#counted.get(key) === consumer && this.#uncount(key));
+  }
+
+  #uncount(key: string): void {
+    const consumer = this.#counted.get(key);
+    if (this.#counted.delete(key)) this.#connections.release(consumer!);
   }
 
   /** Never rejects. */
@@ -140,7 +159,7 @@ class RequestHandler {
     try {
       const { origin } = incoming.headers;
       const isAllowedOrigin = origin !== undefined && (await this.#options.origins?.has(origin)) === true;
-      const responding = this.#respond(incoming, isAllowedOrigin, end, held);
+      const responding = this.#respond(incoming, outgoing, isAllowedOrigin, end, held);
       const { status, headers, body } = await responding.catch((error: unknown) => this.#errorResponse(error, end.signal));
       const cors = isAllowedOrigin && { "access-control-allow-origin": origin, vary: "origin" };
       outgoing.writeHead(status, { ...SAFE_HEADERS, ...headers, ...cors, ...(!incoming.complete && { connection: "close" }) });
@@ -153,8 +172,8 @@ class RequestHandler {
     }
   }
 
-  async #respond(incoming: IncomingMessage, isAllowedOrigin: boolean, end: AbortController, held: DisposableStack): Promise<ApiResponse> {
-    const { ip, advertiseHost = ip, users, handle, handlePublic, forwardTo } = this.#options;
+  async #respond(incoming: IncomingMessage, outgoing: ServerResponse, isAllowedOrigin: boolean, end: AbortController, held: DisposableStack): Promise<ApiResponse> {
+    const { ip, advertiseHost = ip, users, agents, handle, handlePublic, forwardTo } = this.#options;
     const { method = "GET", url: target = "/", headers, socket } = incoming;
     const foreign = isLoopback(ip) ? foreignHostName(headers.host, advertiseHost) : undefined;
     if (foreign !== undefined) throw new MesarchError("refused", `this loopback address does not serve the host name ${foreign}: use localhost`);
@@ -170,9 +189,16 @@ class RequestHandler {
     const address = socket.remoteAddress ?? "";
     const credentials = credentialsOf(incoming, this.#identity?.identity?.grant?.principal);
     const authenticating = acquire(this.#requests, { key: address, tier: this.#identity === undefined ? "open" : "unauthenticated" }, 1, "requests");
-    let user = await users.authenticate(credentials).finally(authenticating);
+    const isForAgents = agents?.hasPath(path) === true;
+    const authenticate = (): Promise<User> => (isForAgents ? agents.users.authenticateAgent(credentials) : users.authenticate(credentials));
+    let user = await authenticate().finally(authenticating);
     const consumer: Consumer = user.principal === "" ? { key: address, tier: "open" } : { key: `user ${user.principal}`, tier: "user" };
-    held.defer(acquire(this.#requests, consumer, 1, "requests"));
+    held.defer(acquire(isForAgents ? this.#agentRequests : this.#requests, consumer, 1, "requests"));
+    // The pool of agents' requests now bounds this connection, so it must end with its request.
+    if (isForAgents) {
+      outgoing.setHeader("connection", "close");
+      this.#uncount(connectionKey(socket));
+    }
     const declared = headers["transfer-encoding"] === undefined ? Number(headers["content-length"] ?? 0) : MAX_BODY_BYTES;
     if (declared > MAX_BODY_BYTES) return tooLarge();
     held.defer(acquire(this.#bodyBytes, consumer, declared, "request bodies"));
@@ -180,7 +206,7 @@ class RequestHandler {
     if (body === undefined) return tooLarge();
 
     const { signal } = end;
-    void this.#recheck(credentials, end, (current) => void (user = current));
+    void this.#recheck(authenticate, isForAgents ? AGENT_RECHECK_MS : RECHECK_MS, end, (current) => void (user = current));
     const request: ApiRequest = {
       ...{ method, path, query: new URLSearchParams(target.slice(path.length)), headers, body, address, signal },
       get user(): User {
@@ -192,11 +218,11 @@ class RequestHandler {
   }
 
   /** Ends the response when the credentials become invalid. An outage of the masters does not end it. */
-  async #recheck(credentials: UserCredentials, end: AbortController, onUser: (user: User) => void): Promise<void> {
+  async #recheck(authenticate: () => Promise<User>, intervalMs: number, end: AbortController, onUser: (user: User) => void): Promise<void> {
     while (!end.signal.aborted) {
       try {
-        await delay(RECHECK_MS, end.signal);
-        onUser(await this.#options.users.authenticate(credentials));
+        await delay(intervalMs, end.signal);
+        onUser(await authenticate());
       } catch (error) {
         if (!errorTable[toMesarchError(error).code].retryable) end.abort(error);
       }
@@ -239,6 +265,10 @@ class RequestHandler {
 function acquire(pool: Shares, consumer: Consumer, amount: number, what: string): () => void {
   if (!pool.tryAcquire(consumer, amount)) throw new MesarchError("exhausted", `too many ${what} of this caller are in progress; try again`);
   return () => pool.release(consumer, amount);
+}
+
+function connectionKey({ remoteAddress, remotePort, localAddress }: Socket): string {
+  return `${remoteAddress} ${remotePort} ${localAddress}`;
 }
 
 function tooLarge(): ApiResponse {

@@ -109,6 +109,15 @@ export class Users {
     return isAnonymous && this.#open !== undefined ? Promise.resolve(this.#open) : user;
   }
 
+  /** Rejects with "refused" unless the caller is an agent, or the cluster authenticates no caller. The result may do nothing. */
+  async authenticateAgent({ authorization, certificates = [] }: UserCredentials): Promise<User> {
+    if (authorization === undefined && certificates.length === 0 && this.#open !== undefined) return agentUser("");
+    const response = await this.#options.operator.authorize({ authorization, certificates: [...certificates], checks: [] });
+    if (response.agent !== undefined || response.isOpen) return agentUser(response.agent ?? "");
+    if (response.unauthenticated !== undefined) throw new MesarchError("unauthenticated", response.unauthenticated);
+    throw new MesarchError("refused", `only agents may call this endpoint, and principal '${response.principal}' is not an agent`);
+  }
+
   #rememberIfOpen(user: Promise<AuthorizedUser>): void {
     void user.then(
       (found) => void (this.#open = found.isOpen ? found : undefined),
@@ -124,6 +133,11 @@ export class Users {
     };
     return new AuthorizedUser(await ask({}), ask, this.#options.frameworkUser ?? "");
   }
+}
+
+function agentUser(principal: string): User {
+  const refuse = (): Promise<never> => Promise.reject(new MesarchError("refused", "an agent may not act as a user"));
+  return { principal, may: async (_action, targets) => targets.map(() => false), require: refuse, authorizeLaunch: refuse };
 }
 
 class AuthorizedUser implements User {

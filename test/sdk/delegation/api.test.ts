@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { get } from "node:http";
 import { type AddressInfo, connect, createServer } from "node:net";
 import test from "ava";
-import { NotConnected, sendRequest } from "../../../src/sdk/delegation/api-connection.ts";
+import { NotConnected, sendRequest } from "../../../src/security/api-connection.ts";
 import { ApiClient, serveApi } from "../../../src/sdk/index.ts";
 import { errorChain } from "../../../src/util/base/errors.ts";
 import { eventually } from "../../support/eventually.ts";

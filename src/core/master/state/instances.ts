@@ -1,5 +1,5 @@
 /** The state of each framework's instances that exists only in the leader's memory (18.5). */
-import type { ServiceDns, ServiceDnsServer } from "../../../wire/gen/mesarch/v1/service_dns.ts";
+import type { ServiceDns, ServiceDnsServer, ServicesInstance, ServicesInstances } from "../../../wire/gen/mesarch/v1/service_dns.ts";
 import { clusterStoreLimits } from "../../model/store-limits.ts";
 import type { SubscriptionId } from "../step/input.ts";
 import type { Newcomers } from "./newcomers.ts";
@@ -24,6 +24,9 @@ export class Instances {
   readonly dnsServers = new Map<SubscriptionId, ServiceDnsServer>();
   /** The list for agents. It is replaced, never modified. */
   serviceDns: ServiceDns | undefined;
+  readonly servicesApis = new Map<SubscriptionId, Omit<ServicesInstance, "isActive">>();
+  /** The list for agents. It is replaced, never modified. */
+  servicesInstances: ServicesInstances | undefined;
   readonly writeAllowances: Newcomers = new Map();
   etcdQuotaBytes: number = clusterStoreLimits.defaultQuotaBytes;
   readonly #groups = new Map<string, InstanceGroup>();

@@ -35,3 +35,16 @@ test("a label cannot announce the root zone, or text that is not a name", (t) =>
   t.deepEqual(parseDnsServerLabel('[fd00::1]:53 . a..b x"\nserver: good.test'), { address: "[fd00::1]:53", domains: ["good.test"] });
   for (const value of ["", "a:53", "a good.test", 'a"b:53 good.test']) t.is(parseDnsServerLabel(value), undefined);
 });
+
+test("22.4 the leader lists the APIs of the trusted instances, with the active one first", (t) => {
+  const s = new Scenario({ settings: { policy: { trustedFrameworks: new Map([["services", "services"]]) } } });
+  const start = (host: string, principal: string): InstanceDouble =>
+    new InstanceDouble(s, host, { info: { name: "services", principal }, caller: { principal, kind: "framework" }, instance: { address: `https://${host}` } });
+  const apis = (): string[] => s.state.instances.servicesInstances!.instances.map(({ url, principal, isActive }) => `${url} ${principal} ${isActive}`);
+  start("e", "eve");
+  const [a, b] = [start("a", "services"), start("b", "services")];
+  t.deepEqual(apis(), ["https://a services true", "https://b services false"]);
+  a.disconnect();
+  b.subscribe();
+  t.deepEqual(apis(), ["https://b services true"]);
+});

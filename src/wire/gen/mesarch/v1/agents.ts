@@ -25,7 +25,7 @@ import { RevocationUpdate, RevocationVersion } from "./credentials.ts";
 import { HostAccess, NetworkClaim, NetworkUpdate } from "./network.ts";
 import { OperationFinished, OperationJournal, OperationRecord } from "./operations.ts";
 import { BatchMark, EpochId, Incarnation, RevocableResources, RunGrant, TaskGroup, TraceBaggage } from "./registry.ts";
-import { ServiceDns } from "./service_dns.ts";
+import { ServiceDns, ServicesInstances } from "./service_dns.ts";
 
 export const protobufPackage = "mesarch.v1";
 
@@ -255,6 +255,9 @@ export interface MasterMessage {
     | //
     /** Precedes a confirmation, and follows each change (19.6). Older agents ignore it. */
     { $case: "hostAccess"; value: HostAccess }
+    | //
+    /** Sent like `service_dns`. Older agents ignore it. */
+    { $case: "servicesInstances"; value: ServicesInstances }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -1827,6 +1830,9 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "hostAccess":
         HostAccess.encode(message.body.value, writer.uint32(170).fork()).join();
         break;
+      case "servicesInstances":
+        ServicesInstances.encode(message.body.value, writer.uint32(178).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1928,6 +1934,11 @@ export const MasterMessage: MessageFns<MasterMessage> = {
           case 21: {
             if (tag !== 170) break;
             message.body = { $case: "hostAccess", value: HostAccess.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) break;
+            message.body = { $case: "servicesInstances", value: ServicesInstances.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -2051,6 +2062,12 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "hostAccess": {
         if (object.body?.value !== undefined && object.body?.value !== null) {
           message.body = { $case: "hostAccess", value: HostAccess.fromPartial(object.body.value) };
+        }
+        break;
+      }
+      case "servicesInstances": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "servicesInstances", value: ServicesInstances.fromPartial(object.body.value) };
         }
         break;
       }

@@ -95,7 +95,7 @@ export interface LaunchCheck {
 }
 
 export interface AuthorizeResponse {
-  /** Set if the credentials are invalid or missing. Nothing else is set then. */
+  /** Set if the credentials are invalid or missing. Nothing else is set then, except `agent`. */
   unauthenticated?:
     | string
     | undefined;
@@ -109,6 +109,11 @@ export interface AuthorizeResponse {
   launchDenial: string;
   /** The user that the principal's tasks run as if they name none. Empty: the framework's user. */
   defaultUser: string;
+  /**
+   * The caller's principal if it is an agent, and empty if the cluster authenticates no caller. An agent is no user, so
+   * `unauthenticated` is set too.
+   */
+  agent?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -341,6 +346,7 @@ function createBaseAuthorizeResponse(): AuthorizeResponse {
     denials: [],
     launchDenial: "",
     defaultUser: "",
+    agent: undefined,
   };
 }
 
@@ -363,6 +369,9 @@ export const AuthorizeResponse: MessageFns<AuthorizeResponse> = {
     }
     if (message.defaultUser !== "") {
       writer.uint32(50).string(message.defaultUser);
+    }
+    if (message.agent !== undefined) {
+      writer.uint32(162).string(message.agent);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -406,6 +415,11 @@ export const AuthorizeResponse: MessageFns<AuthorizeResponse> = {
             message.defaultUser = reader.string();
             continue;
           }
+          case 20: {
+            if (tag !== 162) break;
+            message.agent = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -427,6 +441,7 @@ export const AuthorizeResponse: MessageFns<AuthorizeResponse> = {
     message.denials = object.denials?.map((e) => e) || [];
     message.launchDenial = object.launchDenial ?? "";
     message.defaultUser = object.defaultUser ?? "";
+    message.agent = object.agent ?? undefined;
     return message;
   },
 };

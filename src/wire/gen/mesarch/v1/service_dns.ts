@@ -28,6 +28,21 @@ export interface ServiceDnsServer {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** The instances of the framework `services` that are connected to the leader, with the active one first. The list is never empty. */
+export interface ServicesInstances {
+  instances: ServicesInstance[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ServicesInstance {
+  /** The base URL of its API. */
+  url: string;
+  /** The principal that its certificate must have. */
+  principal: string;
+  isActive: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 function createBaseServiceDns(): ServiceDns {
   return { servers: [] };
 }
@@ -125,6 +140,116 @@ export const ServiceDnsServer: MessageFns<ServiceDnsServer> = {
     const message = createBaseServiceDnsServer();
     message.address = object.address ?? "";
     message.domains = object.domains?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseServicesInstances(): ServicesInstances {
+  return { instances: [] };
+}
+
+export const ServicesInstances: MessageFns<ServicesInstances> = {
+  encode(message: ServicesInstances, writer: Writer = new Writer()): Writer {
+    for (const v of message.instances) {
+      ServicesInstance.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ServicesInstances {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseServicesInstances();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.instances = appended(message.instances, ServicesInstance.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ServicesInstances>): ServicesInstances {
+    return ServicesInstances.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ServicesInstances>): ServicesInstances {
+    const message = createBaseServicesInstances();
+    message.instances = object.instances?.map((e) => ServicesInstance.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseServicesInstance(): ServicesInstance {
+  return { url: "", principal: "", isActive: false };
+}
+
+export const ServicesInstance: MessageFns<ServicesInstance> = {
+  encode(message: ServicesInstance, writer: Writer = new Writer()): Writer {
+    if (message.url !== "") {
+      writer.uint32(10).string(message.url);
+    }
+    if (message.principal !== "") {
+      writer.uint32(18).string(message.principal);
+    }
+    if (message.isActive !== false) {
+      writer.uint32(24).bool(message.isActive);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ServicesInstance {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseServicesInstance();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.url = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.principal = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.isActive = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ServicesInstance>): ServicesInstance {
+    return ServicesInstance.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ServicesInstance>): ServicesInstance {
+    const message = createBaseServicesInstance();
+    message.url = object.url ?? "";
+    message.principal = object.principal ?? "";
+    message.isActive = object.isActive ?? false;
     return message;
   },
 };

@@ -2,11 +2,11 @@
 import { type IncomingMessage, type OutgoingHttpHeaders, request as plainRequest } from "node:http";
 import { request as secureRequest } from "node:https";
 import type { PeerCertificate } from "node:tls";
-import { MesarchError } from "../../util/base/errors.ts";
-import { readBody } from "../../util/net/read-body.ts";
-import type { TlsMaterial } from "../../core/interfaces/server-security.ts";
-import { grantOf } from "../../security/certificate-grants.ts";
-import { limitConnect, limitTlsHandshake } from "../../wire/connect-timeouts.ts";
+import { type ErrorCode, errorTable, MesarchError } from "../util/base/errors.ts";
+import { readBody } from "../util/net/read-body.ts";
+import type { TlsMaterial } from "../core/interfaces/server-security.ts";
+import { grantOf } from "./certificate-grants.ts";
+import { limitConnect, limitTlsHandshake } from "../wire/connect-timeouts.ts";
 
 export interface OutgoingRequest {
   /** The framework's `webui_url`. */
@@ -23,6 +23,13 @@ export interface OutgoingRequest {
   readonly signal: AbortSignal | undefined;
   /** Polled until the connection is established, so that a long attempt to reach a frozen instance ends at its takeover. */
   readonly isReplaced?: () => boolean;
+}
+
+export interface ApiReply {
+  readonly status: number;
+  readonly headers: IncomingMessage["headers"];
+  /** Undefined if the body is empty, and a string if it is not JSON. */
+  readonly body: unknown;
 }
 
 const TAKEOVER_POLL_MS = 250;
@@ -74,4 +81,44 @@ export async function readMessage(message: IncomingMessage, maxBytes: number): P
   const { bytes, isTruncated } = await readBody(message.iterator({ destroyOnReturn: false }), maxBytes);
   if (isTruncated) throw new MesarchError("exhausted", `the body is larger than ${maxBytes} bytes`);
   return bytes;
+}
+
+/** Rejects with "unavailable" if the body is incomplete or too large. */
+export async function readReply(response: IncomingMessage, base: string, maxBytes: number): Promise<ApiReply> {
+  const bytes = await readMessage(response, maxBytes).catch((cause: unknown) => {
+    throw new MesarchError("unavailable", `the API at ${base} did not complete its reply`, { cause });
+  });
+  return { status: response.statusCode!, headers: response.headers, body: parsed(bytes.toString()) };
+}
+
+function parsed(text: string): unknown {
+  try {
+    return text === "" ? undefined : JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+const codesByStatus: Readonly<Record<number, ErrorCode>> = {
+  401: "unauthenticated",
+  403: "refused",
+  404: "not_found",
+  409: "conflict",
+  429: "exhausted",
+  503: "unavailable",
+};
+
+export function replyError(reply: ApiReply): MesarchError {
+  const { status, body } = reply;
+  const { message, code, remedy } = (typeof body === "object" && body !== null ? body : { message: body }) as Record<string, unknown>;
+  const known = typeof code === "string" && Object.hasOwn(errorTable, code) ? (code as ErrorCode) : undefined;
+  return new MesarchError(
+    known ?? codesByStatus[status] ?? (status < 500 ? "invalid" : "internal"),
+    typeof message === "string" ? message : `HTTP status ${status}`,
+    {
+      remedy: typeof remedy === "string" ? remedy : undefined,
+      // Causes are printed below the message.
+      cause: Object.defineProperty({ ...reply }, "toString", { value: () => `the API responded with status ${status}` }),
+    },
+  );
 }
