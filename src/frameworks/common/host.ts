@@ -80,9 +80,10 @@ export async function hostFramework(framework: Framework, options: HostOptions):
     origins,
     agents: { users, hasPath: (path) => agentEndpoint(path) !== undefined },
     handlePublic: (path, headers, query) => probeResponse(path, query, readiness) ?? publicResponse(path, headers, active),
-    forwardTo: ({ path }) =>
-      active !== undefined || isLocal(path) || instance?.activeAddress === server.url ? undefined : instance?.activeAddress,
-    handle: (request) => agentEndpoint(request.path)?.handle(request) ?? (request.path === "/metrics" ? metrics(request, reporting) : handle(request, () => active, turns, reporting)),
+    forwardTo: ({ path }) => (active !== undefined || isLocal(path) || instance?.activeAddress === server.url ? undefined : instance?.activeAddress),
+    handle: (request) =>
+      agentEndpoint(request.path)?.handle(request) ??
+      (request.path === "/metrics" ? metrics(request, reporting) : handle(request, () => active, turns, reporting)),
     onError: (error) => log.error("a request failed", { error }),
   });
   const { url } = server;

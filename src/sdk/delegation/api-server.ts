@@ -172,7 +172,13 @@ class RequestHandler {
     }
   }
 
-  async #respond(incoming: IncomingMessage, outgoing: ServerResponse, isAllowedOrigin: boolean, end: AbortController, held: DisposableStack): Promise<ApiResponse> {
+  async #respond(
+    incoming: IncomingMessage,
+    outgoing: ServerResponse,
+    isAllowedOrigin: boolean,
+    end: AbortController,
+    held: DisposableStack,
+  ): Promise<ApiResponse> {
     const { ip, advertiseHost = ip, users, agents, handle, handlePublic, forwardTo } = this.#options;
     const { method = "GET", url: target = "/", headers, socket } = incoming;
     const foreign = isLoopback(ip) ? foreignHostName(headers.host, advertiseHost) : undefined;

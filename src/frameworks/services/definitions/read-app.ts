@@ -85,6 +85,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     templates: readTemplates(fields.nonEmpty("templates"), container?.docker !== undefined),
     files: readFiles(fields.nonEmpty("files"), container, secrets),
     aliases: readAliases(fields.nonEmpty("aliases")),
+    stableAddresses: fields.get("stableAddresses")?.boolean() || undefined,
     marathonVariables: fields.get("marathonVariables")?.boolean() === false ? false : undefined,
     startOrder: readStartOrder(fields.nonEmpty("startOrder"), hasVolumes),
     refillsVolumes: readRefillsVolumes(fields.get("refillsVolumes"), hasVolumes),

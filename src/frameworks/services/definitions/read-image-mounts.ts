@@ -12,7 +12,10 @@ export function checkImageMounts({ type, volumes }: Container, entries: readonly
       entries[at]!.refuse("imagePath and fillFrom need a container of type DOCKER", "Give the service an image, and set container.type to DOCKER.");
     }
     if ("fillFrom" in volume && !isInPersistentVolume(volume, volumes)) {
-      entries[at]!.refuse("fillFrom needs a directory inside a writable persistent volume", 'Use a path such as "data/uploads", where "data" is the volume.');
+      entries[at]!.refuse(
+        "fillFrom needs a directory inside a writable persistent volume",
+        'Use a path such as "data/uploads", where "data" is the volume.',
+      );
     }
   }
 }

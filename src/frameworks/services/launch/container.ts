@@ -55,7 +55,8 @@ function volumeOf(launch: Launch, volume: Volume): ContainerInfo["volumes"] {
 
 function volumeParameters(volumes: readonly Volume[]): Image["parameters"] {
   const parameters = volumes.flatMap((volume) => {
-    if ("imagePath" in volume && volume.imagePath !== undefined) return [mountParameter(IMAGE_PATH_PARAMETER, volume.containerPath, volume.imagePath)];
+    if ("imagePath" in volume && volume.imagePath !== undefined)
+      return [mountParameter(IMAGE_PATH_PARAMETER, volume.containerPath, volume.imagePath)];
     return "fillFrom" in volume && volume.fillFrom !== undefined ? [mountParameter(FILL_FROM_PARAMETER, volume.containerPath, volume.fillFrom)] : [];
   });
   return volumes.some((volume) => "sharedPath" in volume) ? [...parameters, GUEST_PARAMETER] : parameters;

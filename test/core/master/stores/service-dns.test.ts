@@ -39,8 +39,13 @@ test("a label cannot announce the root zone, or text that is not a name", (t) =>
 test("22.4 the leader lists the APIs of the trusted instances, with the active one first", (t) => {
   const s = new Scenario({ settings: { policy: { trustedFrameworks: new Map([["services", "services"]]) } } });
   const start = (host: string, principal: string): InstanceDouble =>
-    new InstanceDouble(s, host, { info: { name: "services", principal }, caller: { principal, kind: "framework" }, instance: { address: `https://${host}` } });
-  const apis = (): string[] => s.state.instances.servicesInstances!.instances.map(({ url, principal, isActive }) => `${url} ${principal} ${isActive}`);
+    new InstanceDouble(s, host, {
+      info: { name: "services", principal },
+      caller: { principal, kind: "framework" },
+      instance: { address: `https://${host}` },
+    });
+  const apis = (): string[] =>
+    s.state.instances.servicesInstances!.instances.map(({ url, principal, isActive }) => `${url} ${principal} ${isActive}`);
   start("e", "eve");
   const [a, b] = [start("a", "services"), start("b", "services")];
   t.deepEqual(apis(), ["https://a services true", "https://b services false"]);
