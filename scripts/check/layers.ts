@@ -142,7 +142,10 @@ export const layers: readonly Layer[] = [
   { path: "frameworks/common", imports: FRAMEWORK },
   { path: "frameworks/routing", imports: [...FRAMEWORK, "frameworks/common"] },
   { path: "frameworks/cron/schedules", imports: FRAMEWORK },
-  { path: "frameworks/services", imports: [...FRAMEWORK, "util/net", "frameworks/common", "frameworks/routing", "frameworks/cron/schedules"] },
+  {
+    path: "frameworks/services",
+    imports: [...FRAMEWORK, "util/net", "util/files", "frameworks/common", "frameworks/routing", "frameworks/cron/schedules"],
+  },
   { path: "frameworks/cron", imports: [...FRAMEWORK, "frameworks/common", "frameworks/cron/schedules"] },
   {
     path: "ingress",
@@ -211,6 +214,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "api/transport",
       "api/http/dead-peers",
       "sdk/discovery/remembered-masters",
+      "frameworks/services/images",
       "ingress",
       "cli",
       "testing",

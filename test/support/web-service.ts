@@ -20,7 +20,8 @@ export function webService(id: string, more: object = {}) {
 /** Resolves when its API is listening. It ends with the cluster. */
 export async function startServices(cluster: ProcessCluster, ...flags: string[]) {
   const [apiPort, dnsPort] = await freePorts(2);
-  const process = cluster.cli("service", "serve", "--ip=127.0.0.1", `--api-port=${apiPort}`, `--dns-port=${dnsPort}`, ...flags);
+  const images = `--image-dir=${cluster.directory}/images-${apiPort}`;
+  const process = cluster.cli("service", "serve", "--ip=127.0.0.1", `--api-port=${apiPort}`, `--dns-port=${dnsPort}`, images, ...flags);
   const { url } = await process.logged("the API is listening");
   return { process, url: url as string, dnsPort: dnsPort! };
 }

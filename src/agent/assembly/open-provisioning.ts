@@ -28,7 +28,7 @@ export interface Provisioning {
 }
 
 export async function openProvisioning(
-  { options, paths, scope, clock, log, agent }: Assembly,
+  { options, paths, scope, clock, log, agent, services }: Assembly,
   { runtime, containers }: TaskHost,
   activity: HostActivity,
   forwarder: Forwarder,
@@ -41,6 +41,7 @@ export async function openProvisioning(
       openImages({
         ...options.images,
         directory: paths.images,
+        services,
         freeShare: options.diskFreeShare,
         onProgress: (image, line) => log.info(`container image ${line}`, { image }),
         onPulled: (durationMs) => activity.pullTimes.add(durationMs),

@@ -20,6 +20,7 @@ import { nameOf, type Reference } from "../../core/model/image-reference.ts";
 import { readSandboxCredentials } from "./sandbox-credentials.ts";
 import { SharedWork } from "../util/shared-work.ts";
 import { Sources, type SourcesOptions } from "./sources.ts";
+import { isUpload } from "./uploaded.ts";
 
 export interface ImagesOptions extends SourcesOptions {
   /** The absolute path of the directory for the agent's own containerd. It is created on first use. */
@@ -191,7 +192,7 @@ class ContainerdImages implements Images {
       return this.#describe(containerd, image, mounts);
     };
     const isCurrent = found !== undefined && (revision === undefined ? isCached : hasRevision(found, revision));
-    const isUsable = isCurrent && (user === undefined || provesAccess(found.labels, proof));
+    const isUsable = isCurrent && ((user === undefined && !isUpload(reference)) || provesAccess(found.labels, proof));
     return prepare(isUsable ? knownImage(snapshotter, found.labels) : undefined).catch((error: unknown) => {
       if (!hasStatus(error, status.NOT_FOUND)) throw error;
       // The image or one of its layers was just removed, or an image that shared its lower layers was removed during the pull.
@@ -225,7 +226,7 @@ class ContainerdImages implements Images {
     const name = nameOf(reference);
     const reportProgress = (line: string): void => this.#options.onProgress?.(name, line);
     const startedAt = this.#clock.now();
-    await using source = await this.#sources.open(reference, request.credentials, request.user);
+    await using source = await this.#sources.open(reference, request.credentials, request.user, request.owner);
     const scope = await privateScope(reference, request);
     const pullImage = (combined: AbortSignal): Promise<KnownImage> =>
       this.#withLease(containerd, (lease) =>

@@ -13,12 +13,18 @@ import type { Logins } from "./registry-client.ts";
 import { type Endpoint, endpointsOf, type HostOptions, hostSettings } from "./registry-hosts.ts";
 import { SharedWork } from "../util/shared-work.ts";
 import type { Source } from "./source.ts";
+import { isUpload, uploadDigest, UploadedSource } from "./uploaded.ts";
+import type { ServicesApi } from "../../core/interfaces/services-api.ts";
+import { isUploadedImage } from "../../core/model/uploaded-images.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 
 export interface SourcesOptions extends HostOptions, Timeouts {
   /** The registry of names that have none, as `[scheme://]host[:port][/path]`, or a directory of archives. Default: Docker Hub. */
   readonly registry?: string | undefined;
   /** Returns the text of the agent's `config.json`. Called whenever a registry asks for authentication. */
   readonly credentials?: (() => Promise<string>) | undefined;
+  /** The source of uploaded images. */
+  readonly services?: ServicesApi | undefined;
 }
 
 /** Tasks can name any number of registries, and each may need its own helper call. */
@@ -42,18 +48,26 @@ export class Sources {
 
   /** Throws `invalid`. */
   parse(reference: string): Reference {
-    return parseReference(reference, this.#home);
+    return parseReference(reference, isUploadedImage(reference) ? DOCKER_HUB : this.#home);
   }
 
-  /** `taskConfig` is the task's `config.json`. For `user`, see `ImageRequest`. */
-  open(reference: Reference, taskConfig: string | undefined, user?: UserIds): Promise<Source & AsyncDisposable> {
+  /** `taskConfig` is the task's `config.json`. For `user` and `owner`, see `ImageRequest`. */
+  open(reference: Reference, taskConfig: string | undefined, user?: UserIds, owner: string = ""): Promise<Source & AsyncDisposable> {
+    if (isUpload(reference)) return this.#openUpload(reference, owner);
     return reference.kind === "archive" ? ArchiveSource.open(reference, user) : this.#openRegistry(reference, taskConfig);
   }
 
   /** Returns a value that changes with the content behind the reference, without downloading it. Returns undefined if it is unknown. */
   async revision(reference: Reference, taskConfig: string | undefined, signal: AbortSignal): Promise<string | undefined> {
     if (reference.kind === "archive") return archiveRevision(reference);
+    if (isUpload(reference)) return uploadDigest(reference);
     return (await this.#openRegistry(reference, taskConfig)).currentDigest(signal);
+  }
+
+  async #openUpload(reference: Reference, owner: string): Promise<UploadedSource> {
+    const { services, clock } = this.#options;
+    if (services === undefined) throw new MesarchError("refused", "this agent cannot read uploaded images");
+    return new UploadedSource({ services, owner, digest: uploadDigest(reference), clock });
   }
 
   async #openRegistry(reference: RegistryReference, taskConfig: string | undefined): Promise<RegistrySource> {

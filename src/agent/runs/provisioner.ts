@@ -64,7 +64,11 @@ export class Provisioner {
     const volumes = containerRequest.container === undefined ? [] : imageVolumesOf(containerRequest.container);
     if (image === undefined && volumes.length === 0) return preparation;
     if (images === undefined) throw unsupported(IMAGES);
-    const access = { ...(await this.#restriction(spec)), ...(containerRequest.command.uris.length > 0 && { sandbox: spec.sandbox }) };
+    const access = {
+      ...(await this.#restriction(spec)),
+      ...(spec.owner && { owner: spec.owner }),
+      ...(containerRequest.command.uris.length > 0 && { sandbox: spec.sandbox }),
+    };
     const root = image && (await images.rootFor(spec.runId, { ...image, ...access }, signal));
     const imageVolumes = [];
     for (const [at, { target, isReadOnly, image: wanted }] of volumes.entries()) {

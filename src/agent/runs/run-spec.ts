@@ -47,6 +47,7 @@ export function runSpecOf(accepted: TaskAccepted, sandbox: string, agentId: stri
   const ttyInfo = containerBehind(accepted)?.ttyInfo;
   // An empty name is none: without any, the task runs as the agent does.
   const user = effectiveUser({ command, frameworkUser: accepted.framework?.user });
+  const owner = ownerOfTask(task) ?? accepted.framework?.principal;
   return {
     runId: runIdOf(accepted),
     command: commandOf(command),
@@ -66,6 +67,7 @@ export function runSpecOf(accepted: TaskAccepted, sandbox: string, agentId: stri
     sandbox,
     ...(user !== "" && { user }),
     ...(accepted.grant && { grant: accepted.grant }),
+    ...(owner && { owner }),
     limits: limitsOf(task),
     ...(ttyInfo && { terminal: terminalOf(ttyInfo) }),
   };

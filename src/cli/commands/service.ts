@@ -10,7 +10,7 @@ import type { Define } from "../commands.ts";
 import { connectionOptions } from "../config/client-options.ts";
 import { duration, integer } from "../config/declare.ts";
 import { checkFramework } from "../config/framework-options.ts";
-import { servicesOptions } from "../config/services-options.ts";
+import { defaultImageDir, servicesOptions } from "../config/services-options.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { isInteractive } from "../confirm.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
@@ -28,6 +28,7 @@ import { defineCopyCommands } from "../services/copies.ts";
 import { noteCopies, noteUncopied, requireCopySupport } from "../services/copy-advice.ts";
 import { defineEventsCommand } from "../services/events.ts";
 import { type FileFlags, withFileOptions } from "../services/file-options.ts";
+import { defineImagesCommand } from "../services/images.ts";
 import { chosenStreams, printServiceLogs } from "../services/logs.ts";
 import { API, call, details, pathOf } from "../services/requests.ts";
 import { followRollout } from "../services/rollout.ts";
@@ -187,6 +188,7 @@ export const define: Define = (command, io) => {
   defineRecoveryCommands(command, io);
   defineBackupCommands(command, io);
   defineCopyCommands(command, io);
+  defineImagesCommand(command, io);
   defineRouteCommands(command, io);
   defineAcceptRestore(command, io);
 
@@ -287,7 +289,9 @@ function defineServe(command: Command, io: Io): void {
         import("../daemons/run-framework.ts"),
         import("../../frameworks/services/host.ts"),
       ]);
-      await runFramework("services", compiled.values, signals, (options) => hostServices(options, { port, domains, volumeRetentionMs }));
+      const { imageDir = defaultImageDir(compiled.values.identity, io.env), imageLimit } = compiled.values;
+      const settings = { port, domains, volumeRetentionMs, images: { directory: imageDir, bytesPerOwner: imageLimit } };
+      await runFramework("services", compiled.values, signals, (options) => hostServices(options, settings));
     });
 }
 

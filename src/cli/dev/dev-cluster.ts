@@ -90,8 +90,11 @@ export class DevCluster {
     this.#etcd = etcd;
     this.#masters = range(options.masters, (i) => this.#supervise(`m${i}`, this.#masterArgs(i)));
     this.#agents = range(options.agents, (i) => this.#supervise(`agent-${i}`, this.#agentArgs(i)));
-    const stateFlag = `--state-dir=${join(directory, INGRESS)}`;
-    this.#frameworks = network.frameworks.map(({ name, args }) => this.#supervise(name, name === INGRESS ? [...args, stateFlag] : args));
+    const stateFlags: Record<string, string[]> = {
+      [INGRESS]: [`--state-dir=${join(directory, INGRESS)}`],
+      services: [`--image-dir=${join(directory, "uploaded-images")}`],
+    };
+    this.#frameworks = network.frameworks.map(({ name, args }) => this.#supervise(name, [...args, ...(stateFlags[name] ?? [])]));
     const logs = [...this.#masters, ...this.#agents, ...this.#frameworks, ...etcd.members].map(({ logFile }) => logFile);
     this.#logRotator = startLogRotator(logs, "pipe").on("error", ({ message }) => options.note(`logs are not rotated: ${message}`));
     process.on("exit", this.#killHaproxy);

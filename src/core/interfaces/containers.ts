@@ -27,6 +27,8 @@ export interface RunSpec {
   readonly user?: string;
   /** What the master authorized (6.10). Absent if the run is unrestricted. */
   readonly grant?: RunGrant;
+  /** The principal that it runs for (6.11), or else that of its framework. Absent if there is neither. */
+  readonly owner?: string;
   /** Absolute path of the working directory; created if missing. Output is appended to `stdout` and `stderr` in it. */
   readonly sandbox: string;
   /** Kept only by hosts with control groups and an agent that may use them; else `cpuLimit` is refused, the rest ignored. */

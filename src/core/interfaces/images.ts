@@ -13,6 +13,8 @@ export interface ImageRequest {
   readonly isCached: boolean;
   /** The host user of a restricted run. It must be able to read an archive, and a cached image needs the right to pull it. */
   readonly user?: UserIds | undefined;
+  /** The principal that the run belongs to. It gets only the uploaded images of that owner. Default: the owner of an open cluster. */
+  readonly owner?: string | undefined;
 }
 
 export interface RootFileSystem {

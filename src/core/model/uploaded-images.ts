@@ -14,7 +14,9 @@
 
 export const UPLOADS_HOST = "uploads.mesarch";
 export const IMAGES_PATH = "/mesarch/v1/images";
-/** The size of a part before compression. */
+/** Every instance answers `GET IMAGE_BLOBS_PATH/DIGEST?owner=PRINCIPAL&offset=N` for agents and other instances. A manifest is a blob too. */
+export const IMAGE_BLOBS_PATH = "/mesarch/v1/image-store/blobs";
+/** The size of a part before compression. The request's body has the same limit. */
 export const MAX_PART_BYTES = 4 * 1024 * 1024;
 
 /** Lists the configuration and the layers of one image. The request is refused if they exceed the owner's or the disk's room. */
@@ -25,6 +27,10 @@ export interface MissingRequest {
 export interface MissingResponse {
   /** `offset` is the number of bytes that an earlier attempt has left. */
   readonly missing: readonly { readonly digest: string; readonly offset: number }[];
+  /** The processor architecture of the active instance's host, by its name in images, such as `amd64`. */
+  readonly architecture: string;
+  /** Names the earlier versions whose images were removed to make room. */
+  readonly warnings: readonly string[];
 }
 
 export interface StoredImage {
@@ -32,8 +38,20 @@ export interface StoredImage {
   readonly hosts: number;
   /** The number that the client should wait for, by repeating the request: 2, or 1 if the framework runs on a single host. */
   readonly wantedHosts: number;
+  /** Set if waiting is of no use, because no other host can copy the image now. */
+  readonly obstacle?: string | undefined;
 }
 
 export function isUploadedImage(reference: string): boolean {
   return reference.startsWith(`${UPLOADS_HOST}/`);
+}
+
+/** Returns undefined unless the reference names an uploaded image by a digest. */
+export function uploadedDigestOf(reference: string): string | undefined {
+  const digest = reference.slice(reference.lastIndexOf("@") + 1);
+  return isUploadedImage(reference) && isUploadDigest(digest) ? digest : undefined;
+}
+
+export function isUploadDigest(text: unknown): text is string {
+  return typeof text === "string" && /^sha256:[0-9a-f]{64}$/.test(text);
 }

@@ -56,6 +56,9 @@ export interface AgentEndpoint {
   handle(request: ApiRequest): Promise<ApiResponse>;
 }
 
+/** An endpoint that only the framework's own instances may call. Each handles it itself. Its requests are not audited, and get no turns. */
+export type PeerEndpoint = Pick<AgentEndpoint, "path" | "handle">;
+
 export interface Framework {
   /** It subscribes under this name, and clients find it by that. */
   readonly name: string;
@@ -64,6 +67,7 @@ export interface Framework {
   readonly watchHosts?: boolean;
   readonly watchAgents?: boolean;
   readonly agentEndpoints?: readonly AgentEndpoint[];
+  readonly peerEndpoints?: readonly PeerEndpoint[];
   /** Loads the stored state. Requests wait until it resolves. */
   start(term: Term, context: FrameworkContext): Promise<ActiveFramework>;
 }

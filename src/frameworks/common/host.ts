@@ -15,7 +15,7 @@ import {
   type Term,
   Users,
 } from "../../sdk/index.ts";
-import type { ActiveFramework, AgentEndpoint, Framework, FrameworkContext, Reporting } from "./framework.ts";
+import type { ActiveFramework, AgentEndpoint, Framework, FrameworkContext, PeerEndpoint, Reporting } from "./framework.ts";
 import { json } from "./routes.ts";
 import { FAILURE_PAUSE_MS, runTerm } from "./run-term.ts";
 import { isRead, Turns } from "./turns.ts";
@@ -71,9 +71,14 @@ export async function hostFramework(framework: Framework, options: HostOptions):
     ];
     return { checks, isLeader: active !== undefined };
   };
-  const agentEndpoint = (path: string): AgentEndpoint | undefined =>
-    framework.agentEndpoints?.find((each) => path === each.path || path.startsWith(`${each.path}/`));
-  const isLocal = (path: string): boolean => path === "/metrics" || agentEndpoint(path)?.isOnStandbys === true;
+  const agentEndpoint = (path: string): AgentEndpoint | undefined => endpointFor(path, framework.agentEndpoints);
+  const peerEndpoint = (path: string): PeerEndpoint | undefined => endpointFor(path, framework.peerEndpoints);
+  const handlePeer = (request: ApiRequest): Promise<ApiResponse> | undefined => {
+    const endpoint = peerEndpoint(request.path);
+    if (endpoint === undefined || request.user.principal === options.principal) return endpoint?.handle(request);
+    throw new MesarchError("refused", "only the framework's own instances may call this endpoint");
+  };
+  const isLocal = (path: string): boolean => path === "/metrics" || peerEndpoint(path) !== undefined || agentEndpoint(path)?.isOnStandbys === true;
   await using server = await serveApi({
     ...options,
     users,
@@ -83,6 +88,7 @@ export async function hostFramework(framework: Framework, options: HostOptions):
     forwardTo: ({ path }) => (active !== undefined || isLocal(path) || instance?.activeAddress === server.url ? undefined : instance?.activeAddress),
     handle: (request) =>
       agentEndpoint(request.path)?.handle(request) ??
+      handlePeer(request) ??
       (request.path === "/metrics" ? metrics(request, reporting) : handle(request, () => active, turns, reporting)),
     onError: (error) => log.error("a request failed", { error }),
   });
@@ -124,6 +130,10 @@ export async function hostFramework(framework: Framework, options: HostOptions):
     signal.removeEventListener("abort", stop);
     await joined.close();
   }
+}
+
+function endpointFor<Endpoint extends PeerEndpoint>(path: string, endpoints: readonly Endpoint[] = []): Endpoint | undefined {
+  return endpoints.find((each) => path === each.path || path.startsWith(`${each.path}/`));
 }
 
 /** Waits for a master, and rejects if it does not let this framework act for users: it could then serve no request. */

@@ -13,6 +13,7 @@ export const WORKLOAD_METRICS = [
   "serviceLastCopy",
   "serviceLastBackup",
   "serviceVolumeWarnings",
+  "serviceImageAtRisk",
   "jobHealth",
   "jobLastSuccess",
   "jobLastDuration",

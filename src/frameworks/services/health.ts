@@ -95,7 +95,7 @@ function outsideRollout(view: Facts): Health {
   if (broken !== undefined) return { state: "degraded", reason: `${broken.url}: ${broken.problem!.message}` };
   // Without routes, a local proxy may serve a program that listens on loopback.
   const unreachable = routes.length > 0 ? noticeOf(view, "wrong_port", "loopback") : undefined;
-  const warning = unreachable ?? noticeOf(view, "cancelled", "volume_too_small", "constraint_unmet");
+  const warning = unreachable ?? noticeOf(view, "cancelled", "volume_too_small", "constraint_unmet", "image_at_risk");
   if (warning !== undefined) return { state: "degraded", reason: warning };
   if (waiting[0] !== undefined) return { state: "waiting", reason: `an instance cannot be moved: ${waiting[0].message}` };
   if (view.ended === undefined) return { state: "healthy", reason: "all instances are ready" };

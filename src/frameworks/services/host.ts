@@ -13,6 +13,8 @@ import { Discovery } from "./dns/discovery.ts";
 import { serveDns } from "./dns/server.ts";
 import { type NameEntry, ServiceNames } from "./dns/service-names.ts";
 import { HostAccessFollower } from "./host-access.ts";
+import { ImageStore, type ImageStoreOptions } from "./images/image-store.ts";
+import { POLL_MS } from "./images/standby.ts";
 import { liveIngresses } from "./machine/routing/ingresses.ts";
 import { measureServices } from "./metrics.ts";
 import { Services, servicesInfo } from "./services.ts";
@@ -22,6 +24,7 @@ export interface ServicesHostOptions {
   readonly port: number;
   readonly domains: readonly string[];
   readonly volumeRetentionMs: number;
+  readonly images: Pick<ImageStoreOptions, "directory" | "bytesPerOwner">;
 }
 
 interface CurrentTerm {
@@ -32,7 +35,8 @@ interface CurrentTerm {
 /** Resolvers give up after a few seconds. */
 const LOOKUP_TIMEOUT_MS = 3_000;
 
-export async function hostServices(options: HostOptions, { port, domains, volumeRetentionMs }: ServicesHostOptions): Promise<void> {
+export async function hostServices(options: HostOptions, settings: ServicesHostOptions): Promise<void> {
+  const { port, domains } = settings;
   const { masters, mastersFile, identity, ip } = options;
   using operator = new OperatorClient({ masters, mastersFile, identity });
   const active = new ApiClient({ name: servicesInfo.name, operator, identity, timeoutMs: LOOKUP_TIMEOUT_MS });
@@ -57,25 +61,41 @@ export async function hostServices(options: HostOptions, { port, domains, volume
     setSources: (sources) => clients.set(sources),
     onError: (error) => options.reporting.log.warn("cannot update the list of the cluster's hosts; the last one stays in effect", { error }),
   });
-  const framework = servicesFramework(discovery, current, operator, { port, domains, volumeRetentionMs });
+  await using images = await ImageStore.open({
+    ...settings.images,
+    host: options.advertiseHost,
+    principal: options.principal,
+    log: options.reporting.log,
+    clock: systemClock,
+    peers: new ApiClient({ name: servicesInfo.name, operator, identity, timeoutMs: 2 * POLL_MS }),
+  });
+  const onListening = (url: string): void => {
+    images.standBy(url);
+    options.onListening?.(url);
+  };
+  const framework = servicesFramework(discovery, current, operator, images, settings);
   const announcement = port === 0 ? undefined : { [DNS_SERVER_LABEL]: [hostPort(options.advertiseHost, port), ...domains].join(" ") };
-  await hostFramework({ ...framework, labels: { ...framework.labels, ...announcement } }, options);
+  await hostFramework({ ...framework, labels: { ...framework.labels, ...announcement } }, { ...options, onListening });
 }
 
 function servicesFramework(
   discovery: Discovery,
   current: CurrentTerm,
   operator: OperatorClient,
+  images: ImageStore,
   { port: dnsPort, domains, volumeRetentionMs }: ServicesHostOptions,
 ): Framework {
   return {
     ...servicesInfo,
+    agentEndpoints: [images.agentEndpoint],
+    peerEndpoints: images.peerEndpoints,
     async start(term, { log, count, principal, url, cluster }) {
       const { signal, session } = term;
       const dnsServer = dnsPort === 0 ? undefined : `${new URL(url).hostname}:${dnsPort}`;
       const dnsDomain = dnsPort === 0 ? undefined : domains[0];
       const findTask = (taskId: string): Promise<TaskView> => operator.task(taskId, { signal });
-      const services = await Services.start(term, { log, count, principal, findTask, settings: { dnsServer, dnsDomain, volumeRetentionMs } });
+      const settings = { dnsServer, dnsDomain, volumeRetentionMs, imageWarning: images.warningFor.bind(images) };
+      const services = await Services.start(term, { log, count, principal, findTask, settings });
       const names = new ServiceNames(services);
       if (!signal.aborted) discovery.names = names;
       if (!signal.aborted) current.services = services;
@@ -88,6 +108,7 @@ function servicesFramework(
       const context = {
         services,
         names,
+        uploads: images.lead(url, services, signal),
         cluster,
         url,
         principal,

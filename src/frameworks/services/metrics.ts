@@ -33,12 +33,14 @@ function volumeSamples(service: string, watched: readonly VolumeProtection[]): S
   ];
 }
 
-function samplesOf({ id: service, health, counts, desired, restarts, rollout }: ServiceView): Sample[] {
+function samplesOf({ id: service, health, counts, desired, restarts, rollout, notices = [] }: ServiceView): Sample[] {
+  const atRisk = notices.filter(({ code }) => code === "image_at_risk");
   return [
     ["serviceHealth", 1, { service, state: health.state }],
     ["serviceReady", counts.ready, { service }],
     ["serviceDesired", desired, { service }],
     ["serviceRestarts", restarts, { service }],
     ["serviceRollout", 1, { service, state: rollout?.state ?? "done" }],
+    ...atRisk.map((): Sample => ["serviceImageAtRisk", 1, { service }]),
   ];
 }

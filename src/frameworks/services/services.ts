@@ -10,7 +10,7 @@ import { withRecordFormat } from "../common/record-format.ts";
 import { LINEAGE_LENGTH } from "../routing/feed.ts";
 import type { BackupChoice } from "./definitions/backup.ts";
 import type { Definitions } from "./definitions/read-definitions.ts";
-import { lineageOf } from "./lineage.ts";
+import { confirmTerm, lineageOf } from "./lineage.ts";
 import { applyFromBackup, cancelRestore, requestBackup, restoreBackup } from "./machine/backups/backup-commands.ts";
 import { apply, type ApplyOptions } from "./machine/changes/apply.ts";
 import * as commands from "./machine/commands.ts";
@@ -71,6 +71,8 @@ export class Services {
   readonly routing: Routing;
   /** Settles when the framework has stopped: it resolves if the term has ended, and rejects after a failure. */
   readonly done: Promise<void>;
+  /** When the store was created, or restored with etcd. */
+  readonly lineageSince: number;
   readonly #term: Term;
   readonly #options: ServicesOptions;
   readonly #clock: Clock;
@@ -86,7 +88,7 @@ export class Services {
     const { clock = systemClock, newUuid = randomUUID } = options;
     const now = steadyWallTime(clock);
     const term = await withRecordFormat(given, "services", RECORD_FORMAT, COPIES_FORMAT);
-    const lineage = await lineageOf(term, newUuid);
+    const lineage = await lineageOf(term, newUuid, now());
     const settings = {
       ...defaultSettings,
       idPrefix: `${lineage.id}${newUuid().slice(LINEAGE_LENGTH, 24)}`,
@@ -98,12 +100,13 @@ export class Services {
     const machine = new ServicesMachine(settings, now());
     await loadStore(term.store, LOAD_ORDER, machine, clock);
     machine.finishLoading();
-    const services = new Services(term, options, machine, now);
+    const services = new Services(term, options, machine, now, lineage.since ?? 0);
     await Promise.race([services.#reconciled.promise, services.done]);
     return services;
   }
 
-  private constructor(term: Term, options: ServicesOptions, machine: ServicesMachine, now: () => number) {
+  private constructor(term: Term, options: ServicesOptions, machine: ServicesMachine, now: () => number, lineageSince: number) {
+    this.lineageSince = lineageSince;
     this.#clock = options.clock ?? systemClock;
     this.#now = now;
     this.#options = options;
@@ -134,6 +137,12 @@ export class Services {
   /** Whether it has no connection to a leading master. A standby may then have taken over. */
   get isCutOff(): boolean {
     return this.#term.session.leader === undefined;
+  }
+
+  /** Resolves when all that `queries` has shown is stored, and this instance is still the active one. */
+  async confirm(): Promise<void> {
+    await this.#command(() => {});
+    await confirmTerm(this.#term);
   }
 
   /** Creates or updates services and groups. Applying the same definitions again changes nothing. With `from`, new ones start with a backup. */

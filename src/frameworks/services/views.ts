@@ -171,6 +171,7 @@ export interface Notice {
     | "host_silent"
     | "listed_while_silent"
     | "listed_while_failing"
+    | "image_at_risk"
     | "image_volume"
     | "image_volume_kept"
     | "orphans"

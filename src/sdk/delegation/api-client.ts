@@ -86,6 +86,22 @@ export class ApiClient {
     }
   }
 
+  /** Streams the reply of one instance, which may be a standby, to a GET. It has no time limit, and does not retry. */
+  async *read(url: string, { path, signal }: { readonly path: string; readonly signal: AbortSignal }): AsyncGenerator<Uint8Array, void> {
+    const { identity } = this.#options;
+    const { principal } = await this.#currentAddress(signal);
+    const own = identity === undefined ? undefined : loadIdentity(identity);
+    const material = own && { key: own.key, cert: own.chain, ca: own.authorities };
+    const response = await sendRequest({ base: url, method: "GET", target: path, headers: {}, body: undefined, material, principal, signal });
+    if (response.statusCode !== 200) throw replyError(await readReply(response, url, MAX_REPLY_BYTES));
+    try {
+      yield* response;
+    } catch (cause) {
+      signal.throwIfAborted();
+      throw new MesarchError("unavailable", `the API at ${url} did not complete its reply`, { cause });
+    }
+  }
+
   async #attempt({ method = "GET", path, body, headers }: ApiCall, outer: AbortSignal): Promise<ApiReply> {
     const { identity, trace = {} } = this.#options;
     const { url, principal } = await this.#currentAddress(outer);

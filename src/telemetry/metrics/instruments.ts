@@ -209,6 +209,7 @@ export const frameworkMetrics = Object.freeze({
     "mesarch.service.volume.warnings", "{instance}", "Instances with the warning `copy_missing`, `copy_old`, `backup_failed`, `backup_old` or `diverged`",
     { service: [], reason: [] },
   ),
+  serviceImageAtRisk: gauge("mesarch.service.image.at_risk", "{service}", "1 while an uploaded image of the service is on too few hosts", { service: [] }),
   jobHealth: gauge("mesarch.job.health", "{job}", "1 for the job's health state", { cron_job: [], state: [] }),
   jobLastSuccess: gauge("mesarch.job.last_success.timestamp", "s", "End of the last successful run, since 1970; 0 if there was none", { cron_job: [] }),
   jobLastDuration: gauge("mesarch.job.last_success.duration", "s", "Duration of the last successful run", { cron_job: [] }),

@@ -10,6 +10,7 @@ import { wantsImageVolumes, withImageVolumes } from "../definitions/image-volume
 import type { Definitions } from "../definitions/read-definitions.ts";
 import { withoutSecrets } from "../definitions/redaction.ts";
 import type { ServiceNames } from "../dns/service-names.ts";
+import type { Uploads } from "../images/uploads.ts";
 import { launchRequestOf } from "../launch/task-info.ts";
 import type { ApplyOptions, Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, ServiceChange } from "../views.ts";
@@ -21,6 +22,7 @@ export interface ApiContext {
   readonly names: ServiceNames;
   /** Without it, waiting instances have only the task tracker's reason. */
   readonly cluster?: SnapshotCache;
+  readonly uploads?: Uploads;
   /** The URL of this instance, which is the active one. */
   readonly url: string;
   readonly frameworkId: string;
@@ -178,7 +180,11 @@ async function commandAs(
     const redacted = await unreadableServices(user, planned);
     await takeTurn();
     // The command fails if its effects are no longer those of the dry run.
-    const result = await run({ ...options, ...rights, authorized: planned, renewedOwner, withoutImageVolumes, deferLaunchCheck: () => {} });
+    const commit = (): Promise<ChangeResult> =>
+      run({ ...options, ...rights, authorized: planned, renewedOwner, withoutImageVolumes, deferLaunchCheck: () => {} });
+    // A dry run precedes the upload of the images.
+    const uploads = options.dryRun === true ? undefined : context.uploads;
+    const result = await (uploads?.withImagesOf(planned.changes, user.principal, commit) ?? commit());
     return { ...result, changes: result.changes.map((change) => (redacted.has(change.id) ? redactChange(change) : change)) };
   } catch (error) {
     throw await withoutHiddenNames(context.services.queries, user, error, written);
@@ -252,7 +258,7 @@ function onlyStops({ action, before, after, differences }: ServiceChange): boole
   return action === "none" || (action === "scale" && differences.length === 1 && after!.instances < before!.instances);
 }
 
-async function requireAll(user: User, action: "stop" | "change", targets: readonly OwnedTarget[]): Promise<void> {
+export async function requireAll(user: User, action: "stop" | "change", targets: readonly OwnedTarget[]): Promise<void> {
   const denied = (await user.may(action, targets)).indexOf(false);
   if (denied < 0) return;
   // The masters' reason can name the target's user.

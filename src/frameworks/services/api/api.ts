@@ -10,6 +10,7 @@ import { copyRoutes } from "./copies.ts";
 import { deploymentRoutes } from "./deployments.ts";
 import { eventStream } from "./events.ts";
 import { groupRoutes } from "./groups.ts";
+import { imageRoutes } from "./images.ts";
 import { jobAccess } from "./job-access.ts";
 import { healthRoutes } from "./health.ts";
 import { nativeRoutes } from "./native.ts";
@@ -36,6 +37,7 @@ const routes: Routes<ApiContext> = {
   ...nativeRoutes,
   ...copyRoutes,
   ...healthRoutes,
+  ...imageRoutes,
   ...oneOffRoutes,
   ...pageRoutes,
   ...routingRoutes,

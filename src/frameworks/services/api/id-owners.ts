@@ -1,7 +1,6 @@
 /** Ids are shared by all tenants. This finds the owners whose permission it takes to define them. */
 import type { Owner } from "../../../sdk/index.ts";
 import { ancestorsOf, ROOT } from "../definitions/ids.ts";
-import type { Definitions } from "../definitions/read-definitions.ts";
 import { taskName } from "../launch/task-info.ts";
 import type { Queries } from "../machine/views/queries.ts";
 
@@ -9,7 +8,7 @@ import type { Queries } from "../machine/views/queries.ts";
  * An existing service or group has only its own owner. A new one is subject to the nearest group around its id and around its DNS name,
  * and a new group to everything that it would enclose.
  */
-export function ownersAffectedBy(queries: Queries, { apps, groups }: Definitions): Owner[] {
+export function ownersAffectedBy(queries: Queries, { apps, groups }: Record<"apps" | "groups", readonly { readonly id: string }[]>): Owner[] {
   const ownerOf = (id: string): Owner | undefined => (id === ROOT ? undefined : (queries.definition(id)?.owner ?? queries.groupOwner(id)));
   const nearest = (id: string): Owner[] => [id, ...ancestorsOf(id)].flatMap((each) => ownerOf(each) ?? []).slice(0, 1);
   const enclosed = new Set(groups.map(({ id }) => id).filter((id) => id !== ROOT && ownerOf(id) === undefined));

@@ -1,3 +1,5 @@
+import type { App } from "../definitions/app.ts";
+
 export interface Settings {
   /** Begins every id that this term creates: 24 characters in the form of a UUID. The first 8 are the store's lineage, the others random. */
   readonly idPrefix: string;
@@ -11,6 +13,8 @@ export interface Settings {
   readonly dnsServer?: string | undefined;
   /** The domain below which containers look up short names. */
   readonly dnsDomain?: string | undefined;
+  /** Returns why an uploaded image of the definition is at risk. It affects only views. */
+  readonly imageWarning?: ((owner: string, app: App) => string | undefined) | undefined;
   /** An instance without checks is ready when it has run this long, so that a command that fails at its start never counts. */
   readonly startupMs: number;
   /** The default of `minReadySeconds` for an update that replaces working instances. */

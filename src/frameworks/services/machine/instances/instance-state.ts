@@ -4,7 +4,7 @@ import type { App } from "../../definitions/app.ts";
 import type { Diagnosis } from "../../launch/diagnosis.ts";
 import type { InstanceView, OneOffView } from "../../views.ts";
 import { MultiMap } from "../indexes.ts";
-import type { InstanceRecord } from "../records.ts";
+import type { InstanceRecord, VersionRecord } from "../records.ts";
 import type { Drain } from "../routing/ingresses.ts";
 import type { Service } from "../state.ts";
 import type { VolumeWait } from "../volumes/volume-state.ts";
@@ -68,6 +68,8 @@ export interface OneOff {
   readonly service: Service;
   /** Undefined if an earlier term launched it. */
   readonly role?: string;
+  /** Undefined if an earlier term launched it. */
+  readonly launched?: Pick<VersionRecord, "app" | "version">;
   result?: OneOffView;
 }
 

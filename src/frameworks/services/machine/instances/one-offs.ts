@@ -31,7 +31,7 @@ export function startOneOff(state: State, { app, version, timeLimitSeconds }: On
   }
   checkCount(state, service.record.owner.principal);
   const taskId = newOneOffTaskId(state, app.id);
-  state.instances.oneOffs.set(taskId, { service, role: roleOf(app) });
+  state.instances.oneOffs.set(taskId, { service, role: roleOf(app), launched: { app, version } });
   requestSingleTask(state, service, { taskId, app, version: () => version, build: (launch) => oneOffTaskOf(launch, timeLimitSeconds) });
   return renewOneOff(state, taskId);
 }

@@ -1,4 +1,4 @@
-/** Explains what happens to the data in the `VOLUME`s of a service's image. */
+/** Explains what happens to the data in the `VOLUME`s of a service's image, and warns of uploaded images that are at risk. */
 import { FACT_LIMITS } from "../../../../core/model/image-facts.ts";
 import { addedVolumeOf, keptImagePaths, wantsImageVolumes } from "../../definitions/image-volumes.ts";
 import type { Notice, ServiceChange } from "../../views.ts";
@@ -7,6 +7,11 @@ import { currentVersion, isDeploying, type Service, type State } from "../state.
 
 const MAX_WARNINGS = 50;
 const MOUNT_IT = "Mount a named or persistent volume there, or set imageVolumes to false if the data is disposable";
+
+export function uploadNotices({ settings }: State, service: Service): Notice[] {
+  const message = settings.imageWarning?.(service.record.owner.principal, currentVersion(service).app);
+  return message === undefined ? [] : [{ code: "image_at_risk", message, indexes: [] }];
+}
 
 export function imageNotices(service: Service, running: readonly Instance[]): Notice[] {
   const { app } = currentVersion(service);

@@ -9,6 +9,7 @@ import type { IndexCopiesView } from "../../copy-views.ts";
 import type { App } from "../../definitions/app.ts";
 import type { DrainImpact } from "../../drain-views.ts";
 import { withHealth } from "../../health.ts";
+import { type Survey, surveyUses } from "../../images/uses.ts";
 import type {
   AcmeView,
   DeploymentView,
@@ -46,6 +47,7 @@ import { removalView } from "../volumes/removals.ts";
 import { volumesOf } from "../volumes/storage-changes.ts";
 import { volumeNotices } from "../volumes/volume-notices.ts";
 import { volumeProblem } from "../volumes/volume-waits.ts";
+import { uploadNotices } from "./image-notices.ts";
 import { instanceView, shownHealthOf } from "./instance-view.ts";
 import { noticesOf } from "./notices.ts";
 import { orphanNotices, orphanViews } from "./orphan-views.ts";
@@ -99,6 +101,7 @@ export class Queries {
         ...orphanNotices(this.#state, id),
         ...noticesOf(service),
         ...volumeNotices(this.#state, service),
+        ...uploadNotices(this.#state, service),
       ],
       ...((service.volumes.size > 0 || record.seed !== undefined) && { copies: indexViews(this.#state, service, false) }),
       volumeBackups: backupViews(this.#state, service),
@@ -298,6 +301,10 @@ export class Queries {
   /** The result has the values of secrets. */
   jobAccess(request: AccessRequest): ServiceAccess {
     return jobAccess(this.#state, request);
+  }
+
+  surveyImages(): Steps<Survey> {
+    return surveyUses(this.#state);
   }
 
   secretNames(principal: string): string[] {

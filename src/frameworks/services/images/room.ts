@@ -1,0 +1,85 @@
+/** Decides which images an upload displaces. */
+import { type Blob, totalSize } from "./blobs.ts";
+import type { OwnerStore } from "./owner-store.ts";
+
+export interface Limits {
+  /** For the owner. */
+  readonly bytes: number;
+  /** What the disk still takes. */
+  readonly diskBytes: number;
+}
+
+export interface Demand {
+  readonly blobs: readonly Blob[];
+  /** Blobs that an upload has needed since then stay. */
+  readonly neededSince: number;
+  /** The images that may go, in that order. */
+  readonly dispensable: readonly string[];
+}
+
+export type Room = { readonly removals: readonly string[] } | { readonly exceeds: Excess };
+export type Excess = "bytes" | "count" | "disk";
+type Contents = Pick<OwnerStore, "blobs" | "images">;
+
+export const MAX_IMAGES_PER_OWNER = 1_000;
+export const MAX_BLOBS_PER_OWNER = 10_000;
+
+/** Returns the limit that the blobs would exceed if nothing were removed. */
+export function excessOf(store: Contents, blobs: readonly Blob[], limits: Limits): Excess | undefined {
+  return excess(needOf(store, blobs), limits);
+}
+
+/** Removes as few images as it can, and none if that would not be enough. */
+export function findRoom(store: Contents, { blobs, neededSince, dispensable }: Demand, limits: Limits): Room {
+  const need = needOf(store, blobs);
+  const users = new Map<string, number>();
+  const count = (list: readonly Blob[], change: number): void => {
+    for (const { digest } of list) users.set(digest, (users.get(digest) ?? 0) + change);
+  };
+  const release = (digest: string): void => {
+    const { size, partial, neededAt = -Infinity } = store.blobs.get(digest)!;
+    if ((users.get(digest) ?? 0) > 0 || neededAt >= neededSince) return;
+    need.bytes -= size;
+    need.diskBytes -= partial?.received ?? size;
+    need.blobs -= 1;
+  };
+  count(blobs, 1);
+  for (const image of store.images.values()) count(image.blobs, 1);
+  for (const digest of store.blobs.keys()) release(digest);
+  const removals: string[] = [];
+  for (const image of dispensable.flatMap((digest) => store.images.get(digest) ?? [])) {
+    if (excess(need, limits) === undefined) break;
+    removals.push(image.digest);
+    need.images -= 1;
+    count(image.blobs, -1);
+    for (const { digest } of image.blobs) release(digest);
+  }
+  const exceeds = excess(need, limits);
+  return exceeds === undefined ? { removals } : { exceeds };
+}
+
+interface Need {
+  bytes: number;
+  diskBytes: number;
+  blobs: number;
+  images: number;
+}
+
+/** A partial blob counts with its whole size. */
+function needOf(store: Contents, blobs: readonly Blob[]): Need {
+  const need = { bytes: totalSize(store.blobs.values()), diskBytes: 0, blobs: store.blobs.size, images: store.images.size + 1 };
+  for (const { digest, size } of blobs) {
+    const known = store.blobs.get(digest);
+    if (known !== undefined && known.partial === undefined) continue;
+    need.bytes += size - (known?.size ?? 0);
+    need.diskBytes += size - (known?.partial?.received ?? 0);
+    if (known === undefined) need.blobs += 1;
+  }
+  return need;
+}
+
+function excess({ bytes, diskBytes, blobs, images }: Need, limits: Limits): Excess | undefined {
+  if (bytes > limits.bytes) return "bytes";
+  if (blobs > MAX_BLOBS_PER_OWNER || images > MAX_IMAGES_PER_OWNER) return "count";
+  return diskBytes > limits.diskBytes ? "disk" : undefined;
+}
