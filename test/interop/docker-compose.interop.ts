@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import test from "ava";
 import { translateCompose } from "../../src/cli/compose/translate.ts";
-import { readLocal } from "../../src/cli/services/local-files.ts";
+import { readLocal, statLocal } from "../../src/cli/services/local-files.ts";
 import { composeFilesOf } from "../cli/compose/project.ts";
 import { ENVIRONMENT, SAMPLES } from "../cli/compose/samples.ts";
 import { missingUnless } from "../support/prerequisites.ts";
@@ -20,7 +20,16 @@ const UNORDERED = ["apps", "parameters", "aliases", "dependencies"];
 
 function definitionsOf(files) {
   const environment = new Map(Object.entries(ENVIRONMENT));
-  const { group } = translateCompose({ files, envFiles: [], environment, read: readLocal, projectName: "shop", profiles: [], publishes: true });
+  const { group } = translateCompose({
+    files,
+    envFiles: [],
+    environment,
+    read: readLocal,
+    stat: statLocal,
+    projectName: "shop",
+    profiles: [],
+    publishes: true,
+  });
   const sorted = (list) => list.sort((a, b) => JSON.stringify(a).localeCompare(JSON.stringify(b)));
   return JSON.parse(JSON.stringify(group), (key, value) => (UNORDERED.includes(key) ? sorted(value) : value));
 }

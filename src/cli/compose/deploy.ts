@@ -1,4 +1,4 @@
-/** Reads how many instances a service has, where they run, and how they are restarted and updated. */
+/** Reads how many instances a service has, where they run, and how they are updated. */
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import type { UpgradeStrategy } from "../../frameworks/services/definitions/app.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
@@ -8,7 +8,6 @@ import type { Keys } from "./report.ts";
 import { readCount, readSeconds } from "./values.ts";
 
 const PAUSE_DEADLINE_SECONDS = 600;
-const RUN_ONCE = "To run it once for each release, set deploy.mode to replicated-job, or await it with service_completed_successfully.";
 
 export function readMode(draft: Draft, deploy: Keys | undefined): void {
   deploy?.read("mode", (field) => {
@@ -29,32 +28,6 @@ export function readMode(draft: Draft, deploy: Keys | undefined): void {
   // Without a number in the file, a service that was scaled keeps its own.
   const replicated = (replicas ?? scale) === undefined ? {} : { instances: draft.replicas };
   Object.assign(draft.fields, { replicated, global: { everyHost: true }, step: { releaseStep: true } }[draft.kind]);
-}
-
-/** The framework restarts every instance that ends. That suits a server whatever its policy, but must not repeat a one-off command. */
-export function readRestart(draft: Draft, deploy: Keys | undefined): void {
-  const { keys, project } = draft;
-  const hasAny = (...paths: string[]): boolean => paths.some((path) => fieldAt(keys.self, path)?.isEmpty === false);
-  const hasCommand = hasAny("command", "entrypoint");
-  const isServer = hasAny("ports", "expose", "healthcheck", "x-mesarch.routes", "x-mesarch.healthChecks") || (draft.hasDependents && !hasCommand);
-  // Docker's default is "no". A worker cannot be distinguished from a command that loads sample data.
-  if (draft.kind !== "step" && hasCommand && !isServer && !hasAny("restart", "deploy.restart_policy")) {
-    project.report.warn(keys.self, "its command is started again whenever it ends", `${RUN_ONCE} Otherwise set restart to always.`);
-  }
-  const check = (field: Field, choices: readonly string[]): void => {
-    const policy = /^on-failure:\d+$/.test(field.string()) ? "on-failure" : field.oneOf(choices);
-    const isNever = policy === "no" || policy === "none";
-    if (draft.kind === "step") {
-      if (!isNever) project.report.warn(field, "a release step that fails is not repeated", "Let it wait for its dependencies with service_healthy.");
-    } else if (isNever && !isServer) field.refuse("the service would be started again whenever it ends", `${RUN_ONCE} Otherwise set it to always.`);
-    else if (isNever || policy === "on-failure") project.report.warn(field, "the service is restarted after any exit, without a limit", RUN_ONCE);
-  };
-  keys.read("restart", (field) => field.isEmpty || check(field, ["no", "always", "on-failure", "unless-stopped"]));
-  deploy?.object("restart_policy", (policy) => {
-    policy.read("condition", (field) => check(field, ["none", "on-failure", "any", "always", "unless-stopped"]));
-    draft.fields["backoffSeconds"] = policy.read("delay", readSeconds);
-    for (const key of ["max_attempts", "window"]) policy.withoutEffect(key, "Restarts continue, with a growing delay.");
-  });
 }
 
 export function readPlacement(draft: Draft, placement: Keys): void {

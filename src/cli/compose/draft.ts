@@ -1,11 +1,15 @@
 /** The shared state of a translation, and the definition that its readers complete for each service. */
 import { parseDockerParameters } from "../../core/validation/docker/parameters.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
-import type { Image, MountedFile, Volume } from "../../frameworks/services/definitions/app.ts";
+import type { App, Image, MountedFile, Volume } from "../../frameworks/services/definitions/app.ts";
 import type { Variables } from "./interpolate.ts";
 import type { LocalImage } from "./local-images.ts";
+import type { Mount } from "./mount.ts";
 import { entriesOf, type Keys, type Report } from "./report.ts";
-import type { ReadLocal } from "./sources.ts";
+import type { LocalFiles } from "./sources.ts";
+import type { Layout, Placement } from "./store-layout.ts";
+import { idPartOf } from "./values.ts";
+import type { VolumeUse } from "./volume-uses.ts";
 
 export interface Project {
   /** The id of its group, without a slash. */
@@ -13,18 +17,22 @@ export interface Project {
   /** The top-level keys. */
   readonly keys: Keys;
   readonly variables: Variables;
-  readonly read: ReadLocal;
+  readonly local: LocalFiles;
   readonly report: Report;
   readonly network: string;
   readonly publishes: boolean;
   /** The cluster is on loopback, so names below `localhost` lead to its ingress. */
   readonly isLocal: boolean;
+  /** The definitions in the cluster, by the last part of their ids. Some of their values may be redacted. */
+  readonly deployed: ReadonlyMap<string, App>;
+  /** The setting in the top-level `x-mesarch`. */
+  readonly stableAddresses: boolean | undefined;
+  readonly hasOldDefaults: boolean;
   /** The values to store, by the names of the secrets. */
   readonly secrets: Map<string, Uint8Array>;
   /** By their references. */
   readonly localImages: Map<string, LocalImage>;
-  /** The first service that uses each volume or public port. */
-  readonly volumeUsers: Map<string, string>;
+  /** The first service that uses each public port. */
   readonly portUsers: Map<number, string>;
   /** The public TCP ports that probably carry HTTP. */
   readonly httpPorts: Set<number>;
@@ -50,11 +58,38 @@ export class Draft {
   network: "project" | "host" | "none" = "project";
   /** An old and a new instance on one host would use the same files or ports. */
   isExclusive = false;
+  /** With those of `volumes_from`. */
+  mounts: readonly Mount[] = [];
+  /** The mounts whose data is kept, and where it is. */
+  readonly uses = new Map<Mount, VolumeUse>();
+  readonly placements = new Map<Mount, Placement>();
+  /** Set if the service has persistent volumes. */
+  layout: Layout | undefined;
+  /** Its definition is incomplete, so a validation would only repeat the errors in other words. */
+  hasErrors = false;
 
   constructor(project: Project, name: string, keys: Keys) {
     this.project = project;
     this.name = name;
     this.keys = keys;
+  }
+
+  /** The last part of its id. */
+  get id(): string {
+    return idPartOf(this.name);
+  }
+
+  get deployed(): App | undefined {
+    return this.project.deployed.get(this.id);
+  }
+
+  /** Like `Report.attempt`, and sets `hasErrors` if `read` reports any. */
+  check<T>(read: () => T): T | undefined {
+    const { report } = this.project;
+    const before = report.errors.length;
+    const result = report.attempt(read);
+    this.hasErrors ||= report.errors.length > before;
+    return result;
   }
 
   /** Adds an option of `docker run`. If agents would reject it, the error is reported at `field`. */

@@ -18,6 +18,7 @@ export function readEnvFiles(files: readonly EnvFile[], outer: Variables, report
   const values = new Map<string, string>();
   const visible = { get: (name: string): string | undefined => outer.get(name) ?? values.get(name) };
   for (const file of files) {
+    report.spend(lineField(file, 1), file.content.length);
     const lines = (report.attempt(() => linesOf(file)) ?? []).entries();
     for (const [index, line] of lines) {
       if (line.trim() === "" || line.trimStart().startsWith("#")) continue;
@@ -26,6 +27,7 @@ export function readEnvFiles(files: readonly EnvFile[], outer: Variables, report
         const [name, rest] = splitLine(line, field);
         const expand = (text: string): string => interpolate(text, visible, field, report);
         const value = rest === undefined || file.isRaw === true ? (rest ?? outer.get(name)) : readValue(rest.trimStart(), lines, field, expand);
+        if (rest === undefined) report.spend(field, value?.length ?? 0);
         if (value !== undefined) values.set(name, value);
       });
     }

@@ -7,6 +7,8 @@ export type Variables = ReadonlyMap<string, string>;
 const MAX_DEPTH = 20;
 /** Each line of an env file can double the length of a value. */
 const MAX_LENGTH = 1024 * 1024;
+/** A variable that is not set adds a warning of about this length. */
+const UNSET_COST = 100;
 const SET_IT = "Set it in the environment, in .env or with --var.";
 const ESCAPE_IT = "Write $$ for a dollar sign.";
 
@@ -19,6 +21,7 @@ export function interpolate(text: string, variables: Pick<Variables, "get">, fie
     const isSet = value !== undefined && (colon !== ":" || value !== "");
     const expanded = (): string => interpolate(argument, variables, field, report, depth + 1);
     if (operator === "+") return isSet ? expanded() : "";
+    report.spend(field, isSet ? value.length : UNSET_COST);
     if (isSet) return value;
     if (operator === "-") return expanded();
     if (operator === "?") field.refuse(`needs the variable ${name}${argument === "" ? "" : ` (${expanded()})`}`, SET_IT);

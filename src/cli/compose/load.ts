@@ -6,13 +6,15 @@ import { parseDocument } from "../../frameworks/common/documents/parse.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { readEnvFiles } from "./env-file.ts";
 import { interpolate, type Variables } from "./interpolate.ts";
+import { requireFile } from "./links.ts";
 import { merge, MERGE_TAGS } from "./merge.ts";
 import { entriesOf, type Report } from "./report.ts";
-import { findEntry, localPath, type ReadLocal, requireFile, type SourceFile, type SourcePosition } from "./sources.ts";
+import { attemptRead, type LocalFiles, localPath, type SourceFile, type SourcePosition } from "./sources.ts";
 
 /** It also ends cycles. */
 const MAX_REFERENCE_DEPTH = 10;
 const MAX_REFERENCED_FILES = 1_000;
+const VALUE_COST = 32;
 
 interface Scope {
   readonly directory: string;
@@ -22,19 +24,19 @@ interface Scope {
 }
 
 export class Loader {
-  readonly #read: ReadLocal;
+  readonly #local: LocalFiles;
   readonly #report: Report;
   #referencedFiles = 0;
 
-  constructor(read: ReadLocal, report: Report) {
-    this.#read = read;
+  constructor(local: LocalFiles, report: Report) {
+    this.#local = local;
     this.#report = report;
   }
 
   /** Adds the variables of `envFiles`, or else those of `.env`, to the `outer` ones, which take precedence. */
   variables(directory: string, envFiles: readonly SourceFile[], outer: Variables): Map<string, string> {
     const path = join(directory, ".env");
-    const found = envFiles.length > 0 ? undefined : this.#report.attempt(() => findEntry(this.#read, new Field(documentOf(null)), path));
+    const found = envFiles.length > 0 ? undefined : this.#report.attempt(() => attemptRead(new Field(documentOf(null)), path, this.#local.read));
     const files = found?.kind === "file" ? [{ path, content: found.content }] : envFiles;
     return new Map([...readEnvFiles(files, outer, this.#report), ...outer]);
   }
@@ -70,6 +72,7 @@ export class Loader {
     };
     try {
       const root = parseDocument(content, MERGE_TAGS);
+      this.#report.spend(new Field({ ...root, position: locate(undefined) }), content.length + sizeOf(root));
       const documents = (root.kind === "list" ? root.items : [root]).map((node) => new Field(convert(node, "")));
       documents.find(({ node }) => node.kind !== "object")?.refuse("this is not a Compose file", "Begin it with services:.");
       return documents;
@@ -116,14 +119,23 @@ export class Loader {
     const services = source && fieldAt(source, "services");
     const base = services && new Map(entriesOf(services)).get(name.string());
     if (base === undefined) return name.refuse("names no service of that file", "Correct the name.");
-    return merge(this.#extended(base, source!, inner), service.node, ["services", ""]);
+    const extended = this.#extended(base, source!, inner);
+    this.#report.spend(reference, extended === undefined ? 0 : sizeOf(extended));
+    return merge(extended, service.node, ["services", ""]);
   }
 
   #referencedFile(field: Field, scope: Scope): SourceFile {
     checkDepth(field, scope);
     if (++this.#referencedFiles > MAX_REFERENCED_FILES) field.refuse(`exceeds ${MAX_REFERENCED_FILES} references to other files`, "Join some files.");
-    return requireFile(this.#read, field);
+    return requireFile(this.#local, field);
   }
+}
+
+/** Counts each use of an anchor, and something for each value however short. */
+function sizeOf(node: DocumentNode): number {
+  if (node.kind === "scalar") return VALUE_COST + String(node.value).length;
+  const sizes = node.kind === "list" ? node.items.map(sizeOf) : Array.from(node.entries, ([key, { value }]) => key.length + sizeOf(value));
+  return sizes.reduce((sum, size) => sum + size, VALUE_COST);
 }
 
 function checkDepth(field: Field, { depth }: Scope): void {

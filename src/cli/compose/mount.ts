@@ -2,6 +2,7 @@
 import { posix } from "node:path";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import type { Keys, Report } from "./report.ts";
+import { readMebibytes } from "./values.ts";
 
 export interface Mount {
   readonly field: Field;
@@ -13,6 +14,12 @@ export interface Mount {
   readonly isReadOnly: boolean;
   /** Options of `docker run --volume`, or of `--mount` for a tmpfs. */
   readonly options: readonly string[];
+  /** In MiB, from `x-mesarch`. */
+  readonly size?: number | undefined;
+  /** The path on this machine, if the source is a local one. */
+  readonly path?: string | undefined;
+  /** The id of the service that lists it. */
+  readonly service?: string | undefined;
 }
 
 const OPTION = /^(?:r[ow]|[zZ]|nocopy|cached|delegated|consistent|r?(?:private|slave|shared))$/;
@@ -54,7 +61,9 @@ function readLongSyntax(keys: Keys): Mount {
     return volume.read("subpath", (field) => posix.resolve("/", field.string()));
   });
   const source = (type === "bind" ? keys.require("source") : keys.get("source"))?.string() ?? "";
-  return { field: keys.self, type, source, target: targetOf(keys.require("target")), subpath, isReadOnly: keys.flag("read_only") === true, options };
+  const size = keys.object("x-mesarch", (own) => own.read("size", readMebibytes));
+  const isReadOnly = keys.flag("read_only") === true;
+  return { field: keys.self, type, source, target: targetOf(keys.require("target")), subpath, isReadOnly, options, size };
 }
 
 function targetOf(field: Field, path: string = field.string()): string {

@@ -36,7 +36,6 @@ const UNSUPPORTED: Readonly<Record<string, string>> = {
   provider: "Run the service from an image.",
   storage_opt: "Use x-mesarch: { disk: MiB }.",
   use_api_socket: "Remove it: the agents have no Docker engine.",
-  volumes_from: "Mount a named volume in both services.",
 };
 
 /** Each key with what happens instead. */

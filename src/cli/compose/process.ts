@@ -2,8 +2,9 @@
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import type { Draft } from "./draft.ts";
 import { type EnvFile, readEnvFiles } from "./env-file.ts";
+import { requireFile } from "./links.ts";
 import { entriesOf, isNull } from "./report.ts";
-import { findEntry, localPath, requireFile } from "./sources.ts";
+import { attemptRead, localPath } from "./sources.ts";
 import { splitCommand } from "./split-command.ts";
 import { readSeconds, readText } from "./values.ts";
 
@@ -34,6 +35,7 @@ function readAssignments(draft: Draft, filesKey: string, key: string, defaultOf:
   const given = new Map<string, string | undefined>();
   for (const [name, field] of draft.keys.read(key, assignmentsOf) ?? []) {
     given.set(name, isNull(field) ? defaultOf(name) : report.attempt(() => readText(field)));
+    if (isNull(field)) report.spend(field, given.get(name)?.length ?? 0);
   }
   const files = draft.keys.list(filesKey, (entry) => findEnvFile(draft, entry));
   const hasValue = (entry: [string, string | undefined]): entry is [string, string] => entry[1] !== undefined;
@@ -48,12 +50,12 @@ function assignmentsOf(field: Field): [string, Field][] {
     : field.refuse("is not valid", 'Write each entry as "NAME: value", or each as "- NAME=value".');
 }
 
-function findEnvFile({ project: { read, report } }: Draft, entry: Field): EnvFile | undefined {
-  if (entry.node.kind !== "object") return requireFile(read, entry);
+function findEnvFile({ project: { local, report } }: Draft, entry: Field): EnvFile | undefined {
+  if (entry.node.kind !== "object") return requireFile(local, entry);
   return report.object(entry, (keys) => {
     const path = keys.require("path");
     const isRaw = keys.get("format")?.oneOf(["raw"]) !== undefined;
-    if (keys.flag("required") === false && findEntry(read, path, localPath(path)) === undefined) return undefined;
-    return { ...requireFile(read, path), isRaw };
+    if (keys.flag("required") === false && attemptRead(path, localPath(path), local.read) === undefined) return undefined;
+    return { ...requireFile(local, path), isRaw };
   });
 }

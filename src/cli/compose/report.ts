@@ -6,11 +6,24 @@ import { printable } from "../../util/base/printable.ts";
 import { nearest } from "../../util/base/suggest.ts";
 import type { SourcePosition } from "./sources.ts";
 
+/** Variables, anchors, `extends`, `include` and env files can each multiply the size of a small file. */
+const MAX_EXPANDED_MIB = 32;
+
 export class Report {
   readonly errors: Problem[] = [];
   readonly warnings: Problem[] = [];
   /** The first error of each value whose variables could not be replaced, by its location. */
   readonly #unresolved = new Map<string, Problem>();
+  #expanded = 0;
+
+  /** Counts text that the translation produces or reads again. Too much of it ends the translation immediately. */
+  spend({ path, node }: Field, length: number): void {
+    this.#expanded += length;
+    if (this.#expanded <= MAX_EXPANDED_MIB * 2 ** 20) return;
+    const message = `the files expand to more than ${MAX_EXPANDED_MIB} MiB`;
+    const remedy = "Use shorter values, or repeat them less often.";
+    throw new MesarchError("invalid", describeProblems([{ field: path, position: node.position, message, remedy }])[0]!);
+  }
 
   /** Records the `DocumentError` that `read` throws, and then returns undefined. */
   attempt<T>(read: () => T): T | undefined {

@@ -6,7 +6,7 @@ import { readApp } from "../../frameworks/services/definitions/read-app.ts";
 import type { Json } from "../../frameworks/services/definitions/write-app.ts";
 import { checkLaunchable } from "../../frameworks/services/launch/launchable.ts";
 import { MesarchError } from "../../util/base/errors.ts";
-import { readMode, readPlacement, readRestart, readUpdates } from "./deploy.ts";
+import { readMode, readPlacement, readUpdates } from "./deploy.ts";
 import type { Draft } from "./draft.ts";
 import { readFileReferences } from "./files.ts";
 import { readHealthCheck } from "./health.ts";
@@ -18,8 +18,9 @@ import { readProcess } from "./process.ts";
 import { readPorts } from "./publish.ts";
 import { Keys } from "./report.ts";
 import { readResources } from "./resources.ts";
-import { idPartOf } from "./values.ts";
-import { readVolumes } from "./volumes.ts";
+import { readRestart } from "./restart.ts";
+import { chooseStableAddresses } from "./stable-addresses.ts";
+import { addVolumes } from "./volumes.ts";
 
 /** The fields that `x-mesarch` cannot set, each with the Compose key that does. */
 const COMPOSE_KEYS: Readonly<Record<string, string>> = {
@@ -34,19 +35,27 @@ const COMPOSE_KEYS: Readonly<Record<string, string>> = {
   networks: "the top-level x-mesarch.network",
 };
 
-export function translateService(draft: Draft): Json {
+/** Reads how many instances the service has, which decides where its volumes are stored. Returns the keys of `deploy`. */
+export function readDeploy(draft: Draft): Keys | undefined {
+  return draft.check(() => {
+    const deploy = draft.keys.read("deploy", (field) => new Keys(field, draft.project.report));
+    readMode(draft, deploy);
+    return deploy;
+  });
+}
+
+export function translateService(draft: Draft, deploy: Keys | undefined): Json {
   const { keys, project } = draft;
   const errorsBefore = project.report.errors.length;
   const image = readImage(draft);
-  const deploy = keys.read("deploy", (field) => new Keys(field, project.report));
-  readMode(draft, deploy);
   readProcess(draft);
   readParameters(draft);
   readResources(draft, deploy);
   readRestart(draft, deploy);
   deploy?.object("placement", (placement) => readPlacement(draft, placement));
   readNetwork(draft);
-  readVolumes(draft);
+  chooseStableAddresses(draft);
+  addVolumes(draft);
   readFileReferences(draft, "configs");
   readFileReferences(draft, "secrets");
   const portMappings = readPorts(draft);
@@ -58,7 +67,7 @@ export function translateService(draft: Draft): Json {
   const { fields, parameters, volumes, files, constraints, aliases } = draft;
   const translated = documentOf(
     withoutEmpty({
-      id: idPartOf(draft.name),
+      id: draft.id,
       container: withoutEmpty({ docker: withoutEmpty({ ...image, parameters }), volumes, portMappings }),
       ...fields,
       aliases: [...aliases],
@@ -68,8 +77,7 @@ export function translateService(draft: Draft): Json {
     }),
   );
   const definition = (extension && merge(translated, extension, [])) ?? translated;
-  // An incomplete definition would only repeat the errors in other words.
-  if (project.report.errors.length === errorsBefore) validate(draft, definition);
+  if (!draft.hasErrors && project.report.errors.length === errorsBefore) validate(draft, definition);
   return plainValueOf(definition) as Json;
 }
 
@@ -81,7 +89,7 @@ function readImageUse({ keys, fields, kind }: Draft): void {
   const hasSettings = Object.values(imageHealthCheck).some((value) => value !== undefined);
   const isUsed = imageHealthCheck !== false && fieldAt(keys.self, "x-mesarch.healthChecks") === undefined;
   fields["imageHealthCheck"] = isUsed && (hasSettings ? imageHealthCheck : true);
-  fields["imageVolumes"] = true;
+  fields["imageVolumes"] ??= true;
 }
 
 function readRestOfDeploy(draft: Draft, deploy: Keys | undefined): void {
@@ -90,15 +98,16 @@ function readRestOfDeploy(draft: Draft, deploy: Keys | undefined): void {
   update?.refuseUnknown();
   deploy?.withoutEffect("rollback_config", "A rollback follows the update_config of the version that it restores.");
   deploy?.withoutEffect("labels", "Move them to the service's labels.");
-  if (deploy?.read("endpoint_mode", (field) => field.oneOf(["vip", "dnsrr"])) === "vip") {
-    deploy.withoutEffect("endpoint_mode", "The service's name resolves to the addresses of its instances.");
-  }
+  const mode = deploy?.read("endpoint_mode", (field) => field.oneOf(["vip", "dnsrr"]));
+  const isStable = draft.fields["stableAddresses"] === true;
+  if (mode === "vip" && !isStable) deploy?.withoutEffect("endpoint_mode", "The service's name resolves to the addresses of its instances.");
+  if (mode === "dnsrr" && isStable) deploy?.withoutEffect("endpoint_mode", `The addresses of its instances have the name tasks.${draft.id}.`);
   deploy?.refuseUnknown();
 }
 
-/** Returns the fields of `x-mesarch` to merge into the definition. Its routes have been read with the ports. */
-function readExtension({ project }: Draft, field: Field): DocumentNode {
-  const entries = field.entries(Infinity).filter(([name]) => name !== "routes");
+/** Returns the fields of `x-mesarch` to merge into the definition. Its routes have been read with the ports, and a guest's holder has its durability. */
+function readExtension({ project, fields }: Draft, field: Field): DocumentNode {
+  const entries = field.entries(Infinity).filter(([name]) => name !== "routes" && !(name === "durability" && "volumesFrom" in fields));
   for (const [name, value] of entries) {
     if (Object.hasOwn(COMPOSE_KEYS, name)) project.report.refuse(value, "cannot be set here", `Use ${COMPOSE_KEYS[name]}.`);
   }

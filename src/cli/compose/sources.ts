@@ -8,8 +8,22 @@ export type LocalEntry =
   | { readonly kind: "file"; readonly content: Uint8Array; readonly isExecutable: boolean }
   | { readonly kind: "directory"; readonly names: readonly string[] };
 
-/** Returns undefined if the path does not exist. Throws if it cannot be read. This is the translation's only access to the outside. */
-export type ReadLocal = (path: string) => LocalEntry | undefined;
+export interface LocalStats {
+  /** For a link, this and `size` describe its target. A link without a target is `other`. */
+  readonly kind: "file" | "directory" | "other";
+  readonly size: number;
+  readonly isLink: boolean;
+  /** Absolute, and without links. */
+  readonly realPath: string;
+}
+
+/** The translation's only access to the outside. Each function returns undefined if the path does not exist, and throws if it cannot be read. */
+export interface LocalFiles {
+  /** The project's directory. */
+  readonly directory: string;
+  readonly read: (path: string) => LocalEntry | undefined;
+  readonly stat: (path: string) => LocalStats | undefined;
+}
 
 export interface SourceFile {
   readonly path: string;
@@ -28,18 +42,10 @@ export function localPath(field: Field, path: string = field.string()): string {
 }
 
 /** Errors are reported at `field`. */
-export function findEntry(read: ReadLocal, field: Field, path: string): LocalEntry | undefined {
+export function attemptRead<T>(field: Field, path: string, read: (path: string) => T): T {
   try {
     return read(path);
   } catch (error) {
     return field.refuse(`${path} cannot be read: ${fileTrouble(error)}`, "Check the file.");
   }
-}
-
-/** Reads the file that `field` names. */
-export function requireFile(read: ReadLocal, field: Field): SourceFile {
-  const path = localPath(field);
-  const entry = findEntry(read, field, path);
-  if (entry?.kind === "file") return { path, content: entry.content };
-  return field.refuse(`${path} ${entry === undefined ? "does not exist" : "is a directory"}`, "Create the file, or correct the path.");
 }

@@ -1,7 +1,8 @@
 /** Translates a Compose project into a group of services. The result depends only on the arguments. */
-import { dirname } from "node:path";
+import { basename, dirname } from "node:path";
 import { CLUSTER_NETWORK } from "../../core/model/cluster-network.ts";
 import { Field } from "../../frameworks/common/documents/field.ts";
+import type { App } from "../../frameworks/services/definitions/app.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { limits } from "../../frameworks/services/definitions/limits.ts";
 import type { Json } from "../../frameworks/services/definitions/write-app.ts";
@@ -11,21 +12,24 @@ import type { Variables } from "./interpolate.ts";
 import { Loader } from "./load.ts";
 import { checkNetworks } from "./networks.ts";
 import { describeProblems, entriesOf, Keys, Report } from "./report.ts";
-import { translateService } from "./service.ts";
-import type { ReadLocal, SourceFile } from "./sources.ts";
+import { readDeploy, translateService } from "./service.ts";
+import type { LocalFiles, SourceFile } from "./sources.ts";
+import { hasOldDefaults } from "./stable-addresses.ts";
+import { holderDefinition, planStorage } from "./storage.ts";
 import { idPartOf } from "./values.ts";
 
-export interface ComposeInput extends Pick<Project, "publishes" | "isLocal"> {
+export interface ComposeInput extends Pick<Project, "publishes" | "isLocal">, Omit<LocalFiles, "directory"> {
   /** Later files override earlier ones. Relative paths begin at the directory of the first. */
   readonly files: readonly SourceFile[];
   /** These replace `.env`. */
   readonly envFiles: readonly SourceFile[];
   readonly environment: Variables;
-  readonly read: ReadLocal;
   readonly projectName: string | undefined;
   /** The name of the first file's directory, which is the project's default name. */
   readonly directoryName: string;
   readonly profiles: readonly string[];
+  /** The definitions that the project has in the cluster. They decide what must stay as it is. */
+  readonly deployed?: readonly App[] | undefined;
 }
 
 export interface Translation extends Pick<Project, "httpPorts" | "localImages"> {
@@ -50,21 +54,29 @@ export function translateCompose(input: ComposeInput): Translation {
     report.check();
   }
   const keys = new Keys(root, report);
-  const settings = keys.object("x-mesarch", (own) => ({ role: own.get("role")?.string(), network: own.get("network")?.string() }));
+  const settings = keys.object("x-mesarch", (own) => ({
+    role: own.get("role")?.string(),
+    network: own.get("network")?.string(),
+    stableAddresses: own.flag("stableAddresses"),
+  }));
   keys.read("networks", (field) => checkNetworks(field, report));
   keys.unsupported("models", "Run the model's server as a service.");
   keys.ignore("version", "name", "include", "services", "volumes", "configs", "secrets");
   keys.refuseUnknown();
+  const deployed = new Map(input.deployed?.map((app) => [basename(app.id), app]));
   const project: Project = {
     ...input,
     name,
     keys,
     variables,
+    local: localFilesOf(input),
     report,
     network: settings?.network ?? CLUSTER_NETWORK,
+    deployed,
+    stableAddresses: settings?.stableAddresses,
+    hasOldDefaults: hasOldDefaults(deployed, settings?.stableAddresses),
     secrets: new Map(),
     localImages: new Map(),
-    volumeUsers: new Map(),
     portUsers: new Map(),
     httpPorts: new Set(),
   };
@@ -74,8 +86,15 @@ export function translateCompose(input: ComposeInput): Translation {
   if (active.length === 0) report.refuse(keys.require("services"), "no service is active", "Define one, or enable its profile with --profile.");
   readDependencies(new Map(active.map((draft) => [draft.name, draft])));
   for (const draft of active) draft.fields["role"] = settings?.role;
-  const apps = active.map(translateService);
+  const deploys = active.map(readDeploy);
+  const holders = planStorage(
+    project,
+    active,
+    all.map((draft) => draft.name),
+  );
+  const services = active.map((draft, index) => translateService(draft, deploys[index]));
   report.check();
+  const apps = [...services, ...holders.map((holder) => holderDefinition(holder, settings?.role))];
   return {
     group: { id: `/${name}`, apps },
     secrets: project.secrets,
@@ -87,13 +106,24 @@ export function translateCompose(input: ComposeInput): Translation {
   };
 }
 
+/** Returns undefined if the files give no valid name. */
+export function groupIdOf(input: ComposeInput): string | undefined {
+  const { name } = load(input, new Report());
+  return name === "" ? undefined : `/${name}`;
+}
+
+function localFilesOf({ files, read, stat }: ComposeInput): LocalFiles {
+  return { directory: dirname(files[0]!.path), read, stat };
+}
+
 function load(input: ComposeInput, report: Report): { readonly root: Field; readonly name: string; readonly variables: Variables } {
-  const loader = new Loader(input.read, report);
-  const directory = dirname(input.files[0]!.path);
+  const local = localFilesOf(input);
+  const loader = new Loader(local, report);
+  const { directory } = local;
   const variables = loader.variables(directory, input.envFiles, input.environment);
   const scope = { directory, variables, depth: 0 };
   // The files can use the name as a variable, so a first pass finds it. The second one reports the problems.
-  const documents = input.files.flatMap((file) => new Loader(input.read, new Report()).documentsOf(file, scope));
+  const documents = input.files.flatMap((file) => new Loader(local, new Report()).documentsOf(file, scope));
   const written = documents.flatMap((document) => fieldAt(document, "name") ?? []).at(-1);
   const chosen = input.projectName ?? (variables.get("COMPOSE_PROJECT_NAME") || report.attempt(() => written?.string()) || input.directoryName);
   variables.set("COMPOSE_PROJECT_NAME", chosen.toLowerCase().replaceAll(/[^\w-]/g, ""));

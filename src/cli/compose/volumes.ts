@@ -1,41 +1,41 @@
-/** Reads the `volumes` of a service. */
+/** Adds the mounts of a service to its definition. storage.ts has decided where their data is. */
 import { posix } from "node:path";
 import { COPY_IMAGE_ANNOTATION } from "../../core/model/docker-annotations.ts";
 import type { Draft } from "./draft.ts";
 import { addLocalFiles } from "./files.ts";
-import { type Mount, readMount } from "./mount.ts";
-import type { Keys } from "./report.ts";
-import { readMebibytes } from "./values.ts";
+import type { Mount } from "./mount.ts";
+import type { Placement } from "./store-layout.ts";
+import type { VolumeUse } from "./volume-uses.ts";
 
-const DEFAULT_SIZE_MIB = 1_024;
+/** Only a directory can be filled, so the directory of a writable file is mounted too, below this path. */
+const FILES_DIRECTORY = "/.mesarch/files";
 
-interface VolumeSettings {
-  readonly size?: number | undefined;
-  /** The volume is a directory of this agent, which all instances of all its services share. */
-  readonly host?: string | undefined;
-  readonly perInstance?: boolean | undefined;
+export function addVolumes(draft: Draft): void {
+  const { project, layout, fields } = draft;
+  for (const mount of draft.mounts) project.report.attempt(() => addMount(draft, mount));
+  if (layout === undefined) return;
+  declareVolumes(draft, layout.volumes.length);
+  fields["labels"] = { ...(fields["labels"] as object), ...layout.labels };
+  if (layout.addedSize !== undefined) fields["imageVolumes"] = { size: layout.addedSize };
 }
 
-export function readVolumes(draft: Draft): void {
-  const { report } = draft.project;
-  const mounts = draft.keys.list("volumes", (entry) => readMount(entry, report));
-  const lastByTarget = [...new Map(mounts.map((mount) => [mount.target, mount])).values()];
-  // The order of a service's persistent volumes cannot change, so it must not depend on their order in the file.
-  for (const mount of lastByTarget.sort((a, b) => Number(a.source > b.source) - Number(a.source < b.source))) {
-    report.attempt(() => addMount(draft, mount));
-  }
+/** Declares the first `count` persistent volumes. Each precedes its mounts, as in the definitions of earlier releases. */
+function declareVolumes({ layout, volumes }: Draft, count: number): void {
+  volumes.push(...(layout?.volumes.slice(0, count).filter((volume) => !volumes.includes(volume)) ?? []));
 }
 
 function addMount(draft: Draft, mount: Mount): void {
   const { field, type, source, target, options, isReadOnly } = mount;
-  if (type === "tmpfs") draft.addParameter(field, "mount", ["type=tmpfs", `target=${target}`, ...options, `readonly=${isReadOnly}`].join(","));
-  else if (type === "volume" && source !== "") addNamedVolume(draft, mount);
-  else if (type === "volume") {
+  const [use, placement] = [draft.uses.get(mount), draft.placements.get(mount)];
+  if (placement !== undefined) addStoredVolume(draft, use!, placement);
+  else if (use?.host !== undefined) addHostVolume(draft, mount, use.host);
+  else if (type === "tmpfs") draft.addParameter(field, "mount", ["type=tmpfs", `target=${target}`, ...options, `readonly=${isReadOnly}`].join(","));
+  else if (type === "volume" && source === "") {
     draft.addParameter(field, "volume", target);
     if (draft.kind === "replicated" && draft.replicas === 1) return;
     draft.project.report.warn(field, "an anonymous volume is emptied at each restart", "To keep its data, use a named volume.");
   } else if (source.startsWith("/")) addHostPath(draft, mount);
-  else addLocalFiles(draft, mount);
+  else if (use === undefined && mount.path !== undefined) addLocalFiles(draft, mount);
 }
 
 function addHostPath(draft: Draft, { field, source, target, options, isReadOnly }: Mount): void {
@@ -49,53 +49,30 @@ function addHostPath(draft: Draft, { field, source, target, options, isReadOnly 
   draft.project.report.warn(field, `${source} is a path on whichever host runs the instance`, remedy);
 }
 
-function addNamedVolume(draft: Draft, mount: Mount): void {
-  const { field, source, target, subpath, options, isReadOnly } = mount;
-  if (!/^[\w.-]{1,200}$/.test(source)) field.refuse(`${source} is not a valid volume name`, "Begin a local path with ./.");
-  const settings = draft.project.report.object(draft.declared("volumes", field, source), readSettings);
-  if (settings.host !== undefined) return addSharedVolume(draft, mount, settings.host);
-  checkUnshared(draft, mount, settings);
-  const containerPath = `volume-${source}`;
-  if (!draft.volumes.some((volume) => volume.containerPath === containerPath)) {
-    draft.volumes.push({ containerPath, mode: "RW", persistent: { type: "root", size: settings.size ?? DEFAULT_SIZE_MIB } });
-    if (settings.size === undefined) draft.notes.push(`default for volumes.${source}.x-mesarch.size: ${DEFAULT_SIZE_MIB} MiB`);
+function addStoredVolume(draft: Draft, { mount, kind }: VolumeUse, { path, isShared, fillFrom }: Placement): void {
+  const { field, target, subpath = "", options, isReadOnly } = mount;
+  const add = (containerPath: string, source: string, fill?: string): void => {
+    const mode = isReadOnly ? "RO" : "RW";
+    draft.volumes.push({
+      containerPath,
+      ...(isShared ? { sharedPath: source } : { hostPath: source }),
+      mode,
+      ...(fill !== undefined && { fillFrom: fill }),
+    });
+  };
+  declareVolumes(draft, (draft.layout?.volumes.findIndex(({ containerPath }) => path.startsWith(`${containerPath}/`)) ?? -1) + 1);
+  draft.isExclusive ||= isShared && !isReadOnly;
+  if (kind === "file") {
+    add(posix.join(FILES_DIRECTORY, target), path, fillFrom);
+    return add(target, `${path}/file`);
   }
   // The subdirectory takes the image's owner and mode, while the volume itself stays closed to the host's other users.
-  draft.volumes.push({ containerPath: target, hostPath: posix.join(containerPath, "data", subpath ?? ""), mode: isReadOnly ? "RO" : "RW" });
-  if (!options.includes("nocopy")) draft.addParameter(field, "annotation", `${COPY_IMAGE_ANNOTATION}=${target}`);
+  add(target, posix.join(path, subpath), fillFrom);
+  // As in Docker, a local directory hides the image's files.
+  if (kind !== "directory" && !options.includes("nocopy")) draft.addParameter(field, "annotation", `${COPY_IMAGE_ANNOTATION}=${target}`);
 }
 
-function readSettings(keys: Keys): VolumeSettings {
-  const mountIt = "Mount the storage on the agents, and use its absolute path.";
-  keys.read("driver", (field) => field.string() === "local" || field.refuse("only the driver local is supported", mountIt));
-  keys.unsupported("driver_opts", mountIt);
-  keys.read("external", (field) => {
-    if (field.node.kind === "object" || field.boolean())
-      field.refuse("the cluster has no volumes of Docker", "Remove it to start with an empty volume.");
-  });
-  keys.withoutEffect("name", "A volume belongs to its project.");
-  keys.ignore("labels");
-  const settings = keys.object("x-mesarch", (own) => {
-    const host = own.read("host", (field) => (field.isEmpty ? field.refuse("is empty", "Name a host of mesarch agent list.") : field.string()));
-    if (host !== undefined) for (const key of ["size", "perInstance"]) own.get(key)?.refuse("cannot be combined with host", "Remove one of them.");
-    return { host, size: own.read("size", readMebibytes), perInstance: own.flag("perInstance") };
-  });
-  return settings ?? {};
-}
-
-function checkUnshared({ name, kind, replicas, project }: Draft, { field, source }: Mount, { perInstance }: VolumeSettings): void {
-  const shareIt = `To share it on one host, add x-mesarch: { host: NAME } to volumes.${source}.`;
-  if (kind === "global") field.refuse("a global service cannot have a named volume", "Use an absolute path on the hosts.");
-  if (kind === "step") field.refuse("a release step cannot have a volume of its own", `${shareIt} Or remove the mount.`);
-  if (perInstance === true) return;
-  const first = project.volumeUsers.get(source) ?? name;
-  project.volumeUsers.set(source, first);
-  if (first === name && replicas <= 1) return;
-  const users = first === name ? `${replicas} replicas` : `${first} and ${name}`;
-  field.refuse(`${users} share the volume ${source}, but may run on different hosts`, `${shareIt} For separate copies, use { perInstance: true }.`);
-}
-
-function addSharedVolume(draft: Draft, { field, source, target, subpath, options, isReadOnly }: Mount, host: string): void {
+function addHostVolume(draft: Draft, { field, source, target, subpath, options, isReadOnly }: Mount, host: string): void {
   if (subpath !== undefined) field.refuse("a volume with a host cannot have a subpath", "Use a separate volume.");
   const [, , chosen] = draft.constraints.find(([attribute, operator]) => attribute === "hostname" && operator === "IS") ?? [];
   if (chosen === undefined) draft.constraints.push(["hostname", "IS", host]);

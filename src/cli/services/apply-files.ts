@@ -9,6 +9,7 @@ import { withSecretsDigests } from "../compose/secrets-digest.ts";
 import type { Translation } from "../compose/translate.ts";
 import type { Io } from "../io.ts";
 import { type ComposeFiles, readDefinitionFiles } from "./definition-files.ts";
+import { deployedServices } from "./deployed-project.ts";
 import type { FileFlags } from "./file-options.ts";
 import { API, call, pathOf } from "./requests.ts";
 
@@ -45,17 +46,21 @@ export async function convertFiles(io: Io, paths: readonly string[], flags: File
   io.stdout.write(flags.output === "json" ? `${JSON.stringify(document, undefined, 2)}\n` : stringify(document, { lineWidth: 0 }));
 }
 
-async function prepareCompose(client: Client, { translate }: ComposeFiles): Promise<PreparedFiles> {
-  // The files' problems are reported even if the cluster cannot be reached.
-  const general = translate(false);
-  const { leaderAddress, network } = await client.operator.status();
+async function prepareCompose(client: Client, { groupId, translate }: ComposeFiles): Promise<PreparedFiles> {
+  const id = groupId();
+  const readCluster = async () => ({ ...(await client.operator.status()), deployed: id === undefined ? [] : await deployedServices(client, id) });
+  const { leaderAddress, network, deployed } = await readCluster().catch((error: unknown) => {
+    // The files' problems are reported even if the cluster cannot be reached.
+    translate(false);
+    throw error;
+  });
   const isLocal = isLoopback(parseHostPort(leaderAddress)?.host ?? "");
-  if (general.needsClusterNetwork && !isLocal && network?.settings === undefined) {
+  const translation = translate(isLocal, deployed);
+  if (translation.needsClusterNetwork && !isLocal && network?.settings === undefined) {
     throw new MesarchError("refused", "a Compose project needs the cluster network, which is not enabled", {
       remedy: "An admin can run: mesarch network enable. To use a CNI network of your own, add x-mesarch: { network: NAME } to the file.",
     });
   }
-  const translation = isLocal ? translate(true) : general;
   const { secrets, httpPorts } = translation;
   const group = withSecretsDigests(translation);
   printNotes(client.io, translation);

@@ -5,6 +5,7 @@ import { splitAssignment } from "../../core/model/docker-values.ts";
 import { describeProblem, type DocumentNode, plainValueOf } from "../../frameworks/common/documents/document.ts";
 import { Field } from "../../frameworks/common/documents/field.ts";
 import { parseDocument } from "../../frameworks/common/documents/parse.ts";
+import type { App } from "../../frameworks/services/definitions/app.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { readDefinitions } from "../../frameworks/services/definitions/read-definitions.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
@@ -13,17 +14,18 @@ import type { Variables } from "../compose/interpolate.ts";
 import { MERGE_TAGS } from "../compose/merge.ts";
 import { describeProblems, Report } from "../compose/report.ts";
 import type { SourceFile } from "../compose/sources.ts";
-import { translateCompose, type Translation } from "../compose/translate.ts";
+import { groupIdOf, translateCompose, type Translation } from "../compose/translate.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { readInput } from "../input-file.ts";
 import type { Io } from "../io.ts";
 import type { FileFlags } from "./file-options.ts";
-import { MAX_FILE_BYTES, readLocal } from "./local-files.ts";
+import { MAX_FILE_BYTES, readLocal, statLocal } from "./local-files.ts";
 import { fillVariables } from "./variables.ts";
 
 export interface ComposeFiles {
   readonly kind: "compose";
-  readonly translate: (isLocal: boolean) => Translation;
+  readonly groupId: () => string | undefined;
+  readonly translate: (isLocal: boolean, deployed?: readonly App[]) => Translation;
 }
 
 export interface DefinitionFile {
@@ -52,12 +54,17 @@ export async function readDefinitionFiles(paths: readonly string[], flags: FileF
       envFiles,
       environment: new Map([...inherited, ...given]),
       read: readLocal,
+      stat: statLocal,
       projectName: flags.projectName,
       directoryName: basename(resolve(dirname(first.path))),
       profiles: flags.profile ?? [],
       publishes: flags.publish === true,
     };
-    return { kind: "compose", translate: (isLocal) => withOverrideNote(translateCompose({ ...input, isLocal }), paths) };
+    return {
+      kind: "compose",
+      groupId: () => groupIdOf({ ...input, isLocal: false }),
+      translate: (isLocal, deployed) => withOverrideNote(translateCompose({ ...input, isLocal, deployed }), paths),
+    };
   }
   if (files.length > 1 || (flags.publish ?? flags.profile ?? flags.projectName) !== undefined) {
     throw new UsageError(`several files, --publish, --profile and --project-name are only for Compose files, and ${first.path} has no key services`);

@@ -1,4 +1,5 @@
 /** Translates a Compose project whose files are in memory. */
+import { relative, resolve } from "node:path";
 import { translateCompose } from "../../../src/cli/compose/translate.ts";
 import { documentOf } from "../../../src/frameworks/common/documents/document.ts";
 import { readDefinitions } from "../../../src/frameworks/services/definitions/read-definitions.ts";
@@ -9,16 +10,23 @@ export const composeFilesOf = (files: object): string[] => Object.keys(files).fi
 /** `apps` has the definitions as the framework reads them, by the last part of their ids. */
 export function translate(given: string | Record<string, string | Uint8Array>, { environment = {}, ...options } = {}) {
   const files = typeof given === "string" ? { "compose.yaml": given } : given;
-  const read = (path: string) => {
+  const read = (given: string) => {
+    const path = relative(".", given);
+    const prefix = path === "" ? "" : `${path}/`;
     if (path in files) return { kind: "file", content: Buffer.from(files[path]), isExecutable: path.endsWith(".sh") };
-    const names = Object.keys(files).flatMap((each) => (each.startsWith(`${path}/`) ? each.slice(path.length + 1).split("/", 1) : []));
+    const names = Object.keys(files).flatMap((each) => (each.startsWith(prefix) ? each.slice(prefix.length).split("/", 1) : []));
     return names.length === 0 ? undefined : { kind: "directory", names: [...new Set(names)] };
+  };
+  const stat = (path: string) => {
+    const entry = read(path);
+    return entry && { kind: entry.kind, size: entry.content?.length ?? 0, isLink: false, realPath: resolve(path) };
   };
   const translation = translateCompose({
     files: composeFilesOf(files).map((path) => ({ path, content: Buffer.from(files[path]) })),
     envFiles: [],
     environment: new Map(Object.entries(environment)),
     read,
+    stat,
     directoryName: "shop",
     profiles: [],
     ...options,

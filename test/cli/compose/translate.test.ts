@@ -141,13 +141,12 @@ const REFUSALS = [
   ['user: "${U"', /without its \}/],
   ["command: a && b", /sh -c/],
   ["environment: [A: b]", /NAME=value/],
-  ["volumes: [./data:/data]", /named volume/],
-  ["volumes: [./big:/big:ro]", /56 KiB/],
+  ["volumes: [./a.conf:/a.conf:ro]", /a.conf does not exist/],
+  ["volumes: [./data:/data], deploy: { mode: global }", /global service cannot have a writable local path/],
+  ["configs: [big]", /56 KiB/],
   ["volumes: [/var/run/docker.sock:/s]", /no Docker engine/],
   ["volumes: [b:/b]", /b is not declared/],
-  ["volumes: [a:/a], scale: 2", /2 replicas share the volume a/],
-  ["volumes: [a:/a] }\n  db: { image: a, volumes: [a:/a]", /web and db share the volume a.*host: NAME/],
-  ['restart: "no"', /replicated-job/],
+  ["volumes_from: [db]", /no active service db/],
   ["depends_on: [web]", /cycle web -> web/],
   ["extends: web", /leads back to itself/],
   ["network_mode: service:db", /network namespace/],
@@ -163,7 +162,11 @@ const REFUSALS = [
 
 test("a key that cannot work is refused with its reason", (t) => {
   for (const [keys, message] of REFUSALS) {
-    t.throws(() => translate({ "compose.yaml": project(keys, "volumes: { a: }"), big: "x".repeat(60_000) }), { code: "invalid", message }, keys);
+    t.throws(
+      () => translate({ "compose.yaml": project(keys, "volumes: { a: }\nconfigs: { big: { file: big } }"), big: "x".repeat(60_000) }),
+      { code: "invalid", message },
+      keys,
+    );
   }
 });
 
@@ -182,12 +185,55 @@ test("service_started does not wait for the health check", (t) => {
   t.is(started(`${step}, restart: on-failure`), undefined);
 });
 
-test("a command that Docker would run once is not repeated without a warning", (t) => {
-  const warnings = (keys: string, rest = "") => translate(project(keys, rest)).warnings.join();
-  t.regex(warnings("command: seed"), /services.web: its command is started again.*replicated-job/);
-  for (const keys of ["restart: always", "expose: [80]", "deploy: { mode: replicated-job }"]) t.is(warnings(`command: run, ${keys}`), "");
-  t.regex(warnings("depends_on: [db]", '  db: { image: redis, restart: "no" }'), /restarted after any exit/);
-  t.throws(() => warnings("depends_on: [db]", '  db: { image: a, command: seed, restart: "no" }'), { message: /started again/ });
+test("a command that Docker would not restart after exit code 0 stays ended", (t) => {
+  const ended = [
+    "command: seed",
+    'restart: "no"',
+    "restart: on-failure",
+    "restart: on-failure:3",
+    "deploy: { restart_policy: { condition: on-failure } }",
+  ];
+  for (const keys of ended) t.is(web(keys).restartPolicy, "on-failure", keys);
+  for (const keys of ["restart: always", "expose: [80]", "deploy: { mode: replicated-job }"])
+    t.is(web(`command: run, ${keys}`).restartPolicy, undefined);
+  t.regex(translate(project('restart: "no"')).warnings.join(), /started again if it fails.*replicated-job/);
+});
+
+test("a new project gets stable addresses, and so do its later services", (t) => {
+  const { apps } = translate(project("", "  host: { image: a, network_mode: host }"));
+  t.deepEqual([apps.web.stableAddresses, apps.host.stableAddresses], [true, undefined]);
+  t.true(translate(project("", "  db: { image: a }"), { deployed: Object.values(apps) }).apps.db.stableAddresses);
+  t.is(web("", "x-mesarch: { stableAddresses: false }").stableAddresses, undefined);
+});
+
+test("a project of an earlier release keeps its definitions until its file asks for more", (t) => {
+  const file = project("restart: on-failure", "  seed: { image: a, command: seed }\n");
+  const deployed = Object.values(translate(file).apps).map(({ stableAddresses: _on, restartPolicy: _policy, ...app }) => app);
+  const { apps, notes, warnings } = translate(file, { deployed });
+  t.deepEqual(Object.values(apps), deployed);
+  t.regex(notes.join("\n"), /^web, seed: deployed without stable addresses; x-mesarch/m);
+  t.regex(warnings.join(), /restartPolicy: on-failure/);
+  t.is(translate(`${file}  db: { image: a }`, { deployed }).apps.db.stableAddresses, undefined);
+  t.like(translate(`${file}x-mesarch: { stableAddresses: true }`, { deployed }).apps.web, { stableAddresses: true, restartPolicy: "on-failure" });
+});
+
+test("files that expand to a huge project are refused", (t) => {
+  const times = (count: number, text: (index: number) => string): string => Array.from({ length: count }, (_, index) => text(index)).join("");
+  const doubling = `A0=x\n${times(19, (index) => `A${index + 1}=$A${index}$A${index}\n`)}`;
+  const services = (keys: string): string => times(100, (index) => `  s${index}: { image: a, ${keys} }\n`);
+  const large = project("user: $A19");
+  const projects = {
+    variables: { "compose.yaml": `services:\n${services("user: $A19")}` },
+    anchors: { "compose.yaml": `x-a: &a $A19\nservices:\n${services("user: *a")}` },
+    names: { "compose.yaml": `services:\n${services("environment: [A19]")}` },
+    lines: { "compose.yaml": project(""), ".env": doubling + times(100, (index) => `B${index}=$A19\n`) },
+    envFiles: { "compose.yaml": `services:\n${services("env_file: long")}`, long: `#${"x".repeat(500_000)}` },
+    extensions: { "compose.yaml": large + services("extends: web") },
+    inclusions: { "compose.yaml": `include: [${times(100, () => "other, ")}]`, other: large },
+  };
+  for (const [title, files] of Object.entries(projects)) {
+    t.throws(() => translate({ ".env": doubling, ...files }), { code: "invalid", message: /^\S+:\d+:\d+: .*expand to more than 32 MiB/ }, title);
+  }
 });
 
 test("a port that the ingress reserves is published on another one", (t) => {

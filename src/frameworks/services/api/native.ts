@@ -16,6 +16,7 @@ import { backupRoutes, choiceIn } from "./backups.ts";
 import { conversionWarnings, droppedCopyWarnings, singleHostWarnings } from "./copy-advice.ts";
 import { drainImpactResponse } from "./drain-impact.ts";
 import { explainServices, forecast, lateReplacementWarnings, unopenedPortWarnings } from "./explain.ts";
+import { servicesWithin } from "./hidden-names.ts";
 import { readBody } from "./read-body.ts";
 import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
 import { changeOptions, flag } from "./requests.ts";
@@ -48,9 +49,11 @@ export interface ChangeReport {
 }
 
 export const nativeRoutes: Routes<ApiContext> = {
-  // `id` may be repeated, to list only those services.
+  // `id` may be repeated, to list only those services. `group` lists those within a group.
   "GET /mesarch/v1/services": async (context, { user, query }) => {
-    const visible = await visibleServices(context, user, query.has("id") ? query.getAll("id").map((id) => resolveId(id)) : undefined);
+    const group = query.get("group");
+    const within = group === null ? undefined : servicesWithin(context.services.queries, resolveId(group));
+    const visible = await visibleServices(context, user, query.has("id") ? query.getAll("id").map((id) => resolveId(id)) : within);
     return jsonList(await explainServices(context, user, await inTurns(viewsOf(context.services, visible))));
   },
   "GET /mesarch/v1/services/*": async (context, { user }, name) => json(await serviceDetails(context, user, name)),

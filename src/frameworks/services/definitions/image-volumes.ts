@@ -76,12 +76,16 @@ function storedInAddedVolume(app: App, paths: readonly string[]): App {
     if (!isNamed(volume)) return [volume];
     if (continued.includes(volume)) return [];
     const parent = continued.find(({ hostPath }) => `${volume.hostPath}/`.startsWith(`${hostPath}/`));
-    if (parent === undefined) return [{ ...volume, hostPath: NAMED_DIRECTORY + volume.hostPath }];
-    return [{ ...volume, hostPath: ADDED_VOLUME + directoryOf(parent.containerPath) + volume.hostPath.slice(parent.hostPath.length) }];
+    return [{ ...volume, hostPath: pathInAddedVolume(volume.hostPath, parent && [parent.hostPath, parent.containerPath]) }];
   });
   const docker = app.container!.docker!;
   const notes = continued.map(({ hostPath, containerPath }) => ({ key: "annotation", value: `${CONTINUED_PREFIX}${hostPath} at ${containerPath}` }));
   return { ...app, container: { ...app.container!, volumes: moved, docker: { ...docker, parameters: [...docker.parameters, ...notes] } } };
+}
+
+/** Where `storedInAddedVolume` puts a source. `continued` is the source and the target of a mount that contains it, at one of the kept paths. */
+export function pathInAddedVolume(source: string, continued: readonly [source: string, target: string] | undefined): string {
+  return continued === undefined ? NAMED_DIRECTORY + source : ADDED_VOLUME + directoryOf(continued[1]) + source.slice(continued[0].length);
 }
 
 /** Describes the named volumes that are stored in the added one. A definition that lacks one of the entries leaves that data behind. */

@@ -1,0 +1,101 @@
+/** Decides where the volumes of a project are stored, before its services are translated, and defines the holders of shared volumes. */
+import { plainValueOf } from "../../frameworks/common/documents/document.ts";
+import type { Field } from "../../frameworks/common/documents/field.ts";
+import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
+import { readDurability } from "../../frameworks/services/definitions/read-durability.ts";
+import type { Json } from "../../frameworks/services/definitions/write-app.ts";
+import type { Draft, Project } from "./draft.ts";
+import { chooseStores, type Store } from "./sharing.ts";
+import { type Layout, layOut } from "./store-layout.ts";
+import { isGeneratedHolder } from "./stores.ts";
+import { findUses, readMounts } from "./volume-uses.ts";
+
+/** It waits in the background, because a shell runs a trap only between commands. */
+const IDLE = "trap 'exit 0' TERM; while :; do sleep 86400 & wait; done";
+
+export interface Holder {
+  readonly definition: Json;
+  readonly guests: readonly Draft[];
+}
+
+/** `names` are those of all services of the files, active or not. */
+export function planStorage(project: Project, drafts: readonly Draft[], names: readonly string[]): Holder[] {
+  readMounts(drafts);
+  const uses = findUses(drafts);
+  for (const use of uses) use.draft.uses.set(use.mount, use);
+  const stores = chooseStores(project, uses, drafts, names);
+  warnOfIdleHolders(project, stores);
+  return stores.flatMap((store) => {
+    const { id, owner, deployed, guests } = store;
+    const layout = layOut(project, store);
+    for (const [use, placement] of layout.placements) use.draft.placements.set(use.mount, placement);
+    const isGenerated = owner === undefined && (deployed === undefined || isGeneratedHolder(deployed));
+    const durability = guests.length === 0 ? undefined : commonDurability(project, store);
+    for (const guest of guests) {
+      guest.fields["volumesFrom"] = id;
+      guest.notes.push(`runs on the host of ${project.name}/${id}, which holds its volumes${isGenerated ? "" : ", and restarts with it"}`);
+    }
+    if (owner !== undefined) {
+      owner.layout = layout;
+      if (durability !== undefined) owner.fields["durability"] = plainValueOf(durability.node);
+    } else if (!isGenerated) {
+      const message = `its volumes are in ${project.name}/${id}, which is not among the active services`;
+      project.report.warn(guests[0]!.keys.self, message, "Do not remove that service.");
+    }
+    return isGenerated ? [{ definition: holderOf(id, layout, durability), guests }] : [];
+  });
+}
+
+function holderOf(id: string, { volumes, labels }: Layout, durability: Field | undefined): Json {
+  return {
+    id,
+    cmd: IDLE,
+    instances: 1,
+    cpus: 0.01,
+    mem: 32,
+    portDefinitions: [],
+    routes: [],
+    labels,
+    container: { type: "MESOS", volumes },
+    ...(durability !== undefined && { durability: plainValueOf(durability.node) }),
+  };
+}
+
+/** Call this after the guests have been translated. */
+export function holderDefinition({ definition, guests }: Holder, role: string | undefined): Json {
+  const constraints = constraintsOf(guests);
+  const ownRoles = guests.flatMap(({ keys }) => fieldAt(keys.self, "x-mesarch.role")?.string() ?? []).sort();
+  const chosen = role ?? ownRoles[0];
+  return { ...definition, ...(chosen !== undefined && { role: chosen }), ...(constraints.length > 0 && { constraints }) };
+}
+
+/** Guests run where their holder does, so it must meet their choices of hosts. */
+function constraintsOf(guests: readonly Draft[]): string[][] {
+  const all = guests.flatMap(({ constraints, keys }) => {
+    const own = fieldAt(keys.self, "x-mesarch.constraints");
+    return [...constraints, ...(own?.node.kind === "list" ? (plainValueOf(own.node) as string[][]) : [])];
+  });
+  const choices = all.filter(
+    (constraint) => Array.isArray(constraint) && constraint.length === 3 && ["IS", "LIKE", "UNLIKE", "CLUSTER"].includes(constraint[1]!),
+  );
+  return [...new Set(choices.map((constraint) => JSON.stringify(constraint)))].sort().map((text) => JSON.parse(text) as string[]);
+}
+
+function commonDurability({ report }: Project, { owner, guests }: Store): Field | undefined {
+  const fields = [...(owner === undefined ? [] : [owner]), ...guests].flatMap(({ keys }) => fieldAt(keys.self, "x-mesarch.durability") ?? []);
+  const values = fields.map((field) => JSON.stringify(report.attempt(() => readDurability(field))));
+  for (const [index, field] of fields.entries()) {
+    report.errors.push(...field.warnings);
+    if (values[index] === values[0]) continue;
+    report.refuse(field, `differs from ${fields[0]!.path}, but these services share their volumes`, "Keep only one of the two.");
+  }
+  return fields[0];
+}
+
+function warnOfIdleHolders({ deployed, report, keys }: Project, stores: readonly Store[]): void {
+  for (const app of deployed.values()) {
+    if (!isGeneratedHolder(app) || stores.some((store) => store.deployed === app)) continue;
+    const message = `${app.id.slice(1)} has the data of volumes that no active service mounts`;
+    report.warn(keys.require("services"), message, "Mount them under the same names again. Otherwise --prune removes it with that data.");
+  }
+}

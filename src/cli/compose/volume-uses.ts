@@ -1,0 +1,130 @@
+/** Finds the mounts whose data must be kept: named volumes, and local paths that a service writes. */
+import { join, relative } from "node:path";
+import type { Field } from "../../frameworks/common/documents/field.ts";
+import type { Draft } from "./draft.ts";
+import { INIT_DIRECTORY, isCopiedFile, looksLikeFile } from "./files.ts";
+import { checkPath, isWithin } from "./links.ts";
+import { type Mount, readMount } from "./mount.ts";
+import type { Keys } from "./report.ts";
+import { attemptRead, localPath } from "./sources.ts";
+import { keysIn, overlaps } from "./stores.ts";
+import { readMebibytes } from "./values.ts";
+
+interface VolumeSettings {
+  readonly size?: number | undefined;
+  /** The volume is a directory of this agent, which all instances of all its services share. */
+  readonly host?: string | undefined;
+  readonly perInstance?: boolean | undefined;
+}
+
+export interface VolumeUse extends VolumeSettings {
+  readonly draft: Draft;
+  readonly mount: Mount;
+  readonly kind: "named" | "directory" | "file" | "anonymous";
+  /** Its path in a store; see stores.ts. */
+  readonly key: string;
+}
+
+/** Sets the `mounts` of each draft. */
+export function readMounts(drafts: readonly Draft[]): void {
+  const own = new Map(drafts.map((draft) => [draft, draft.check(() => draft.keys.list("volumes", (entry) => readOwnMount(draft, entry))) ?? []]));
+  const done = new Set<Draft>();
+  const complete = (draft: Draft): readonly Mount[] => {
+    if (done.has(draft)) return draft.mounts;
+    done.add(draft);
+    const inherited = draft.check(() => draft.keys.list("volumes_from", (entry) => inherit(entry))) ?? [];
+    const lastByTarget = new Map([...inherited.flat(), ...own.get(draft)!].map((mount) => [mount.target, mount]));
+    // The order of a service's persistent volumes cannot change, so it must not depend on their order in the file.
+    draft.mounts = [...lastByTarget.values()].sort((a, b) => Number(a.source > b.source) - Number(a.source < b.source));
+    return draft.mounts;
+  };
+  const inherit = (entry: Field): Mount[] => {
+    const [name = "", mode] = entry.string().split(":");
+    if (name === "container") entry.refuse("names a container of Docker", "Name a service of this project.");
+    if (mode !== undefined && mode !== "ro" && mode !== "rw") entry.refuse("is not valid", "Write SERVICE or SERVICE:ro.");
+    const other = drafts.find((draft) => draft.name === name);
+    if (other === undefined) return entry.refuse(`there is no active service ${name}`, "Correct the name, or enable its profile with --profile.");
+    const mounts = complete(other).filter(({ type }) => type !== "tmpfs");
+    const remedy = `List each VOLUME of its image that you need in the volumes of ${name}.`;
+    if (mounts.length === 0) entry.refuse(`${name} lists no volumes`, remedy);
+    other.project.report.warn(entry, `gives only the volumes that the file lists for ${name}`, remedy);
+    return mounts.map((mount) => ({ ...mount, isReadOnly: mount.isReadOnly || mode === "ro" }));
+  };
+  for (const draft of drafts) complete(draft);
+}
+
+function readOwnMount({ project, id }: Draft, entry: Field): Mount {
+  const mount = { ...readMount(entry, project.report), service: id };
+  if (mount.type !== "bind" || mount.source.startsWith("/")) return mount;
+  const { source } = mount;
+  const home = /^~(?:\/|$)/.test(source) ? (project.variables.get("HOME") ?? entry.refuse("needs the variable HOME", "Set it.")) : undefined;
+  const path = localPath(entry, home === undefined ? source : join(home, source.slice(1)));
+  // Links in the home directory are the user's own.
+  if (home === undefined || isWithin(project.local.directory, path)) checkPath(project.local, entry, path);
+  return { ...mount, path };
+}
+
+export function findUses(drafts: readonly Draft[]): VolumeUse[] {
+  const candidates = drafts.flatMap((draft) => draft.mounts.flatMap((mount) => draft.check(() => useOf(draft, mount)) ?? []));
+  const stored = [...(drafts[0]?.project.deployed.values() ?? [])].flatMap(keysIn);
+  const written = candidates.filter((use) => use.mount.path !== undefined && use.draft.check(() => isWritten(use, stored))).map(({ key }) => key);
+  // A copy of a read-only path would not show what another mount writes there.
+  const isKept = ({ key, mount }: VolumeUse): boolean =>
+    mount.path === undefined || (!mount.target.startsWith(INIT_DIRECTORY) && written.some((other) => overlaps(key, other)));
+  return candidates.filter(isKept);
+}
+
+function isWritten({ draft, mount, kind, key }: VolumeUse, stored: readonly string[]): boolean {
+  if (mount.isReadOnly || mount.target.startsWith(INIT_DIRECTORY)) return false;
+  return kind === "directory" || stored.includes(key) || !isCopiedFile(draft.project, mount);
+}
+
+function useOf(draft: Draft, mount: Mount): VolumeUse | undefined {
+  const { field, type, source, target, path, size } = mount;
+  if (path !== undefined) {
+    const key = localKeyOf(draft, source, path);
+    const fileKey = `local/files/${encodeURIComponent(key.toWellFormed())}`;
+    return isFile(draft, mount, key, fileKey) ? { draft, mount, kind: "file", key: fileKey, size } : { draft, mount, kind: "directory", key, size };
+  }
+  if (size !== undefined) field.refuse("only a local path has its size here", "Give a named volume its size in the top-level volumes.");
+  if (type !== "volume") return undefined;
+  if (source === "") return { draft, mount, kind: "anonymous", key: `anonymous/${mount.service}/${encodeURIComponent(target.toWellFormed())}` };
+  if (!/^[\w.-]{1,200}$/.test(source)) field.refuse(`${source} is not a valid volume name`, "Begin a local path with ./.");
+  const settings = draft.project.report.object(draft.declared("volumes", field, source), readSettings);
+  return { ...settings, draft, mount, kind: "named", key: `volume-${source}/data` };
+}
+
+/** The key is the same on every machine, wherever the project is checked out. */
+function localKeyOf({ project }: Draft, source: string, path: string): string {
+  if (/^~(?:\/|$)/.test(source)) return join("local/home", relative(project.variables.get("HOME")!, path).replaceAll("../", "%2E%2E/"));
+  const parts = relative(project.local.directory, path).split("/");
+  const ups = parts.filter((part) => part === "..").length;
+  return join("local", ups === 0 ? "project" : `up-${ups}`, ...parts.slice(ups));
+}
+
+/** A deployed volume stays what it is, whatever this machine has at its path. */
+function isFile({ project }: Draft, mount: Mount, key: string, fileKey: string): boolean {
+  const stored = [...project.deployed.values()].flatMap(keysIn);
+  if (stored.includes(fileKey) || stored.includes(key)) return stored.includes(fileKey);
+  const stats = attemptRead(mount.field, mount.path!, project.local.stat);
+  if (stats?.kind === "other") mount.field.refuse(`${mount.source} is neither a file nor a directory`, "Remove the mount, or correct the path.");
+  return stats === undefined ? looksLikeFile(mount) : stats.kind === "file";
+}
+
+function readSettings(keys: Keys): VolumeSettings {
+  const mountIt = "Mount the storage on the agents, and use its absolute path.";
+  keys.read("driver", (field) => field.string() === "local" || field.refuse("only the driver local is supported", mountIt));
+  keys.unsupported("driver_opts", mountIt);
+  keys.read("external", (field) => {
+    if (field.node.kind === "object" || field.boolean())
+      field.refuse("the cluster has no volumes of Docker", "Remove it to start with an empty volume.");
+  });
+  keys.withoutEffect("name", "A volume belongs to its project.");
+  keys.ignore("labels");
+  const settings = keys.object("x-mesarch", (own) => {
+    const host = own.read("host", (field) => (field.isEmpty ? field.refuse("is empty", "Name a host of mesarch agent list.") : field.string()));
+    if (host !== undefined) for (const key of ["size", "perInstance"]) own.get(key)?.refuse("cannot be combined with host", "Remove one of them.");
+    return { host, size: own.read("size", readMebibytes), perInstance: own.flag("perInstance") };
+  });
+  return settings ?? {};
+}
