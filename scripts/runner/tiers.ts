@@ -7,6 +7,7 @@ const NEED_TOOLS: Readonly<Record<string, readonly string[]>> = {
     "agent/containers/oci/",
     "agent/copies/btrfs",
     "agent/dns/forwarder",
+    "agent/dns/stable-addresses",
     "agent/fetcher/",
     "agent/health-checks/namespace-connector",
     "agent/images/",

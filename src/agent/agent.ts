@@ -20,6 +20,7 @@ import type { Output } from "../core/agent/output.ts";
 import type { AgentSettings } from "../core/agent/settings.ts";
 import { type AgentState, executorKey, hasProcess, isExecutor, livingIn, latestUpdate, type Run, runIdOf } from "../core/agent/state.ts";
 import { containerInGroup, sharesGroupIpc } from "../core/model/group-container.ts";
+import { STABLE_ADDRESSES_LABEL } from "../core/model/group-table.ts";
 import { IMAGE_LABEL, labelOf } from "../core/model/labels.ts";
 import { isServiceInstance } from "../core/model/task-name.ts";
 import { limits } from "../core/model/limits.ts";
@@ -475,7 +476,8 @@ export class Agent implements Component {
     const volumes = task && { volumes: runVolumesOf(task, (runId) => this.#ports.sandboxes.path(runId)), mountsVolumes: needsContainerForVolumes(task.run) };
     const group = host !== undefined && host !== run && { runId: host.id, sandbox: this.#ports.sandboxes.path(host.id), container: accepted.task?.executor?.container };
     const [command, own] = [commandBehind(accepted)!, containerBehind(accepted)];
-    if (!group) return { command, container: own, ...volumes, ...(isServiceInstance(accepted.task) && { instance: accepted.task }) };
+    const ownNames = labelOf(accepted.task, STABLE_ADDRESSES_LABEL)?.split(",");
+    if (!group) return { command, container: own, ownNames, ...volumes, ...(isServiceInstance(accepted.task) && { instance: accepted.task }) };
     return { command, container: containerInGroup(own, group.container), sharesGroupIpc: sharesGroupIpc(own, group.container), group, ...volumes };
   }
 

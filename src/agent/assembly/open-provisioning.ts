@@ -15,6 +15,7 @@ import type { Images } from "../../core/interfaces/images.ts";
 import type { JoinedNetworks } from "../../core/interfaces/networks.ts";
 import type { Assembly } from "./assembly.ts";
 import type { HostFirewall } from "./open-firewall.ts";
+import { openGroupTables } from "./open-group-tables.ts";
 import type { TaskHost } from "./open-task-host.ts";
 import type { ClusterNetwork } from "./open-cluster-network.ts";
 
@@ -28,13 +29,14 @@ export interface Provisioning {
 }
 
 export async function openProvisioning(
-  { options, paths, scope, clock, log, agent, services }: Assembly,
+  assembly: Assembly,
   { runtime, containers }: TaskHost,
   activity: HostActivity,
   forwarder: Forwarder,
   cluster: ClusterNetwork,
   { forwarding }: HostFirewall,
 ): Promise<Provisioning> {
+  const { options, paths, scope, clock, log, agent, services } = assembly;
   const images =
     runtime &&
     (await scope.start(async () =>
@@ -74,6 +76,7 @@ export async function openProvisioning(
     groupIpc: runtime && new MountedGroupIpc(paths.ipc),
     images,
     networks: runtime && networks,
+    groupTables: runtime && (await openGroupTables(assembly, forwarder)),
     nameFiles,
   });
   const firewall: FirewallWatchOptions = {

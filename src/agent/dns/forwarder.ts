@@ -20,6 +20,8 @@ import { OutageDetector } from "./outage.ts";
 import { unboundConfig } from "./unbound-config.ts";
 import { Unbound, unboundUser } from "./unbound.ts";
 import { chooseUpstreams, DEFAULT_SERVER, hostServers, isResponse, probeZone } from "./upstreams.ts";
+import type { ViewRecords } from "./view-records.ts";
+import { Views } from "./views.ts";
 
 export interface ForwarderOptions {
   /** With `off`, an Unbound that was started earlier is left running for the containers that use it. */
@@ -48,6 +50,7 @@ const MAX_UPDATE_DELAY_MS = 24 * 3_600_000;
 export class Forwarder {
   readonly #options: ForwarderOptions;
   readonly #unbound: Unbound;
+  readonly #views: Views;
   readonly #list = new ServerList();
   readonly #state: ForwarderState;
   readonly #needed = Promise.withResolvers<void>();
@@ -61,13 +64,17 @@ export class Forwarder {
   private constructor(options: ForwarderOptions, stored: ForwarderState | undefined) {
     this.#options = options;
     this.#unbound = new Unbound(options.paths.unbound, options.clock, options.signal);
+    this.#views = new Views(options.paths.unbound, options.signal);
     this.#state = { ...(stored ?? emptyState()), problems: {} };
     this.#list.announce(this.#state.servers, options.clock.now());
     if (stored !== undefined) this.#needed.resolve();
   }
 
   static async open(options: ForwarderOptions): Promise<Forwarder> {
-    return new Forwarder(options, await readForwarderState(options.paths.dns).catch((error: unknown) => void options.onProblem(error)));
+    const stored = await readForwarderState(options.paths.dns).catch((error: unknown) => void options.onProblem(error));
+    const forwarder = new Forwarder(options, stored);
+    await forwarder.#views.recover().catch(options.onProblem);
+    return forwarder;
   }
 
   /** Whether containers should resolve names through the forwarder. */
@@ -105,6 +112,18 @@ export class Forwarder {
       if (this.#isDue(key, joined.hostAddress)) await this.#attempt(key, () => this.#admit(key, joined));
       return key in this.#state.problems ? undefined : addresses.linkLocal;
     });
+  }
+
+  /** Gives these records to the container with this address. Calls for one address must not overlap. Rejects if they are not in effect. */
+  async setView(address: string, namespace: string, records: ViewRecords): Promise<void> {
+    const isNewBlock = await this.#views.store(address, namespace, records);
+    if (isNewBlock) await this.#serialized(() => this.#configure());
+    await this.#views.send(address);
+  }
+
+  /** Rejects with a system error. */
+  clearView(address: string): Promise<void> {
+    return this.#views.clear(address);
   }
 
   /** Runs until the signal fires. Unbound keeps running after that. */
@@ -147,7 +166,8 @@ export class Forwarder {
     const subnets = [...new Set(Object.values(state.subnets).flat())];
     const privateRanges = [state.clusterRange ?? [], state.subnets["network bridge"] ?? []].flat();
     await this.#save();
-    const config = unboundConfig({ addresses, user: await unboundUser(), subnets, privateRanges, servers, upstreams: this.#upstreams.chosen });
+    const [user, viewBlocks] = [await unboundUser(), this.#views.blocks];
+    const config = unboundConfig({ addresses, user, subnets, viewBlocks, privateRanges, servers, upstreams: this.#upstreams.chosen });
     const hasStarted = await this.#unbound.run(config);
     this.#hasRun = true;
     if (hasStarted) {
@@ -155,6 +175,7 @@ export class Forwarder {
       delete state.problems["update"];
     }
     if (subnets.length > 0) await addLocalAddress(addresses.linkLocal, signal);
+    await this.#views.sendAll();
   }
 
   /**

@@ -1,5 +1,5 @@
 /** Composes Unbound's configuration. */
-import { addressText, parseRange } from "../../core/model/cluster-network.ts";
+import { addressText, contains, parseRange, SUBNET_SIZE } from "../../core/model/cluster-network.ts";
 import type { ForwarderAddresses } from "./addresses.ts";
 import type { KnownServer } from "./known-servers.ts";
 
@@ -9,6 +9,8 @@ export interface UnboundSettings {
   readonly user: string;
   /** The subnets of this host's containers. */
   readonly subnets: readonly string[];
+  /** The parts of larger subnets in which each address has a view. In a subnet of up to 256 addresses, all have one. */
+  readonly viewBlocks: readonly string[];
   /** Ranges of container addresses. No other server knows them, so reverse lookups are denied here, without a delay. */
   readonly privateRanges: readonly string[];
   readonly servers: readonly KnownServer[];
@@ -21,6 +23,9 @@ const NO_SERVER = "127.53.0.0";
 
 /** Unbound starts in its directory. This name for it needs no quoting, and is short enough for a socket. */
 export const OWN_DIRECTORY = "/proc/self/cwd";
+
+/** Relative to Unbound's directory. */
+export const VIEWS_DIRECTORY = "views";
 
 /** The time for which a lookup waits for a current answer, if there is an expired one. */
 export const EXPIRED_AFTER_MS = 1_900;
@@ -54,7 +59,8 @@ const TRANSPARENCY = `
   local-zone: "onion." nodefault
   local-zone: "home.arpa." nodefault`;
 
-export function unboundConfig({ addresses, user, subnets, privateRanges, servers, upstreams }: UnboundSettings): string {
+export function unboundConfig({ addresses, user, subnets, viewBlocks, privateRanges, servers, upstreams }: UnboundSettings): string {
+  const clients = addressesWithViews(subnets, viewBlocks);
   const domains = [...new Set(servers.flatMap((server) => server.domains))].sort();
   const serversOf = (domain: string): string[] => servers.filter((each) => each.domains.includes(domain)).map(({ ip, port }) => `${ip}@${port}`);
   const localZones = privateRanges.flatMap(reverseZones).map((zone) => `  local-zone: "${zone}" always_nxdomain`);
@@ -67,6 +73,7 @@ export function unboundConfig({ addresses, user, subnets, privateRanges, servers
   outgoing-num-tcp: 30
   access-control: 0.0.0.0/0 deny
 ${["127.0.0.0/8", ...subnets].map((subnet) => `  access-control: ${subnet} allow`).join("\n")}
+${clients.map((client) => `  access-control: ${client}/32 allow\n  access-control-view: ${client}/32 ${client}`).join("\n")}
 ${localZones.join("\n")}
   do-not-query-address: ${NO_SERVER}/32
   username: "${user}"
@@ -80,7 +87,19 @@ remote-control:
 ${domains.map((domain) => forwardZone(domain, serversOf(domain).sort())).join("\n")}
 ${forwardZone(".", upstreams.length > 0 ? upstreams : [NO_SERVER])}
   forward-no-cache: yes
-`;
+${clients.map(view).join("")}`;
+}
+
+function addressesWithViews(subnets: readonly string[], blocks: readonly string[]): string[] {
+  const ranges = subnets.flatMap((subnet) => parseRange(subnet) ?? []);
+  const blockRanges = blocks.flatMap((block) => parseRange(block) ?? []);
+  const parts = ranges.flatMap((range) => (range.size <= SUBNET_SIZE ? [range] : blockRanges.filter(({ start }) => contains(range, start))));
+  return [...new Set(parts.flatMap(({ start, size }) => Array.from({ length: size }, (_, index) => addressText(start + index))))];
+}
+
+/** With a wildcard, the file may be missing. */
+function view(address: string): string {
+  return `view:\n  name: "${address}"\n  view-first: yes\n  include: "${VIEWS_DIRECTORY}/${address}.*conf"\n`;
 }
 
 /** Zones end at whole bytes, so 10.208.0.0/15 needs 208.10.in-addr.arpa and 209.10.in-addr.arpa. */

@@ -3,6 +3,7 @@
  *
  *     <directory>
  *     ├── unbound.conf
+ *     ├── views         the names of single containers
  *     ├── control       its control socket
  *     ├── lock, pid     the lock is held while it runs, so no second one starts
  *     └── log           the errors of its last start. Later messages go to syslog
@@ -19,7 +20,7 @@ import { printable } from "../../util/base/printable.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { replaceFile } from "../../util/files/replace-file.ts";
 import { SYSTEM_PATH } from "../../util/programs/environment.ts";
-import { OWN_DIRECTORY } from "./unbound-config.ts";
+import { OWN_DIRECTORY, VIEWS_DIRECTORY } from "./unbound-config.ts";
 
 export const INSTALL_UNBOUND = "Install Debian's package unbound, or Unbound 1.17.1 or newer. Its own service need not run.";
 
@@ -61,7 +62,8 @@ export class UnboundProcess {
 
   async writeConfig(config: string): Promise<void> {
     const path = join(this.directory, "unbound.conf");
-    await makeDirectory(this.directory, 0o755);
+    // Unbound rejects a configuration that includes files from a missing directory.
+    await makeDirectory(join(this.directory, VIEWS_DIRECTORY), 0o755);
     await replaceFile(path, config);
     // It reloads the file as its own user, whatever the agent's umask is.
     await chmod(path, 0o644);
@@ -83,13 +85,20 @@ export class UnboundProcess {
     await this.#untilRunning(child);
   }
 
-  /** Uses the protocol of unbound-control: one line, and a reply until the end of the stream. */
   async command(command: string): Promise<string> {
+    return (await this.commands([command]))[0]!;
+  }
+
+  /** Uses the protocol of unbound-control: a connection for each command. Unbound executes them in order, almost without a pause. */
+  async commands(commands: readonly string[]): Promise<string[]> {
     await using directory = await open(this.directory, "r");
     using deadline = withDeadline(this.#signal, TIMEOUT_MS);
-    const socket = connect({ path: `/proc/self/fd/${directory.fd}/control`, signal: deadline.signal });
-    socket.write(`UBCT1 ${command}\n`);
-    return await text(socket);
+    const replies = commands.map((command) => {
+      const socket = connect({ path: `/proc/self/fd/${directory.fd}/control`, signal: deadline.signal });
+      socket.write(`UBCT1 ${command}\n`);
+      return text(socket);
+    });
+    return await Promise.all(replies);
   }
 
   /** Resolves when the child asks for the lock, or has ended. */

@@ -7,6 +7,7 @@ import { HOST_GATEWAY } from "../../core/model/docker-networking.ts";
 import { isDomainName } from "../../core/model/service-dns.ts";
 import type { JoinedNetworks, NameFiles, NameFilesRequest } from "../../core/interfaces/networks.ts";
 import { formatResolver, isReachable, mergeDns, parseResolver } from "./name-servers.ts";
+import { isStableAddress } from "./stable/tables.ts";
 
 export interface NameFilesOptions {
   readonly defaults: readonly DnsDefault[];
@@ -43,10 +44,12 @@ class NameFileComposer {
 
   async compose(request: NameFilesRequest): Promise<Record<string, string>> {
     if (request.sharesHostFiles === true) {
-      const text = await this.#resolver(request);
+      const { text } = await this.#resolver(request);
       return text === (await this.#read("etc/resolv.conf")) ? {} : { "resolv.conf": text };
     }
-    return { hostname: `${request.hostname ?? ownHostname()}\n`, hosts: await this.#hosts(request), "resolv.conf": await this.#resolver(request) };
+    const { text, usesForwarder } = await this.#resolver(request);
+    const hosts = `${await this.#hosts(request)}${usesForwarder ? "" : stableHosts(request)}`;
+    return { hostname: `${request.hostname ?? ownHostname()}\n`, hosts, "resolv.conf": text };
   }
 
   async #hosts(request: NameFilesRequest): Promise<string> {
@@ -68,7 +71,7 @@ class NameFileComposer {
   }
 
   /** In order of precedence: the task's parameters, the networks' plugins, the agent's defaults, the forwarder, the host's file. */
-  async #resolver({ joined, dns: requested, isDocker, searchDomain }: NameFilesRequest): Promise<string> {
+  async #resolver({ joined, dns: requested, isDocker, searchDomain }: NameFilesRequest): Promise<{ text: string; usesForwarder: boolean }> {
     const hostText = await this.#read("etc/resolv.conf");
     const host = parseResolver(hostText);
     const networks = joined?.networks ?? [];
@@ -78,11 +81,13 @@ class NameFileComposer {
     const settings: DnsSettings = { ...(!replacesHost && host), ...chosen };
     const forwarder = chosen.nameservers === undefined ? await this.#options.forwarderFor?.(joined) : undefined;
     // It must be the only server, because musl queries all servers in parallel and takes the first response.
-    if (forwarder !== undefined) return formatResolver({ ...settings, search: searchList(settings, searchDomain), nameservers: [forwarder] });
+    if (forwarder !== undefined) {
+      return { text: formatResolver({ ...settings, search: searchList(settings, searchDomain), nameservers: [forwarder] }), usesForwarder: true };
+    }
     const nameservers = chosen.nameservers ?? (networks.length === 0 ? host.nameservers! : await this.#reachableServers(host, joined!, isDocker));
     const text = formatResolver({ ...settings, nameservers });
     // An unchanged file keeps its comments and the keywords that are not parsed here.
-    return text === formatResolver(host) ? hostText : text;
+    return { text: text === formatResolver(host) ? hostText : text, usesForwarder: false };
   }
 
   async #reachableServers({ nameservers = [] }: DnsSettings, joined: JoinedNetworks, isDocker: boolean): Promise<readonly string[]> {
@@ -119,6 +124,13 @@ function searchList({ search = [], domain }: DnsSettings, first: string | undefi
   const implied = domain ?? ownHostname().split(".").slice(1).join(".");
   const list = [first, ...(search.length > 0 ? search : [implied].filter(Boolean))];
   return list.join(" ").length > MAX_SEARCH_LENGTH ? search : list;
+}
+
+/** The file is written once, so it lists only addresses that stay. The container's own names and its extra hosts take precedence. */
+function stableHosts(request: NameFilesRequest): string {
+  const taken = new Set([...namesOf(request), ...request.extraHosts.map(({ name }) => name)]);
+  const names = request.groupNames?.filter(({ name }) => !taken.has(name)) ?? [];
+  return names.flatMap(({ name, addresses }) => addresses.filter(isStableAddress).map((address) => `${address} ${name}\n`)).join("");
 }
 
 function addressesOf({ networks }: JoinedNetworks): string[] {

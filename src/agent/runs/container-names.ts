@@ -2,7 +2,7 @@
 import { networksOf } from "../../core/agent/networks.ts";
 import { parameterValues } from "../../core/model/container-requests.ts";
 import { dockerNetworkingOf } from "../../core/model/docker-networking.ts";
-import { DNS_SEARCH_VARIABLE } from "../../core/model/service-dns.ts";
+import { DNS_SEARCH_VARIABLE, isDomainName } from "../../core/model/service-dns.ts";
 import type { RunSpec } from "../../core/interfaces/containers.ts";
 import type { JoinedNetworks, NameFiles, NameFilesRequest } from "../../core/interfaces/networks.ts";
 import type { ContainerInfo } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -11,7 +11,7 @@ import type { ContainerRequest } from "./provisioner.ts";
 /** Returns undefined for a container that has the name and the files of its host. */
 export function nameRequestOf(
   runId: string,
-  { container, group }: ContainerRequest,
+  { container, group, ownNames = [] }: ContainerRequest,
   joined: JoinedNetworks | undefined,
 ): NameFilesRequest | undefined {
   const docker = container && dockerNetworkingOf(container);
@@ -23,7 +23,8 @@ export function nameRequestOf(
   if (hostname === undefined && docker === undefined) return undefined;
   const { domainname, extraHosts = [], dns = {} } = docker ?? {};
   // A task with a name of its own still finds the other tasks of its group by the group's name.
-  const aliases = hasOwnNetwork || networkName === undefined ? [] : [networkName];
+  const groupAliases = networkName === undefined ? [] : [networkName];
+  const aliases = hasOwnNetwork ? ownNames.filter(isDomainName) : groupAliases;
   return { hostname, domainname, aliases, extraHosts, dns, joined, isDocker: docker !== undefined };
 }
 

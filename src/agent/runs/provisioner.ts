@@ -1,9 +1,11 @@
 /** Provisions what a run needs before it starts, apart from fetched files: image roots and networks. They outlive the agent process. */
 import { MesarchError } from "../../util/base/errors.ts";
 import { networkInfosOf, networksOf, runAddress } from "../../core/agent/networks.ts";
+import { DNS_SEARCH_VARIABLE } from "../../core/model/service-dns.ts";
 import { splitUser, type UserIds } from "../../core/model/run-user.ts";
 import type { RunSpec } from "../../core/interfaces/containers.ts";
 import type { GroupIpc } from "../../core/interfaces/group-ipc.ts";
+import type { GroupTables } from "../../core/interfaces/group-tables.ts";
 import type { Images } from "../../core/interfaces/images.ts";
 import type { NameFiles, Networks, NetworkRequest } from "../../core/interfaces/networks.ts";
 import type { RunVolumes } from "../../core/interfaces/task-volumes.ts";
@@ -22,6 +24,7 @@ export interface ProvisionerOptions {
   readonly networks?: Networks | undefined;
   /** If absent, containers use the host's name and name files. */
   readonly nameFiles?: NameFiles | undefined;
+  readonly groupTables?: GroupTables | undefined;
   readonly groupIpc?: GroupIpc | undefined;
   readonly isolation: Isolation;
   /** Looks up a user of this host. Without it, restricted runs get no images. */
@@ -34,6 +37,8 @@ export interface ContainerRequest {
   readonly container: ContainerInfo | undefined;
   /** The task, if it is an instance of a service. The facts of its image are then reported. */
   readonly instance?: TaskInfo | undefined;
+  /** Set if the task has stable addresses: the names that lead to its own address. They have not been validated. */
+  readonly ownNames?: readonly string[] | undefined;
   /** Absent if the run has no persistent volumes within reach. */
   readonly volumes?: RunVolumes | undefined;
   /** Whether its persistent volumes require a container. */
@@ -91,6 +96,16 @@ export class Provisioner {
     return { ...preparation, spec: { ...spec, environment }, provided: { ...provided, network }, networks: infos };
   }
 
+  /** Puts the names and stable addresses of a service's group into its own networks. Propagates the errors of `GroupTables`. */
+  async joinGroupTable(preparation: Preparation, signal: AbortSignal): Promise<Preparation> {
+    const { groupTables } = this.#options;
+    const { spec, containerRequest, provided } = preparation;
+    const domain = spec.environment[DNS_SEARCH_VARIABLE];
+    const isRequested = containerRequest.ownNames !== undefined;
+    if (!isRequested || domain === undefined || provided?.network === undefined || groupTables === undefined) return preparation;
+    return { ...preparation, groupTable: await groupTables.join(spec.runId, domain, provided.network, signal) };
+  }
+
   /** Propagates the errors of `GroupIpc`. */
   async joinGroupIpc(preparation: Preparation): Promise<Preparation> {
     const { group, sharesGroupIpc = false } = preparation.containerRequest;
@@ -114,7 +129,7 @@ export class Provisioner {
     const { spec, containerRequest, provided } = preparation;
     const request = nameRequestOf(spec.runId, containerRequest, provided?.network);
     if (spec.container === undefined || nameFiles === undefined) return preparation;
-    return { ...preparation, spec: await withNames(spec, request, nameFiles) };
+    return { ...preparation, spec: await withNames(spec, request && { ...request, groupNames: preparation.groupTable?.names }, nameFiles) };
   }
 
   /** Returns the networks that a run joined before an agent restart, or undefined if it has none. Propagates the errors of `Networks`. */
@@ -139,6 +154,7 @@ export class Provisioner {
 
   /** Releases the networks of an ended run, which can still be inspected. Propagates the errors of `Networks`. */
   async freeNetworks(runId: string): Promise<void> {
+    await this.#options.groupTables?.leave(runId);
     await this.#options.networks?.leave(runId);
   }
 
@@ -147,7 +163,7 @@ export class Provisioner {
     const { images, networks } = this.#options;
     const leaveAll = async (): Promise<void> => {
       const ended = ((await networks?.list()) ?? []).filter((runId) => !isActive(runId));
-      await Promise.all(ended.map((runId) => networks!.leave(runId)));
+      await Promise.all(ended.map((runId) => this.freeNetworks(runId)));
     };
     await Promise.all([images?.releaseOthers(runIds), leaveAll(), this.#releaseEndedIpc(isActive)]);
   }

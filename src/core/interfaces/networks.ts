@@ -1,6 +1,7 @@
 /** Per-run networking. Each run gets a network namespace that does not depend on any mesarch process. */
 import type { DnsSettings } from "../model/container-dns.ts";
 import type { NameSettings } from "../model/docker-networking.ts";
+import type { GroupTable } from "../model/group-table.ts";
 
 export interface PortMappingRequest {
   readonly host: number;
@@ -47,6 +48,8 @@ export interface NameFilesRequest extends NameSettings {
   readonly isDocker: boolean;
   /** The domain of the short names of services. It is used only with the host's DNS forwarder. */
   readonly searchDomain?: string | undefined;
+  /** The names of its group's services. If it does not use the forwarder, its `hosts` lists those with a stable address. */
+  readonly groupNames?: GroupTable["names"] | undefined;
   /** The container shares the host's files. It gets only a `resolv.conf`, and only if it can use the forwarder. */
   readonly sharesHostFiles?: boolean;
 }

@@ -105,3 +105,14 @@ test("on the host's network a container resolves its own name without a name ser
   t.like(await filesOf({ joined: undefined }), { hosts: "127.0.1.1 node1\n10.9.0.1 web\n" });
   t.like(await filesOf({ joined: undefined, hostname: "node1" }), { hosts: "127.0.1.1 node1\n" });
 });
+
+test("a container that does not use the forwarder finds its group's stable addresses in its hosts file", async (t) => {
+  const { filesOf } = await hostWith(t, {}, [], "169.254.53.53");
+  const groupNames = Object.entries({ app: "198.18.0.1", db: "198.18.0.2", "tasks.db": "172.30.0.9" }).map(([name, address]) => ({
+    name,
+    addresses: [address],
+  }));
+  const own = `${LOOPBACK}172.30.0.2 web app\n`;
+  t.like(await filesOf({ aliases: ["app"], groupNames }), { hosts: own });
+  t.like(await filesOf({ aliases: ["app"], groupNames, dns: { nameservers: ["10.0.0.53"] } }), { hosts: `${own}198.18.0.2 db\n` });
+});

@@ -37,6 +37,7 @@ export function preparationSteps(dependencies: StepDependencies): readonly Prepa
     forContainers((preparation, signal) => provisioner.pullImages(preparation, signal)),
     reportImage(deliver),
     forContainers((preparation) => provisioner.joinNetworks(preparation)),
+    forContainers((preparation, signal) => provisioner.joinGroupTable(preparation, signal)),
     forContainers((preparation) => provisioner.joinGroupIpc(preparation)),
     forContainers((preparation) => provisioner.describeContainer(preparation)),
     forContainers((preparation) => provisioner.nameContainer(preparation)),
