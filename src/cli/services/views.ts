@@ -46,6 +46,7 @@ export function statusText(service: ServiceDetails, output: readonly string[] = 
     `${id}: ${health?.state ?? status}, ${progressOf(service)}`,
     ...(health !== undefined && isUnhealthy(health.state) ? [`reason: ${health.reason}`] : []),
     ...(owner.principal === "" ? [] : [`owner: ${owner.principal}`]),
+    ...(service.stableAddress === undefined ? [] : [`stable address: ${service.stableAddress}`]),
     ...routes.map(({ url }) => `url: ${url}`),
     `versions: ${versions.slice(0, 5).join(", ")}${versions.length > 5 ? ", …" : ""}`,
     ...releaseLines(service),

@@ -10,5 +10,17 @@ export function tenantLabel(principal: string): string {
 }
 
 export function searchDomain(group: string, principal: string, domain: string): string {
-  return [...group.split("/").filter(Boolean).reverse(), tenantLabel(principal), domain].join(".");
+  return `${tenantDomain(group, principal)}.${domain}`;
+}
+
+/** A search domain up to the tenant's label. */
+export function tenantDomain(group: string, principal: string): string {
+  return [...group.split("/").filter(Boolean).reverse(), tenantLabel(principal)].join(".");
+}
+
+/** Returns that part of a search domain, or undefined for any other name. */
+export function tenantDomainIn(domain: string): string | undefined {
+  const labels = domain.toLowerCase().split(".");
+  const position = labels.findIndex((label) => /^_[0-9a-f]{16}$/.test(label));
+  return position < 0 ? undefined : labels.slice(0, position + 1).join(".");
 }

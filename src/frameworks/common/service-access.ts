@@ -17,6 +17,8 @@ export interface ServiceAccess {
   /** In base64, by the names in the request. */
   readonly secrets: Readonly<Record<string, string>>;
   readonly searchDomain?: string | undefined;
+  /** A service of the group has `stableAddresses`, so the job's container gets them too. */
+  readonly hasStableAddresses?: boolean | undefined;
   /** Why no short name resolves at the moment. */
   readonly warning?: string | undefined;
 }

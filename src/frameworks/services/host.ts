@@ -1,4 +1,5 @@
 /** Runs one instance of the services framework: the common host, with the services' API and a DNS server. */
+import { GROUP_TABLES_PATH } from "../../core/model/group-table.ts";
 import { hostPort } from "../../core/model/host-port.ts";
 import { DNS_SERVER_LABEL } from "../../core/model/service-dns.ts";
 import { ApiClient, MesarchError, OperatorClient, systemClock, type TaskView } from "../../sdk/index.ts";
@@ -6,6 +7,7 @@ import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
 import { startIssuer } from "./acme/issuer.ts";
 import { handleRequest } from "./api/api.ts";
+import { groupTables } from "./api/group-tables.ts";
 import { AllowedClients } from "./dns/allowed-clients.ts";
 import type { AnswerPage } from "./dns/answer-log.ts";
 import { resolve, type Zones } from "./dns/answers.ts";
@@ -87,7 +89,7 @@ function servicesFramework(
 ): Framework {
   return {
     ...servicesInfo,
-    agentEndpoints: [images.agentEndpoint],
+    agentEndpoints: [images.agentEndpoint, { path: GROUP_TABLES_PATH, handle: (request) => groupTables(current.services, request) }],
     peerEndpoints: images.peerEndpoints,
     async start(term, { log, count, principal, url, cluster }) {
       const { signal, session } = term;

@@ -25,6 +25,7 @@ import type { State } from "./machine/state.ts";
 import { describeOrphan } from "./machine/instances/orphans.ts";
 import { accept, beginImport, purge, restore, switchVolumes, wipe } from "./machine/volumes/volume-commands.ts";
 import { Routing } from "./routing.ts";
+import { TableFeed } from "./table-feed.ts";
 import { TaskLookups } from "./task-lookups.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, OneOffView, RemovalView, ServicesEvent } from "./views.ts";
 
@@ -69,6 +70,7 @@ export class Services {
   /** Shows the newest state, which includes commands that are still being stored. */
   readonly queries: Queries;
   readonly routing: Routing;
+  readonly tables: TableFeed;
   /** Settles when the framework has stopped: it resolves if the term has ended, and rejects after a failure. */
   readonly done: Promise<void>;
   /** When the store was created, or restored with etcd. */
@@ -118,6 +120,7 @@ export class Services {
       read: (run) => machine.command(now(), run),
       command: (run, needsSpace) => this.#command(run, needsSpace),
     });
+    this.tables = new TableFeed(this.routing.machine);
     this.#lookups = new TaskLookups({
       findTask: options.findTask ?? ((): Promise<never> => Promise.reject(new Error("this instance cannot ask the masters"))),
       frameworkId: term.session.frameworkId,
@@ -132,6 +135,11 @@ export class Services {
     );
     this.done = this.#runner.done;
     this.#runner.start();
+  }
+
+  /** Fires when the term has ended. */
+  get signal(): AbortSignal {
+    return this.#term.signal;
   }
 
   /** Whether it has no connection to a leading master. A standby may then have taken over. */
@@ -293,6 +301,7 @@ export class Services {
     this.#options.onWrites?.(writes, this.queries);
     if (this.#machine.isReconciled) this.#reconciled.resolve();
     this.routing.notify();
+    this.tables.notify();
     for (const taskId of abandoned) this.#options.log.warn("a task belongs to no service, and is left running", { taskId });
     for (const taskId of lookups) void this.#lookups.lookUp(taskId);
     return { writes: [writes], calls, events, wakeAt: wakeAt === undefined ? undefined : this.#clock.now() + Math.ceil(wakeAt - this.#now()) };

@@ -39,6 +39,8 @@ export interface ServiceView {
   readonly volumeBackups?: readonly IndexBackupsView[] | undefined;
   /** Undefined if it has none. */
   readonly routes?: readonly RouteView[] | undefined;
+  /** The address that its short name has in containers with `stableAddresses`. Absent if there are none in its group. */
+  readonly stableAddress?: string;
   /** Undefined if the last rollout has succeeded. */
   readonly rollout?: RolloutView | undefined;
   /** The latest one. */

@@ -1,4 +1,5 @@
 /** Builds the task of one attempt from its job's definition. */
+import { STABLE_ADDRESSES_LABEL } from "../../../core/model/group-table.ts";
 import { DNS_SEARCH_VARIABLE } from "../../../core/model/service-dns.ts";
 import { Environment_Variable_Type, type LaunchRequest, Secret_Type, type TaskInfo, Volume_Mode, Volume_Source_Type } from "../../../sdk/index.ts";
 import type { ServiceAccess } from "../../common/service-access.ts";
@@ -33,6 +34,7 @@ export function taskInfoOf(spec: JobSpec, launch: Launch): TaskInfo {
     limits: {},
     command: { ...commandOf(spec, launch.arguments), user: spec.runAsUser, environment: { variables: environmentOf(spec, launch) } },
     container: container && containerOf(container, launch),
+    ...(launch.access?.hasStableAddresses === true && { labels: { labels: [{ key: STABLE_ADDRESSES_LABEL, value: "" }] } }),
     maxCompletionTime: maxCompletionTime === undefined ? undefined : { nanoseconds: BigInt(Math.ceil(maxCompletionTime * 1e3)) * 1_000_000n },
   };
 }

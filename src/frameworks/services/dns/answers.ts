@@ -16,7 +16,7 @@
  */
 import type { Question } from "dns-packet";
 import { isMesosDnsDomain } from "./mesos-dns-names.ts";
-import { addressIn, addressRecords, nsRecord, soaRecord, srvRecords, targetRecords } from "./records.ts";
+import { addressIn, addressRecords, cnameRecord, nsRecord, soaRecord, srvRecords, targetRecords } from "./records.ts";
 import type { Sections } from "./response-encoder.ts";
 import type { DiscoveredInstance, DiscoveredPort, NameEntry } from "./service-names.ts";
 
@@ -54,8 +54,11 @@ const NAME_FORMS: readonly (readonly [Query["kind"], RegExp])[] = [
   ["ancestor", /^(?<service>[^_]+)\._(?:tcp|udp)$/],
 ];
 
+/** An empty answer makes glibc try the host's search domains. An alias of this name, which has no records, ends the search (22.7). */
+const NO_INSTANCES = "_no-instances";
+
 /** These exist in every zone. */
-const FIXED_ANCESTORS: readonly string[] = ["addr", "_tcp", "_udp"];
+const FIXED_ANCESTORS: readonly string[] = ["addr", "_tcp", "_udp", NO_INSTANCES];
 
 /** A name outside of the domains is refused, so that a resolver goes on to its next server. `random` returns a number in [0, 1). */
 export async function resolve(question: Question, { domains, server, lookUp }: Zones, random: () => number = Math.random): Promise<Resolution> {
@@ -85,6 +88,7 @@ async function recordsOf(local: string, domain: string, type: string, lookUp: Lo
   const { instances, hasDescendants } = await listedInstances(query.service, domain, tenant === null ? lookUp : withinTenant(lookUp, tenant[1]!));
   if (instances === undefined) return hasDescendants === true && query.kind !== "ports" ? {} : undefined;
   if (query.kind === "ancestor") return {};
+  if (tenant !== null && query.kind === "service" && instances.length === 0) return { answers: [cnameRecord(name, `${NO_INSTANCES}.${domain}`)] };
   const sample = shuffled(instances, random).slice(0, MAX_RECORDS);
   if (query.kind === "service" && type !== "SRV") return { answers: addressRecords(name, type, sample.map(addressOf)) };
   if (type !== "SRV" && type !== "ANY") return {};

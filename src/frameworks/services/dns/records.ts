@@ -21,6 +21,10 @@ export function nsRecord(domain: string, server: string): Answer {
   return { type: "NS", name: domain, ttl: TTL_SECONDS, data: nameOfHost(server, domain) };
 }
 
+export function cnameRecord(name: string, target: string): Answer {
+  return { type: "CNAME", name, ttl: TTL_SECONDS, data: target };
+}
+
 export function srvRecords(name: string, ports: readonly DiscoveredPort[], domain: string): Answer[] {
   const distinct = new Map(ports.map((each) => [`${each.address} ${each.port}`, each]));
   return Array.from(distinct.values(), ({ address, port }) => ({

@@ -29,6 +29,7 @@ export function backupAppOf(service: App, job: BackupJob): App {
     ...{ backoffSeconds: 0, backoffFactor: 1, maxLaunchDelaySeconds: 0, marathonVariables: false },
     ...{ cpus: 0.1, mem: 128, disk: 0, gpus: 0, resourceLimits: { cpus: 2, mem } },
     role: roleOf(service),
+    stableAddresses: service.stableAddresses,
     constraints: service.constraints,
     cmd: BACKUP_SCRIPTS[job.action],
     user: parameters.findLast(({ key, value }) => key === "user" && /^[a-z_]/i.test(value))?.value.split(":")[0] ?? service.user,

@@ -1,5 +1,6 @@
 /** Builds the task of an instance from its service's definition. */
 import { COPY_LABEL } from "../../../core/model/copy-tasks.ts";
+import { STABLE_ADDRESSES_LABEL } from "../../../core/model/group-table.ts";
 import { HELD_LABEL, INSTANCE_LABEL, START_INTERVAL_LABEL } from "../../../core/model/labels.ts";
 import { STOPS_LAST_LABEL } from "../../../core/model/machines.ts";
 import { instanceName } from "../../../core/model/task-name.ts";
@@ -16,8 +17,11 @@ import type { Launch } from "./launch.ts";
 import { loopbackRequestOf } from "./loopback.ts";
 import { withTemplates } from "./templates.ts";
 
-/** The task has its scalar resources, without roles, ports or volumes. The offer decides those. */
-export function taskInfoOf(launch: Launch, shownName: string = instanceName(launch.app.id, launch.index)): TaskInfo {
+/**
+ * The task has its scalar resources, without roles, ports or volumes. The offer decides those.
+ * Only a task that is not an instance has `shownName`.
+ */
+export function taskInfoOf(launch: Launch, shownName?: string): TaskInfo {
   const { app, taskId } = launch;
   const grace = app.taskKillGracePeriodSeconds;
   // The agent trusts this label. New definitions cannot have it, but stored ones may.
@@ -34,10 +38,11 @@ export function taskInfoOf(launch: Launch, shownName: string = instanceName(laun
     ...checksOf(launch),
     killPolicy: grace === undefined ? undefined : { gracePeriod: { nanoseconds: BigInt(Math.round(grace * 1e3)) * 1_000_000n } },
     labels: labelsOf({
-      [INSTANCE_LABEL]: shownName,
+      [INSTANCE_LABEL]: shownName ?? instanceName(app.id, launch.index),
       ...ownLabels,
       ...(launch.copyInstruction && { [COPY_LABEL]: JSON.stringify(launch.copyInstruction) }),
       ...loopbackRequestOf(launch),
+      ...(app.stableAddresses && { [STABLE_ADDRESSES_LABEL]: shownName === undefined ? ownNamesOf(app).join(",") : "" }),
       ...(app.everyHost && { [STOPS_LAST_LABEL]: "true" }),
       ...(launch.isHeld === true && { [HELD_LABEL]: "true" }),
       ...diagnosisRequestOf(app),
@@ -75,6 +80,11 @@ export function launchRequestOf(app: App): LaunchRequest {
 /** `/shop/web` is `web.shop`, as in Marathon. */
 export function taskName(serviceId: string): string {
   return segmentsOf(serviceId).reverse().join(".");
+}
+
+/** The short names that lead an instance to itself. With a primary check, they must lead to the primary. */
+function ownNamesOf({ id, aliases = [], primaryCheck }: App): string[] {
+  return primaryCheck === undefined ? [...new Set([segmentsOf(id).at(-1)!, ...aliases])] : [];
 }
 
 function commandOf(launch: Launch): TaskInfo["command"] {

@@ -37,6 +37,7 @@ import { rememberCertificate } from "./routing/acme-orders.ts";
 import { indexRoutes, noteSurvivor } from "./routing/claims.ts";
 import { beginDrain } from "./routing/ingresses.ts";
 import { loadRestore } from "./routing/restores.ts";
+import { readdressDisplaced } from "./stable/addresses.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
 import { loadHistory } from "./views/history.ts";
 import { loadLoss } from "./volumes/losses.ts";
@@ -167,6 +168,7 @@ export function loadEntry(state: State, key: string, value: Uint8Array): void {
 /** Drops the deployments whose services are all done, and finishes the changes that were stored in part. */
 export function finishLoading(state: State): void {
   finishLoadingSets(state);
+  readdressDisplaced(state);
   for (const { id, pending } of state.rollouts.deployments.values()) if (pending === 0) state.rollouts.deployments.delete(id);
   for (const service of state.services.values()) {
     if (isDeploying(service)) completeRules(service);

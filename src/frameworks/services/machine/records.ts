@@ -55,6 +55,8 @@ export interface ServiceRecord {
   readonly version: string;
   /** Its first version. Undefined if release 0.2.0 created the service. */
   readonly createdAt?: string | undefined;
+  /** Selects its stable address, if an older service of its group had the usual one. Earlier releases keep this field. */
+  readonly addressProbe?: number | undefined;
   /** The indexes that should have an instance, in ascending order. */
   readonly indexes: readonly number[];
   /** The last two run versions that had a ready instance, newest first. */

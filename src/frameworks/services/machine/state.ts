@@ -15,6 +15,7 @@ import { type EndedRecord, type GroupRecord, type InstanceRecord, keys, type Ser
 import { type Progress, RolloutState } from "./rollout/rollout-state.ts";
 import { RoutingState } from "./routing/routing-state.ts";
 import type { Settings } from "./settings.ts";
+import { StableState } from "./stable/stable-state.ts";
 import { Usage } from "./usage.ts";
 import { type VolumeHolder, VolumeState } from "./volumes/volume-state.ts";
 
@@ -112,6 +113,7 @@ export class State {
   readonly placement: PlacementState = new PlacementState();
   readonly roster: Roster = new Roster();
   readonly routing: RoutingState = new RoutingState();
+  readonly stable: StableState = new StableState();
 
   /** The services whose instances must be compared with their definitions. */
   readonly dirty = new Set<Service>();

@@ -2,6 +2,8 @@ import test from "ava";
 import { searchDomainOf } from "../../../../src/frameworks/services/launch/tenant.ts";
 import { Catalog } from "./catalog.ts";
 
+const NOWHERE = "_no-instances.services.mesarch";
+
 /** Looks up a short name as a container of this service does. */
 function clientIn(catalog: Catalog, id: string, principal: string) {
   const domain = searchDomainOf(id, { principal }, (group) => catalog.groups.get(group), "services.mesarch");
@@ -58,7 +60,7 @@ test("an alias leads to instances that are not ready only while it has no ready 
   const catalog = new Catalog();
   const find = clientIn(catalog, "/shop/web", "ann");
   const starting = catalog.define("/shop/a", "ann", { aliases: ["broker"], isReady: false });
-  t.deepEqual([await find("broker"), await find("a")], [starting, "NOERROR"]);
+  t.deepEqual([await find("broker"), await find("a")], [starting, NOWHERE]);
   const ready = catalog.define("/shop/b", "ann", { aliases: ["broker"] });
   t.is(await find("broker"), ready);
 });
@@ -67,5 +69,13 @@ test("I65: no name leads to an instance that is held after the loss of its volum
   const catalog = new Catalog();
   const find = clientIn(catalog, "/shop/web", "ann");
   catalog.define("/shop/db", "ann", { aliases: ["mysql"], isReady: false, hold: "ready" });
-  t.deepEqual([await find("mysql"), await find("db"), await find("0.db")], ["NOERROR", "NOERROR", "NOERROR"]);
+  t.deepEqual([await find("mysql"), await find("db"), await find("0.db")], [NOWHERE, NOWHERE, NOWHERE]);
+});
+
+test("22.7 a short name without instances is an alias of an empty name, and the full name keeps its empty answer", async (t) => {
+  const catalog = new Catalog();
+  const find = clientIn(catalog, "/shop/web", "ann");
+  catalog.define("/shop/db", "ann", { isReady: false });
+  t.deepEqual([await find("db"), await find("db", "AAAA")], [NOWHERE, NOWHERE]);
+  t.deepEqual([await catalog.query(NOWHERE), await catalog.query("db.shop.services.mesarch")], ["NOERROR", "NOERROR"]);
 });

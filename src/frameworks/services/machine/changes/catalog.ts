@@ -1,7 +1,10 @@
 /** Adds and removes services, versions and groups, and keeps the indexes and the usage in step with them. */
 import type { App } from "../../definitions/app.ts";
+import { ROOT } from "../../definitions/ids.ts";
 import { type GroupRecord, keys, type ServiceRecord, type VersionRecord } from "../records.ts";
 import { neighborhoodOf } from "../routing/primary.ts";
+import { claimAddress, releaseAddress } from "../stable/addresses.ts";
+import { indexMember } from "../stable/members.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 
 /** The caller adds its versions, and then calls `countCurrent`. */
@@ -26,6 +29,8 @@ export function addService(state: State, record: ServiceRecord): Service {
   state.tree.add(record.id);
   state.usage.add(record.owner.principal, { objects: 1 });
   state.dirty.add(service);
+  claimAddress(state, service);
+  indexMember(state, record.id);
   return service;
 }
 
@@ -35,6 +40,8 @@ export function deleteService(state: State, service: Service): void {
   state.events.push({ type: "service", change: "removed", id, owner, version, app: currentVersion(service).app });
   countCurrent(state, service, -1);
   state.services.delete(id);
+  releaseAddress(state, service);
+  indexMember(state, id);
   state.tree.delete(id);
   state.usage.add(owner.principal, { objects: -1 });
   state.deadlines.clear(`service:${id}`);
@@ -98,10 +105,13 @@ export function setGroup(state: State, id: string, record: GroupRecord | undefin
     state.tree.delete(id);
     state.usage.add(old.owner.principal, { objects: -1, bytes: -groupBytes(old) });
   }
-  if (record === undefined) return;
-  state.groups.set(id, record);
-  state.tree.add(id);
-  state.usage.add(record.owner.principal, { objects: 1, bytes: groupBytes(record) });
+  if (record !== undefined) {
+    state.groups.set(id, record);
+    state.tree.add(id);
+    state.usage.add(record.owner.principal, { objects: 1, bytes: groupBytes(record) });
+  }
+  if (id === ROOT || old?.owner.principal === record?.owner.principal) return;
+  for (const each of state.tree.subtree(id)) if (state.services.has(each)) indexMember(state, each);
 }
 
 export function groupBytes({ dependencies }: Pick<GroupRecord, "dependencies">): number {

@@ -12,6 +12,8 @@ import { progressAfterScaling } from "../rollout/rollout-progress.ts";
 import { isHalted, rulesFor } from "../rollout/rollout-rules.ts";
 import { dropWaitingStep } from "../rollout/step-launches.ts";
 import { indexRoutes } from "../routing/claims.ts";
+import { readdressDisplaced } from "../stable/addresses.ts";
+import { membersChanged } from "../stable/members.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
 import { Usage } from "../usage.ts";
 import { recordEvent } from "../views/history.ts";
@@ -122,6 +124,8 @@ function commit(
     state.events.push({ type: "service", change: "defined", id: proposed.id, owner: service.record.owner, app: after, version });
   }
   indexRoutes(state, service);
+  readdressDisplaced(state);
+  membersChanged(state, proposed.id);
   joinDeployment(state, service);
   awaitDependencies(state, service);
   if (action === "restart" && edit.runVersion !== "new") skipFutileRestarts(state, service);

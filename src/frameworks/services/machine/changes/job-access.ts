@@ -1,8 +1,9 @@
 /** Gives a cron job the secrets and the short names of its owner's services. */
 import { MesarchError } from "../../../../sdk/index.ts";
-import { searchDomain } from "../../../common/search-domain.ts";
+import { searchDomain, tenantDomain } from "../../../common/search-domain.ts";
 import type { AccessRequest, ServiceAccess } from "../../../common/service-access.ts";
 import { tenantOf } from "../../launch/tenant.ts";
+import { isTableInUse } from "../stable/members.ts";
 import type { State } from "../state.ts";
 import { readSecret } from "./secrets.ts";
 
@@ -20,7 +21,8 @@ export function jobAccess(state: State, { owner: principal, secrets: names, grou
   if (group === undefined) return { secrets };
   if (dnsDomain === undefined) return { secrets, warning: "the services framework runs without a DNS server" };
   const warning = mayHaveServices(state, group, principal) ? undefined : `the job's owner has no service in the group ${group}`;
-  return { secrets, searchDomain: searchDomain(group, principal, dnsDomain), warning };
+  const stable = isTableInUse(state, tenantDomain(group, principal)) && { hasStableAddresses: true };
+  return { secrets, searchDomain: searchDomain(group, principal, dnsDomain), ...stable, warning };
 }
 
 function mayHaveServices({ tree, services, groups }: State, group: string, principal: string): boolean {

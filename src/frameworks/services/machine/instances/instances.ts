@@ -11,6 +11,7 @@ import { availableAt } from "../rollout/rollout-rules.ts";
 import { backendsChanged } from "../routing/claims.ts";
 import { beginDrain, DRAIN_CHECK_MS, isDraining } from "../routing/ingresses.ts";
 import { reviewPrimary } from "../routing/primary.ts";
+import { membersChanged } from "../stable/members.ts";
 import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
 import { recordInstanceEvent } from "../views/history.ts";
 import { healthOf, instanceView } from "../views/instance-view.ts";
@@ -68,6 +69,7 @@ export function forgetInstance(state: State, instance: Instance): void {
   publishListing(state, instance);
   publishPrimary(state, instance);
   service.instances.delete(record.taskId);
+  membersChanged(state, record.serviceId);
   state.instances.byTaskId.delete(record.taskId);
   state.instances.unconfirmed.delete(instance);
   state.deadlines.clear(`instance:${record.taskId}`);
@@ -108,6 +110,7 @@ export function reviewInstance(state: State, instance: Instance): void {
     return at !== undefined && at <= state.now;
   };
   const { taskId, stopReason } = instance.record;
+  membersChanged(state, instance.record.serviceId);
   updateSilence(state, instance);
   const isSilent = instance.silence !== undefined;
   instance.needsRestart = stopReason === undefined && !isSilent && (hasFailedPrimaryCheck(instance) || isDue(secondaryCheckDeadline(instance)));

@@ -8,7 +8,8 @@ import { TaskState, type TaskStatus, type TaskView } from "../../../../sdk/index
 import { isCheckPassed } from "../../launch/checks.ts";
 import { keys, type OrphanRecord } from "../records.ts";
 import { backendsChangedFor, noteSurvivor } from "../routing/claims.ts";
-import { DRAIN_CHECK_MS, isAwaitingIngresses, newDrain } from "../routing/ingresses.ts";
+import { DRAIN_CHECK_MS, isAwaitingIngresses, isAwaitingTables, newDrain } from "../routing/ingresses.ts";
+import { indexMember } from "../stable/members.ts";
 import { currentVersion, type State } from "../state.ts";
 import { orphanLaunchOf } from "./orphan-launches.ts";
 import type { DescribedOrphan, Orphan } from "./orphan-state.ts";
@@ -146,8 +147,9 @@ function scheduleKill(state: State, orphan: Orphan): void {
 }
 
 export function killWhenDrained(state: State, taskId: string): void {
-  const { drain } = state.orphans.byTaskId.get(taskId)!;
-  if (isAwaitingIngresses(state, taskId, drain!)) state.deadlines.set(`orphan:${taskId}`, state.now + DRAIN_CHECK_MS);
+  const { drain, serviceId } = state.orphans.byTaskId.get(taskId)!;
+  if (isAwaitingIngresses(state, taskId, drain!) || isAwaitingTables(state, serviceId, drain!))
+    state.deadlines.set(`orphan:${taskId}`, state.now + DRAIN_CHECK_MS);
   else state.tracker.kill(taskId);
 }
 
@@ -159,6 +161,7 @@ export function saveOrphan(state: State, orphan: Orphan, changes: Partial<Orphan
 
 function noteChange(state: State, { serviceId }: Orphan): void {
   backendsChangedFor(state, serviceId);
+  indexMember(state, serviceId);
   const service = state.services.get(serviceId);
   if (service !== undefined) state.dirty.add(service);
 }

@@ -1,6 +1,7 @@
 /** Keeps the index of host names and public ports in step with the definitions. */
 import { sameContent } from "../../../../sdk/index.ts";
 import { claimedName, routesOf } from "../../definitions/routes.ts";
+import { membersChanged } from "../stable/members.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { reviewCertificateUse } from "./acme-orders.ts";
 import type { Claim, ClaimedName } from "./routing-state.ts";
@@ -39,7 +40,9 @@ export function backendsChanged(state: State, { record }: Service): void {
 }
 
 /** The service need not exist. */
-export function backendsChangedFor({ routing }: State, serviceId: string): void {
+export function backendsChangedFor(state: State, serviceId: string): void {
+  const { routing } = state;
+  membersChanged(state, serviceId);
   if (routing.claimsByService.has(serviceId)) routing.log.record("services", serviceId);
   if (routing.survivingServices.has(serviceId)) routing.log.record("survivors", serviceId);
 }

@@ -41,6 +41,8 @@ import { blockerOf, dependenciesOf, deploymentView } from "../rollout/deployment
 import { failureOf, rolloutView, servingVersion, stepView } from "../rollout/rollout-view.ts";
 import { acmeCounts, routeViews } from "../routing/route-views.ts";
 import { getsTraffic, primaryNotices } from "../routing/primary.ts";
+import { stableAddressOf } from "../stable/addresses.ts";
+import { isFollowed } from "../stable/members.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
 import { unplacedPeers } from "../volumes/peers.ts";
 import { removalView } from "../volumes/removals.ts";
@@ -106,6 +108,7 @@ export class Queries {
       ...((service.volumes.size > 0 || record.seed !== undefined) && { copies: indexViews(this.#state, service, false) }),
       volumeBackups: backupViews(this.#state, service),
       routes: routeViews(this.#state, id),
+      ...((app.stableAddresses === true || isFollowed(this.#state, id)) && { stableAddress: stableAddressOf(record) }),
       rollout: rolloutView(service),
       releaseStep: stepView(this.#state, service),
     });

@@ -1,0 +1,100 @@
+/** Tracks which revisions of the tables are in effect on the agents (22.5), and decides whether a kill must wait for them (22.6). */
+import { createHash } from "node:crypto";
+import type { TablesRequest } from "../../../../core/model/group-table.ts";
+import { MesarchError } from "../../../../sdk/index.ts";
+import { tenantDomainIn } from "../../../common/search-domain.ts";
+import type { State } from "../state.ts";
+import { isTableInUse } from "./members.ts";
+import type { FollowedTable, Follower } from "./stable-state.ts";
+import { groupTable } from "./tables.ts";
+
+export const TABLES_POLL_MS = 20_000;
+/** An agent that has not polled again this long after a response is no longer waited for. Agents also get this long to find a new term. */
+const RETURN_MS = 10_000;
+const MAX_FOLLOWS = 200_000;
+const KEPT_REVISIONS = 16;
+/** A response takes no further table once it has this many characters. */
+const RESPONSE_LENGTH = 1024 * 1024;
+const EXPIRIES_PER_REPORT = 8;
+
+/** Replaces the follower's earlier report. Throws "exhausted". */
+export function reportFollower(state: State, id: string, reported: TablesRequest["tables"]): Follower {
+  const { stable, now } = state;
+  const expired = [...stable.followers.values().take(EXPIRIES_PER_REPORT)].filter(({ expiresAt }) => expiresAt <= now);
+  const outdated = new Set([...expired, ...(stable.followers.has(id) ? [stable.followers.get(id)!] : [])]);
+  const byKey = Map.groupBy(reported, ({ domain }) => tenantDomainIn(domain) ?? "");
+  const released = outdated.values().reduce((sum, { tables }) => sum + tables.size, 0);
+  if (byKey.size > released && stable.follows + byKey.size - released > MAX_FOLLOWS) {
+    throw new MesarchError("exhausted", `agents already follow ${MAX_FOLLOWS} tables of stable addresses`);
+  }
+  const tables = new Map(Array.from(byKey, ([key, domains]) => [followedTable(state, key), domains]));
+  const follower: Follower = { id, tables, expiresAt: now + TABLES_POLL_MS + RETURN_MS };
+  // The tables get their new follower first, so that they keep their history.
+  for (const table of tables.keys()) table.followers.add(follower);
+  for (const each of outdated) forget(state, each);
+  if (tables.size > 0) stable.followers.set(id, follower);
+  stable.follows += tables.size;
+  return follower;
+}
+
+export function isBehind(state: State, follower: Follower, tables: Iterable<FollowedTable> = follower.tables.keys()): boolean {
+  return Iterator.from(tables).some((table) => follower.tables.get(table)!.some(({ revision }) => revision !== refresh(state, table).revision));
+}
+
+/** Ends the follower's poll, and returns a `TablesResponse` as JSON. */
+export function respondTo(state: State, follower: Follower): string {
+  follower.expiresAt = state.now + RETURN_MS;
+  let entries = "";
+  for (const [table, domains] of follower.tables) {
+    for (const { domain, revision: known } of domains) {
+      if (entries.length >= RESPONSE_LENGTH) break;
+      const { revision, json } = refresh(state, table);
+      if (known !== revision) entries += `,{"domain":${JSON.stringify(domain)},"revision":"${revision}","table":${json}}`;
+    }
+  }
+  return `{"tables":[${entries.slice(1)}]}`;
+}
+
+/** Whether an agent may still have a table with this service that is older than the value `since` of `changes`. */
+export function isAwaitingAgents(state: State, serviceId: string, since: number): boolean {
+  const { stable, now, routing } = state;
+  const areFollowersKnown = now >= (routing.servingSince ?? Infinity) + RETURN_MS;
+  return (stable.keysById.get(serviceId) ?? []).some((key) => {
+    if (!areFollowersKnown && isTableInUse(state, key)) return true;
+    const table = stable.tables.get(key);
+    if (table === undefined) return false;
+    refresh(state, table);
+    const isOlder = ({ revision = "" }: { readonly revision?: string | undefined }): boolean => (table.history.get(revision) ?? -1) < since;
+    return table.followers.values().some(({ expiresAt, tables }) => expiresAt > now && tables.get(table)!.some(isOlder));
+  });
+}
+
+/** A revision is a hash of the content, so a takeover resends no table. */
+function refresh(state: State, table: FollowedTable): NonNullable<FollowedTable["current"]> {
+  const { history } = table;
+  if (table.current === undefined) {
+    const json = JSON.stringify(groupTable(state, table.key));
+    table.current = { json, revision: createHash("sha256").update(json).digest("hex").slice(0, 32) };
+    history.delete(table.current.revision);
+  }
+  history.set(table.current.revision, state.stable.changes);
+  if (history.size > KEPT_REVISIONS) history.delete(history.keys().next().value!);
+  return table.current;
+}
+
+function followedTable({ stable }: State, key: string): FollowedTable {
+  const table = stable.tables.get(key) ?? { key, followers: new Set(), current: undefined, history: new Map() };
+  stable.tables.set(key, table);
+  return table;
+}
+
+function forget({ stable }: State, follower: Follower): void {
+  stable.followers.delete(follower.id);
+  stable.follows -= follower.tables.size;
+  for (const table of follower.tables.keys()) {
+    table.followers.delete(follower);
+    if (table.followers.size > 0) continue;
+    stable.tables.delete(table.key);
+    stable.changed.delete(table);
+  }
+}

@@ -1,0 +1,40 @@
+/** The part of the machine's state that concerns stable addresses, and the agents that follow their tables (22). */
+import { MultiMap } from "../indexes.ts";
+import type { Service } from "../state.ts";
+
+/** A table that at least one agent follows. Its key is its search domain up to the tenant's label. */
+export interface FollowedTable {
+  readonly key: string;
+  readonly followers: Set<Follower>;
+  /** Undefined while it is out of date. */
+  current: { readonly revision: string; readonly json: string } | undefined;
+  /** The latest revisions, oldest first, each with the last value of `changes` at which it was current. */
+  readonly history: Map<string, number>;
+}
+
+export interface Follower {
+  readonly id: string;
+  /** The revisions that are in effect on the agent. */
+  readonly tables: ReadonlyMap<FollowedTable, readonly { readonly domain: string; readonly revision?: string | undefined }[]>;
+  expiresAt: number;
+}
+
+export class StableState {
+  /** By the DNS name of the group and the address. */
+  readonly holders = new Map<string, Service>();
+  /** The services whose address belongs to an older one. */
+  readonly displaced = new Set<Service>();
+  /** The ids of services, also of those that only have orphans, by the key of a table. */
+  readonly members = new MultiMap<string, string>();
+  readonly keysById = new Map<string, readonly string[]>();
+
+  readonly tables = new Map<string, FollowedTable>();
+  /** By id, least recently seen first. */
+  readonly followers = new Map<string, Follower>();
+  /** The number of pairs of a follower and a table. */
+  follows: number = 0;
+  /** Counts the events that may have changed a table. */
+  changes: number = 0;
+  /** Output: the tables whose followers may need an update. */
+  readonly changed = new Set<FollowedTable>();
+}

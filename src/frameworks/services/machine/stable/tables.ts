@@ -1,0 +1,138 @@
+/** Computes the table of one search domain: its names (22.2), and the backends of its stable addresses (22.3). */
+import { isIPv4 } from "node:net";
+import type { GroupTable, StableTarget } from "../../../../core/model/group-table.ts";
+import { isDomainName } from "../../../../core/model/service-dns.ts";
+import type { Network } from "../../definitions/app.ts";
+import { segmentsOf } from "../../definitions/ids.ts";
+import type { Instance } from "../instances/instance-state.ts";
+import { isOutOfContact } from "../instances/lifecycle.ts";
+import { isListed } from "../instances/listing.ts";
+import { isServing, isStillHeld, orphansOf, ownedOrphans, withTraffic } from "../instances/orphans.ts";
+import { getsTraffic, isPrimary } from "../routing/primary.ts";
+import { currentVersion, type State } from "../state.ts";
+import { isAddressFree, stableAddressOf } from "./addresses.ts";
+import { membersOf } from "./members.ts";
+
+/** The most addresses of a name, and the most instances of a service that have names of their own. */
+const MAX_LISTED = 100;
+
+/** A live instance or orphan that is not held. */
+interface Endpoint {
+  readonly index: number;
+  readonly address: string;
+  readonly isReady: boolean;
+  readonly getsTraffic: boolean;
+  /** It is neither stopping nor out of contact, so it can serve while no instance is ready. */
+  readonly isStandIn: boolean;
+  /** Only the primary may have connections. */
+  readonly needsPrimary: boolean;
+}
+
+interface Member {
+  readonly id: string;
+  readonly address: string;
+  readonly aliases: readonly string[];
+  readonly indexes: readonly number[];
+  readonly endpoints: readonly Endpoint[];
+}
+
+type Name = GroupTable["names"][number];
+
+/** Equal states give equal tables, in every term. */
+export function groupTable(state: State, key: string): GroupTable {
+  const members = membersOf(state, key).flatMap((id) => memberOf(state, id) ?? []);
+  // Two lost services may have the same address. The first one keeps it.
+  const unique = Array.from(Map.groupBy(members, ({ address }) => address).values(), ([first]) => first!);
+  const own = unique.flatMap((member) => shortNamesOf(member).map((name) => ({ name, addresses: [member.address] })));
+  const taken = new Set(own.map(({ name }) => name));
+  const derived = unique.flatMap(derivedNamesOf).filter(({ name }) => !taken.has(name) && isDomainName(name));
+  const merge = ([name, entries]: [string, Name[]]): Name => ({
+    name,
+    addresses: sorted(entries.flatMap(({ addresses }) => addresses)).slice(0, MAX_LISTED),
+  });
+  return {
+    names: Array.from(
+      Map.groupBy([...own, ...derived], ({ name }) => name),
+      merge,
+    ),
+    targets: unique.map(targetOf),
+  };
+}
+
+function memberOf(state: State, id: string): Member | undefined {
+  const service = state.services.get(id);
+  if (service === undefined && !isAddressFree(state, { id })) return undefined;
+  const app = service && currentVersion(service).app;
+  const owner = service?.record.owner.principal ?? orphansOf(state, id).find(({ record }) => record.launch !== undefined)?.record.launch!.owner;
+  const orphans = ownedOrphans(state, id, owner ?? "").filter((orphan) => !isStillHeld(orphan));
+  const serving = new Set(withTraffic(state, id, orphans));
+  const ofOrphans = orphans.flatMap((orphan): Endpoint[] => {
+    const { index, mode, host } = orphan.record.launch;
+    const address = addressOf(mode, [host], orphan.addresses);
+    const roles = { isReady: isServing(orphan), getsTraffic: serving.has(orphan), isStandIn: false, needsPrimary: app?.primaryCheck !== undefined };
+    return address === undefined ? [] : [{ index, address, ...roles }];
+  });
+  return {
+    id,
+    address: stableAddressOf(service?.record ?? { id }),
+    aliases: app?.aliases ?? [],
+    indexes: service?.record.indexes ?? sorted(ofOrphans.map(({ index }) => index)),
+    endpoints: [...ofOrphans, ...(service?.instances.values().flatMap(endpointOf) ?? [])],
+  };
+}
+
+function endpointOf(instance: Instance): Endpoint[] {
+  const { app, phase, hold, addresses, record } = instance;
+  if ((phase !== "staging" && phase !== "running") || hold !== undefined) return [];
+  const address = addressOf(app.networks[0]?.mode ?? "host", [record.launch!.hostAddress, record.launch!.host], addresses);
+  if (address === undefined) return [];
+  const isStandIn = record.stopReason === undefined && !isOutOfContact(instance);
+  const needsPrimary = isPrimary(instance) !== undefined;
+  return [{ index: record.index, address, isReady: isListed(instance), getsTraffic: getsTraffic(instance), isStandIn, needsPrimary }];
+}
+
+/** An agent may advertise a name. A task on the host's network still reports the agent's address as its own. */
+function addressOf(mode: Network["mode"], ofHost: readonly (string | undefined)[], own: readonly string[]): string | undefined {
+  const candidates = mode === "container" ? own : [...ofHost, ...(mode === "host" ? own : [])];
+  return candidates.find((each) => each !== undefined && isIPv4(each));
+}
+
+function targetOf({ address, endpoints }: Member): StableTarget {
+  const ordinary = endpoints.filter(({ needsPrimary }) => !needsPrimary);
+  const serving = endpoints.filter((endpoint) => endpoint.getsTraffic);
+  const backends = addressesOf(serving.length > 0 ? serving : ordinary.filter(({ isStandIn }) => isStandIn));
+  const used = new Set(backends);
+  return { address, backends, draining: addressesOf(ordinary).filter((each) => !used.has(each)) };
+}
+
+function shortNamesOf({ id, aliases }: Member): string[] {
+  return [segmentsOf(id).at(-1)!, ...aliases];
+}
+
+/** The names that Swarm and Compose give to containers. An id has dashes where the names in a Compose file may have underscores. */
+function derivedNamesOf(member: Member): Name[] {
+  const { id, address, indexes, endpoints } = member;
+  const [name = "", project] = segmentsOf(id).reverse();
+  const spellings = [...new Set(shortNamesOf(member).filter((each) => each.replaceAll("_", "-") === name))];
+  const projects = project === undefined ? [] : [...new Set([project, project.replaceAll("-", "_")])];
+  const listed = (candidates: readonly Endpoint[]): string[] => {
+    const ready = candidates.filter(({ isReady }) => isReady);
+    const chosen = ready.length > 0 ? ready : candidates.filter(({ isStandIn }) => isStandIn);
+    return chosen.length > 0 ? addressesOf(chosen) : [address];
+  };
+  const byIndex = Map.groupBy(endpoints, ({ index }) => index);
+  const prefixes = projects.flatMap((each) => spellings.flatMap((spelling) => [`${each}-${spelling}-`, `${each}_${spelling}_`]));
+  const ofInstances = indexes.slice(0, MAX_LISTED).flatMap((index) => {
+    const addresses = listed(byIndex.get(index) ?? []);
+    return prefixes.map((prefix) => ({ name: `${prefix}${index + 1}`, addresses }));
+  });
+  return [...spellings.map((spelling) => ({ name: `tasks.${spelling}`, addresses: listed(endpoints) })), ...ofInstances];
+}
+
+function addressesOf(endpoints: readonly Endpoint[]): string[] {
+  return sorted(endpoints.map(({ address }) => address));
+}
+
+function sorted<T extends string | number>(values: readonly T[]): T[] {
+  return [...new Set(values)].sort((a, b) => Number(a > b) - Number(a < b));
+}
