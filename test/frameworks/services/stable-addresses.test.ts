@@ -1,0 +1,222 @@
+/** The tables of stable addresses, on the pure machine. */
+import test from "ava";
+import { type GroupTable, STABLE_ADDRESSES_LABEL, type StableTarget, type TablesResponse } from "../../../src/core/model/group-table.ts";
+import { labelOf } from "../../../src/core/model/labels.ts";
+import { searchDomain } from "../../../src/frameworks/common/search-domain.ts";
+import { oneOffAppOf } from "../../../src/frameworks/services/launch/one-off.ts";
+import { remove, restart } from "../../../src/frameworks/services/machine/commands.ts";
+import { startOneOff } from "../../../src/frameworks/services/machine/instances/one-offs.ts";
+import { stableAddressOf } from "../../../src/frameworks/services/machine/stable/addresses.ts";
+import { reportFollower, respondTo } from "../../../src/frameworks/services/machine/stable/followers.ts";
+import { CheckInfo_Type, TaskState, type TaskStatus } from "../../../src/sdk/index.ts";
+import { ContainerStatus } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import type { SimulatedTask } from "./driver.ts";
+import { SilentCluster } from "./silent-cluster.ts";
+
+const MINUTE = 60_000;
+const APP = {
+  id: "/shop/app",
+  stableAddresses: true,
+  networks: [{ name: "cluster" }],
+  healthChecks: [{ protocol: "COMMAND", command: { value: "true" }, maxConsecutiveFailures: 0 }],
+};
+const domainOf = (group: string, principal: string = ""): string => searchDomain(group, principal, "services.mesarch");
+const as = (principal: string): object => ({ owner: { principal }, isAdmin: true });
+
+/** Each task has an address of its own, and one agent follows the table of `/shop`. */
+class Project extends SilentCluster {
+  table: GroupTable = { names: [], targets: [] };
+  updates = 0;
+  /** The agent keeps polling, but cannot apply a table. */
+  isStuck = false;
+  /** How often a task was killed while it was a backend on the agent. */
+  killedBackends = 0;
+  #revision: string | undefined;
+
+  static running(fields: object = {}): Project {
+    const project = new Project(3, { term: { generation: 1, frameworkId: "services" } });
+    project.apply({ ...APP, ...fields });
+    project.run(MINUTE);
+    return project;
+  }
+
+  override onStep = (): void => {
+    if (!this.machine.isReconciled) return;
+    const [update] = this.poll("a", domainOf("/shop"), this.#revision);
+    if (update === undefined || this.isStuck) return;
+    [this.table, this.#revision] = [update.table, update.revision];
+    this.updates += 1;
+  };
+
+  poll(agent: string, domain: string, revision?: string): TablesResponse["tables"] {
+    const json = this.machine.command(this.now, (state) => respondTo(state, reportFollower(state, agent, [{ domain, revision }])));
+    return (JSON.parse(json) as TablesResponse).tables;
+  }
+
+  addressOf(task: SimulatedTask): string {
+    return `10.8.0.${100 + [...this.tasks.values()].indexOf(task)}`;
+  }
+
+  liveAddresses(): string[] {
+    return this.liveTasks().map((task) => this.addressOf(task));
+  }
+
+  lookUp(name: string): readonly string[] | undefined {
+    return this.table.names.find((each) => each.name === name)?.addresses;
+  }
+
+  target(name: string = "app"): StableTarget {
+    return this.table.targets.find(({ address }) => address === this.lookUp(name)?.[0])!;
+  }
+
+  override report(task: SimulatedTask, changes: Partial<TaskStatus>): void {
+    const containerStatus = ContainerStatus.create({ networkInfos: [{ ipAddresses: [{ ipAddress: this.addressOf(task) }] }] });
+    super.report(task, changes.state === TaskState.TASK_RUNNING ? { ...changes, containerStatus } : changes);
+  }
+
+  override onKill(task: SimulatedTask): void {
+    if (this.table.targets.some(({ backends }) => backends.includes(this.addressOf(task)))) this.killedBackends += 1;
+    super.onKill(task);
+  }
+}
+
+/** Two ids in `/shop` with the same usual address, in ascending order. */
+function collidingIds(): [string, string] {
+  const seen = new Map<string, string>();
+  for (let i = 1_000; ; i++) {
+    const id = `/shop/s${i}`;
+    const address = stableAddressOf({ id });
+    if (seen.has(address)) return [seen.get(address)!, id];
+    seen.set(address, id);
+  }
+}
+
+test("22.2 short names lead to the stable address, and Docker's names to the instances", (t) => {
+  const project = Project.running({ id: "/shop/my-db", instances: 2, aliases: ["my_db", "sql"] });
+  project.apply({ ...APP, id: "/shop/idle", instances: 0, aliases: ["sql"] });
+  const [db, idle] = ["/shop/my-db", "/shop/idle"].map((id) => project.service(id).stableAddress!);
+  const byIndex = project.instances("/shop/my-db").map(({ addresses }) => addresses[0]);
+  t.regex(db!, /^198\.1[89]\./);
+  t.deepEqual([project.lookUp("my-db"), project.lookUp("my_db"), project.lookUp("sql")], [[db], [db], [db, idle].sort()]);
+  t.deepEqual([project.lookUp("tasks.my_db"), project.target("my-db").backends], [project.liveAddresses(), project.liveAddresses()]);
+  t.deepEqual([project.lookUp("shop-my-db-1"), project.lookUp("shop_my_db_2")], [[byIndex[0]], [byIndex[1]]]);
+  t.deepEqual([project.lookUp("tasks.idle"), project.target("idle").backends], [[idle], []]);
+});
+
+test("22.2 a table has its tenant's services, and those that an admin has added to the tenant's group", (t) => {
+  const project = new Project();
+  const namesFor = (principal: string): string[] =>
+    project.poll("b", domainOf("/shop", principal))[0]!.table.names.flatMap(({ name }) => (name.includes(".") ? [] : [name]));
+  for (const owner of ["ann", "admin"]) project.apply({ id: `/shop/of-${owner}`, instances: 0 }, as(owner));
+  project.apply({ id: "/other/db", instances: 0 }, as("ann"));
+  t.deepEqual([namesFor("eve"), namesFor("ann")], [[], ["of-ann"]]);
+  project.apply({ id: "/shop", groups: [] }, as("ann"));
+  t.deepEqual(namesFor("ann"), ["of-ann", "of-admin"]);
+  t.deepEqual(project.poll("b", "example.test")[0]!.table, { names: [], targets: [] });
+});
+
+test("an instance's label lists its own names, and a one-off command reaches the service under them", (t) => {
+  const project = Project.running({ aliases: ["api"] });
+  const { app, version } = project.service("/shop/app");
+  const command = { cmd: "migrate", tty: false, timeLimitSeconds: 60 };
+  project.command((state) => startOneOff(state, { ...command, app: oneOffAppOf(app, command), version }));
+  project.apply({ id: "/shop/plain" });
+  project.run(5_000);
+  const labels = Object.fromEntries(project.liveTasks().map(({ info }) => [info.name, labelOf(info, STABLE_ADDRESSES_LABEL)]));
+  t.deepEqual(labels, { "app.shop": "app,api", "app.shop (one-off command)": "", "plain.shop": undefined });
+});
+
+test("22.1 the younger of two colliding services gets another address, and keeps it", (t) => {
+  const [younger, older] = collidingIds();
+  const project = new Project();
+  const addressOf = (id: string): string | undefined => project.service(id).stableAddress;
+  for (const id of [older, younger]) project.apply({ ...APP, id, instances: 0 });
+  const before = [addressOf(older), addressOf(younger)];
+  t.is(before[0], stableAddressOf({ id: older }));
+  t.not(before[1], before[0]);
+
+  // As an earlier release would have stored it.
+  const { addressProbe: _probe, ...record } = JSON.parse(new TextDecoder().decode(project.store.get(`service${younger}`)));
+  project.store.set(`service${younger}`, new TextEncoder().encode(JSON.stringify(record)));
+  project.takeOver();
+  t.deepEqual([addressOf(older), addressOf(younger)], before);
+
+  project.command((state) => remove(state, older, { force: true }));
+  project.run(MINUTE);
+  t.is(project.table.targets.length, 1);
+  project.takeOver();
+  project.apply({ ...APP, id: older, instances: 0 });
+  t.deepEqual([addressOf(older), addressOf(younger)], before);
+});
+
+test("22.3 instances that are not ready are backends only while none is ready", (t) => {
+  const project = Project.running({ cmd: "sick", instances: 2 });
+  const [first, second] = project.liveAddresses();
+  t.like(project.target(), { backends: [first, second] });
+  project.report(project.liveTasks()[1]!, { healthy: true });
+  project.run(0);
+  t.like(project.target(), { backends: [second], draining: [first] });
+});
+
+test("22.3 an instance on a silent host is a backend only while no other is ready", (t) => {
+  const project = Project.running({ instances: 2, constraints: [["hostname", "UNIQUE"]] });
+  const [first, second] = project.instances("/shop/app");
+  project.cutOff(first!.agentId);
+  t.deepEqual([project.target().backends, project.target().draining], [second!.addresses, first!.addresses]);
+  project.cutOff(second!.agentId);
+  t.deepEqual(project.target().backends, project.liveAddresses());
+});
+
+test("22.3 only the primary is a backend, and a former one keeps no connections", (t) => {
+  const project = Project.running({ instances: 2, networks: undefined, primaryCheck: { path: "/primary" } });
+  const answer = (statusCode: number): StableTarget => {
+    project.report(project.liveTasks()[0]!, { checkStatus: { type: CheckInfo_Type.HTTP, http: { statusCode } } });
+    project.run(0);
+    return project.target();
+  };
+  t.deepEqual(project.target().backends, []);
+  t.deepEqual(answer(200).backends, [project.instances("/shop/app")[0]!.hostAddress]);
+  const { backends, draining } = answer(503);
+  t.deepEqual([backends, draining], [[], []]);
+});
+
+test("22.5 a takeover sends no table again, and neither does a change in another group", (t) => {
+  const project = Project.running({ instances: 3 });
+  const { updates } = project;
+  project.takeOver();
+  project.apply({ ...APP, id: "/blog/app" });
+  project.run(MINUTE);
+  t.deepEqual([project.updates, project.target().backends.length], [updates, 3]);
+});
+
+test("22.6 an old instance is killed only after the agents have a table without it", (t) => {
+  const project = Project.running();
+  const [old] = project.liveTasks();
+  project.isStuck = true;
+  project.command((state) => restart(state, "/shop/app", {}));
+  project.run(30_000);
+  t.deepEqual([project.instances("/shop/app")[0]!.stopReason, old!.killedAt], ["updated", undefined]);
+  project.isStuck = false;
+  project.run(2_000);
+  t.deepEqual([project.killedBackends, project.liveTasks().length, project.target().backends], [0, 1, project.liveAddresses()]);
+});
+
+test("22.6 an agent that applies no table delays a kill only for a bounded time", (t) => {
+  const project = Project.running();
+  project.isStuck = true;
+  project.command((state) => restart(state, "/shop/app", {}));
+  project.run(MINUTE);
+  t.deepEqual([project.killedBackends, project.liveTasks().length], [1, 1]);
+});
+
+test("22.3 a service that a restore has lost keeps its address and its backends", (t) => {
+  const project = new Project(3, { term: { generation: 1, frameworkId: "services" } });
+  const restore = project.backUp();
+  project.apply(APP);
+  project.run(MINUTE);
+  const before = project.table;
+  restore();
+  project.run(MINUTE);
+  t.is(project.service("/shop/app"), undefined);
+  t.deepEqual([project.table, project.target().backends], [before, project.liveAddresses()]);
+});
