@@ -22,6 +22,8 @@ export interface SimHostOptions {
 
 /** From the start of a monitor to its command. */
 const START_MS = 8;
+/** The longest time in which a watchdog notices the end of a holder. */
+const GUEST_WATCH_MS = 1_000;
 
 export class SimHost extends SimulatedHost {
   readonly name: string;
@@ -53,6 +55,23 @@ export class SimHost extends SimulatedHost {
     if (state.kind === "starting") time.after(chance.tailed(START_MS), () => this.launch(runId));
     if (state.kind === "running" && before !== "running") this.#started(runId, state.pid);
     if (before === "running" && (state.kind === "exited" || state.kind === "lost")) this.#ended(runId, state);
+    const holder = state.kind === "running" ? this.runs.get(runId)?.spec?.holder : undefined;
+    if (holder !== undefined && this.runs.get(holder)?.state.kind !== "running") time.after(0, () => this.killGuests(holder));
+    const hasEnded = before === "running" && state.kind !== "running";
+    if (hasEnded && this.#guestsOf(runId).length > 0) time.after(GUEST_WATCH_MS, () => this.killGuests(runId));
+  }
+
+  /** Does the work of the guests' watchdogs (24.4). */
+  killGuests(holder: string): void {
+    for (const runId of this.#guestsOf(holder)) {
+      const { state, killRequested: killed } = this.run(runId);
+      const isMonitored = state.kind === "running" && state.monitored;
+      this.change(runId, isMonitored ? { kind: "exited", status: 137, killed, endedAtMs: this.#options.time.now, orphaned: true } : { kind: "lost" });
+    }
+  }
+
+  #guestsOf(holder: string): string[] {
+    return [...this.runs].filter(([, { spec, state }]) => spec?.holder === holder && state.kind === "running").map(([runId]) => runId);
   }
 
   /** Tasks that run now, by task id; executors by their own. */

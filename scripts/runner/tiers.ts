@@ -13,6 +13,8 @@ const NEED_TOOLS: Readonly<Record<string, readonly string[]>> = {
     "agent/images/",
     "agent/networks/",
     "agent/volumes/btrfs",
+    "agent/volumes/fill",
+    "agent/volumes/guests",
     "api/http/agent-server",
     "api/http/silent-peers",
     "cli/completion/shells",

@@ -70,6 +70,7 @@ export class SimLeases {
     this.#time.after(until - this.#time.now, () => {
       if (this.#leases.get(runId) !== lease) return;
       if (lease.until > until) return this.#watch(runId, lease);
+      this.#host.killGuests(runId);
       if (this.#host.runs.get(runId)?.state.kind !== "running") return;
       this.#onKill(runId);
       this.#host.finish(runId, KILLED_STATUS);

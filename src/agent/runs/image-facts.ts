@@ -2,18 +2,19 @@
 import { posix } from "node:path";
 import type { ImageConfig } from "../../core/interfaces/images.ts";
 import { checkTimingOf } from "../../core/model/docker-health.ts";
+import { guestInstructionOf } from "../../core/model/guest-label.ts";
 import { FACT_LIMITS, type ImageFacts, jsonLabelOf } from "../../core/model/image-facts.ts";
 import { IMAGE_HEALTH_CHECK_LABEL } from "../../core/model/labels.ts";
 import { parseDockerParameters } from "../../core/validation/docker/parameters.ts";
 import { appliedDockerInfo } from "../../core/validation/ignored-fields.ts";
-import type { ContainerInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 
 /** A container with more anonymous volumes is refused anyway. */
 const MAX_DECLARED_VOLUMES = 256;
 
 export function imageFactsOf(task: TaskInfo, config: ImageConfig): ImageFacts {
   return {
-    volumes: unmountedVolumes(task.container!, config),
+    volumes: unmountedVolumes(task, config),
     ports: config.ports?.slice(0, FACT_LIMITS.entries) ?? [],
     healthCheck: healthCheckOf(task, config),
   };
@@ -27,12 +28,13 @@ function healthCheckOf(task: TaskInfo, { healthCheck }: ImageConfig): ImageFacts
 }
 
 /** An anonymous volume never hides a mount, so a mount at its path or above it holds its data. Of nested ones, the outermost counts. */
-function unmountedVolumes(container: ContainerInfo, config: ImageConfig): string[] {
+function unmountedVolumes(task: TaskInfo, config: ImageConfig): string[] {
+  const container = task.container!;
   const parsed = parseDockerParameters(appliedDockerInfo(container)?.parameters ?? []);
   const { volumes = [], tmpfs = [], namedVolumes = [], anonymousVolumes = [] } = parsed.ok ? parsed.value.container : {};
   const targets = [
     ...container.volumes.map(({ containerPath = "" }) => containerPath),
-    ...[...volumes, ...tmpfs, ...namedVolumes].map(({ target }) => target),
+    ...[...volumes, ...tmpfs, ...namedVolumes, ...(guestInstructionOf(task)?.mounts ?? [])].map(({ target }) => target),
   ];
   const covered = new Set(targets.filter((target) => target.startsWith("/")).map(absolute));
   const declared = [...(config.volumes ?? []), ...anonymousVolumes].slice(0, MAX_DECLARED_VOLUMES);

@@ -6,6 +6,7 @@ import type { Containers } from "../../core/interfaces/containers.ts";
 import type { RunningRun, RunVolumes, TaskVolumes } from "../../core/interfaces/task-volumes.ts";
 import { instructionOf } from "../../core/model/copy-labels.ts";
 import type { CopyInstruction } from "../../core/model/copy-tasks.ts";
+import { guestInstructionOf } from "../../core/model/guest-label.ts";
 import { volumeKey, type VolumeMount, volumeMountsOf, type VolumeSpec } from "../../core/model/volume-spec.ts";
 import { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -47,8 +48,9 @@ export function runVolumesOf(task: AgentTask, sandbox: (runId: string) => string
   const own = mountsOf(task);
   const executor = task.host === task.run ? undefined : task.host?.executor;
   const mounts = executor === undefined ? [] : mountsOf(executor);
-  if (own.length + mounts.length === 0) return undefined;
-  return { own, group: executor && { runId: executor.run.id, sandbox: sandbox(executor.run.id), mounts } };
+  const guest = task.holder && { held: mountsOf(task.holder), mounts: guestInstructionOf(task.accepted.task)!.mounts };
+  if (own.length + mounts.length === 0 && guest === undefined) return undefined;
+  return { own, guest, group: executor && { runId: executor.run.id, sandbox: sandbox(executor.run.id), mounts } };
 }
 
 /** Only a mount can be read-only, and only a container has mounts of its own. */

@@ -1,14 +1,15 @@
 /** Provisions what a run needs before it starts, apart from fetched files: image roots and networks. They outlive the agent process. */
 import { MesarchError } from "../../util/base/errors.ts";
 import { networkInfosOf, networksOf, runAddress } from "../../core/agent/networks.ts";
+import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, mountArguments } from "../../core/model/image-mounts.ts";
 import { DNS_SEARCH_VARIABLE } from "../../core/model/service-dns.ts";
 import { splitUser, type UserIds } from "../../core/model/run-user.ts";
 import type { RunSpec } from "../../core/interfaces/containers.ts";
 import type { GroupIpc } from "../../core/interfaces/group-ipc.ts";
 import type { GroupTables } from "../../core/interfaces/group-tables.ts";
-import type { Images } from "../../core/interfaces/images.ts";
+import type { Images, RootFileSystem } from "../../core/interfaces/images.ts";
 import type { NameFiles, Networks, NetworkRequest } from "../../core/interfaces/networks.ts";
-import type { RunVolumes } from "../../core/interfaces/task-volumes.ts";
+import type { Fills, RunVolumes } from "../../core/interfaces/task-volumes.ts";
 import type { CommandInfo, ContainerInfo, NetworkInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { ImageFacts } from "../../core/model/image-facts.ts";
 import { imageFactsOf } from "./image-facts.ts";
@@ -76,11 +77,24 @@ export class Provisioner {
     };
     const root = image && (await images.rootFor(spec.runId, { ...image, ...access }, signal));
     const imageVolumes = [];
+    const paths = mountArguments(containerRequest.container?.docker?.parameters, IMAGE_PATH_PARAMETER);
     for (const [at, { target, isReadOnly, image: wanted }] of volumes.entries()) {
       const { mounts } = await images.rootFor(`${spec.runId}/volume-${at}`, { ...wanted, ...access }, signal);
-      imageVolumes.push({ target, isReadOnly, mounts });
+      imageVolumes.push({ target, isReadOnly, mounts, ...(paths.has(target) && { path: paths.get(target) }) });
     }
-    return { ...preparation, provided: { ...preparation.provided, root, images: imageVolumes } };
+    return { ...preparation, provided: { ...preparation.provided, root, images: imageVolumes }, imageAccess: access };
+  }
+
+  /** The images are provided only when they are asked for, and with the same rights as the run's own. */
+  fillsOf(preparation: Preparation, signal: AbortSignal): Fills {
+    const { images } = this.#options;
+    const provide = async (reference: string, at: number): Promise<RootFileSystem["mounts"]> => {
+      if (images === undefined || preparation.imageAccess === undefined) throw new MesarchError("refused", "only a task with an image can fill a volume");
+      const request = { reference, isCached: true, ...preparation.imageAccess };
+      return (await images.rootFor(`${preparation.spec.runId}/fill-${at}`, request, signal)).mounts;
+    };
+    const references = mountArguments(preparation.containerRequest.container?.docker?.parameters, FILL_FROM_PARAMETER);
+    return { images: new Map([...references].map(([target, reference], at) => [target, () => provide(reference, at)])), signal };
   }
 
   /** Joins the run's own networks, or those of its group. Propagates the errors of `Networks`. */

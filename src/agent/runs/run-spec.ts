@@ -68,6 +68,7 @@ export function runSpecOf(accepted: TaskAccepted, sandbox: string, agentId: stri
     ...(user !== "" && { user }),
     ...(accepted.grant && { grant: accepted.grant }),
     ...(owner && { owner }),
+    ...(accepted.holder !== undefined && { holder: accepted.holder }),
     limits: limitsOf(task),
     ...(ttyInfo && { terminal: terminalOf(ttyInfo) }),
   };

@@ -2,7 +2,7 @@
 import { stat } from "node:fs/promises";
 import type { RunSpec } from "../../core/interfaces/containers.ts";
 import type { RunContainer, RunVolume } from "../../core/interfaces/run-container.ts";
-import type { RunningRun, RunVolumes, TaskVolumes } from "../../core/interfaces/task-volumes.ts";
+import type { Fills, RunningRun, RunVolumes, TaskVolumes } from "../../core/interfaces/task-volumes.ts";
 import { mountContaining, type VolumeMount, type VolumeSpec } from "../../core/model/volume-spec.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
@@ -11,10 +11,12 @@ import { findRunAccount } from "../containers/host/account.ts";
 import type { HostTools } from "../containers/host/host-tools.ts";
 import { makeSandbox } from "../containers/monitor/prepare-run.ts";
 import { findRunUser } from "../containers/oci/granted-user.ts";
+import { statImageDirectory } from "../containers/oci/image-files.ts";
 import type { ContainerRuntime } from "../containers/oci/runtime.ts";
 import { rejectVolume } from "../containers/oci/volume-sources.ts";
 import { walkPath } from "../util/path-walk.ts";
 import { failure } from "./failures.ts";
+import { type FillRequest, VolumeFiller } from "./fill.ts";
 import type { HostVolumes } from "./host-volumes.ts";
 import { mountInContainer, pathInContainer, unmountInContainer } from "./late-mounts.ts";
 import { checkContainerPaths } from "../../core/model/volume-paths.ts";
@@ -35,18 +37,29 @@ interface User {
   readonly gid: number;
 }
 
+/** A directory of a persistent volume, and its mount point. */
+interface Directory extends Pick<FillRequest, "volume" | "path"> {
+  readonly target: string;
+}
+
 export class HostTaskVolumes implements TaskVolumes, Disposable {
   readonly #options: HostTaskVolumesOptions;
+  readonly #filler = new VolumeFiller();
   #usage: DiskUse | undefined;
 
   constructor(options: HostTaskVolumesOptions) {
     this.#options = options;
   }
 
-  async prepare(spec: RunSpec, volumes: RunVolumes): Promise<RunSpec> {
+  async prepare(spec: RunSpec, volumes: RunVolumes, fills?: Fills): Promise<RunSpec> {
     const { runId, sandbox, container } = spec;
     checkContainerPaths(volumes.own.map(({ path }) => path));
-    if (container !== undefined) return { ...spec, container: await this.#withMounts(spec, container, volumes) };
+    if (container?.root === undefined && (volumes.guest?.mounts.length ?? 0) > 0) {
+      throw new MesarchError("refused", "only a container with an image can mount the volumes of another task", {
+        remedy: "Give the task an image.",
+      });
+    }
+    if (container !== undefined) return { ...spec, container: await this.#withMounts(spec, container, volumes, fills) };
     if (volumes.own.length === 0) return spec;
     await makeSandbox(sandbox, await findRunAccount(spec, this.#options.tools.changeUser));
     for (const mount of volumes.own) await this.attach({ runId, sandbox }, mount);
@@ -117,7 +130,7 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
   }
 
   /** The volumes are mounted only in the container's namespace, so a sandbox path inside one is redirected to its directory. */
-  async #withMounts(spec: RunSpec, container: RunContainer, { own, group }: RunVolumes): Promise<RunContainer> {
+  async #withMounts(spec: RunSpec, container: RunContainer, { own, group, guest }: RunVolumes, fills?: Fills): Promise<RunContainer> {
     if (this.#options.runtime === undefined) {
       throw new MesarchError("refused", "this host cannot run containers, which a read-only volume needs too", {
         remedy: "Its agent needs root, control groups and runc.",
@@ -125,6 +138,7 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
     }
     const user = await findRunUser(spec.user, container.root?.layers, spec.grant, container.ifUserUnknown);
     const redirected: RunVolume[] = [];
+    const writable: Directory[] = [];
     for (const volume of container.volumes) {
       const path = volume.source.startsWith("/") ? "" : volume.source;
       // Mesos shows the volumes of a group's task in the sandbox of its executor too.
@@ -134,14 +148,37 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
       else {
         const within = await this.#use(found.mount, user, ofGroup === undefined ? spec.runId : group!.runId);
         if (found.mount.isReadOnly) await requireExisting(within, found.below, volume.source);
+        else writable.push({ volume: within, path: found.below, target: volume.target });
         redirected.push({ ...volume, within, source: found.below.join("/") || ".", isReadOnly: volume.isReadOnly || found.mount.isReadOnly });
       }
     }
+    for (const { source, target, isReadOnly } of guest?.mounts ?? []) {
+      const { mount, below } = mountContaining(guest!.held, source)!;
+      // The holder has the volume already, and a guest changes neither its owner nor its mounts.
+      const within = this.directoryOf(mount.volume);
+      if (within === undefined) throw new MesarchError("unavailable", `the volume ${JSON.stringify(mount.volume.id)} is not mounted on its host`);
+      if (mount.isReadOnly) await requireExisting(within, below, source);
+      else writable.push({ volume: within, path: below, target });
+      redirected.push({ within, source: below.join("/") || ".", target, isReadOnly: isReadOnly || mount.isReadOnly, isShared: true });
+    }
+    if (fills !== undefined) await this.#fill(fills, writable, container, user);
     const mounts: RunVolume[] = [];
     for (const mount of own.filter(({ path }) => !redirected.some(({ target }) => target === path))) {
       mounts.push({ within: await this.#use(mount, user, spec.runId), source: ".", target: mount.path, isReadOnly: mount.isReadOnly });
     }
     return { ...container, volumes: [...mounts, ...redirected] };
+  }
+
+  async #fill({ images, signal }: Fills, writable: readonly Directory[], { root }: RunContainer, user: User): Promise<void> {
+    for (const [target, image] of images) {
+      const { volume, path } = writable.find((each) => each.target === target) ?? {};
+      if (volume === undefined || path === undefined || path.length === 0) {
+        throw new MesarchError("invalid", `volume ${JSON.stringify(target)}: only a directory inside a writable persistent volume can be filled`);
+      }
+      // A program that starts as root often changes to the user for whom its image has prepared the directory.
+      const { uid, gid } = (user.uid === 0 ? await statImageDirectory(root?.layers ?? [], target) : undefined) ?? user;
+      await this.#filler.fill({ volume, path, owner: { uid, gid }, image, signal }).catch((error: unknown) => rejectVolume(path.join("/"), error));
+    }
   }
 
   /** `runId` is the run whose resources include the volume. */

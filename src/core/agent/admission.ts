@@ -10,11 +10,13 @@ import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 import { taskSupportError } from "../validation/task-support.ts";
 import { instructionError } from "./copy-label.ts";
+import { guestRefusalOf } from "./guests.ts";
 import type { AgentState } from "./state.ts";
 import { type Verdict, dropped, invalid } from "./statuses.ts";
 
 /** Why this launch is refused; undefined if it is taken. */
-export function refusalOf(state: AgentState, { task }: Launch): Verdict | undefined {
+export function refusalOf(state: AgentState, launch: Launch): Verdict | undefined {
+  const { task } = launch;
   if (task === undefined) return invalid("The launch request contains no task");
   const missing = taskSupportError(task, (state.settings.info.port ?? 0) !== 0) ?? instructionError(task);
   if (missing !== undefined) return invalid(missing);
@@ -28,7 +30,7 @@ export function refusalOf(state: AgentState, { task }: Launch): Verdict | undefi
   if (free === undefined || remainderAfter(free, wanted.value) === undefined) {
     return dropped(Reason.REASON_RESOURCES_UNKNOWN, "The agent does not have these resources free");
   }
-  return undefined;
+  return guestRefusalOf(state, launch);
 }
 
 export function resourcesOf(task: TaskInfo | undefined): Checked<Resources> {

@@ -91,10 +91,12 @@ function accepted(state: AgentState, read: TaskAccepted): void {
   }
   const run = runOf(state, runIdOf(record));
   const host = record.runId === undefined ? undefined : state.runs.get(record.runId);
+  const holder = record.holder === undefined ? undefined : state.tasks.get(record.holder);
   const task: AgentTask = {
     accepted: record,
     run,
     host,
+    holder,
     cleared: false,
     given: undefined,
     resources: record.refused ? Resources.none : checkedResources(record),
@@ -111,6 +113,7 @@ function accepted(state: AgentState, read: TaskAccepted): void {
     retryMs: 0,
   };
   run.tasks.set(record.launchId, task);
+  if (holder !== undefined) (holder.guests ??= new Set()).add(task);
   if (isExecutor(task)) {
     run.executor = task;
     if (!hasProcess(run)) run.phase = "running";
@@ -250,6 +253,7 @@ function release(state: AgentState, ended: AgentTask): void {
   const rest = state.used.subtract(ended.resources.exclusive());
   assert(rest !== undefined, () => `launch ${ended.accepted.launchId} ends with more than is in use`);
   state.used = rest;
+  ended.holder?.guests?.delete(ended);
 }
 
 function checkedResources({ task, launchId }: TaskAccepted): Resources {

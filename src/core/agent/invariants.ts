@@ -22,6 +22,7 @@ export function violations(state: Readonly<AgentState>): string[] {
       expect(!used.meets(task.resources), `launch ${launchId} shares a port or an item with another task`);
       used = used.add(task.resources.exclusive());
     }
+    expect(ended || task.holder?.ended !== true, `launch ${launchId} has outlived its holder (24.3)`);
     const all = acknowledged === undefined ? updates : [acknowledged, ...updates];
     expect(updates.length <= limits.waitingUpdates + 1, `launch ${launchId} has ${updates.length} updates (13.4)`);
     expect(

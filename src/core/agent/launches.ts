@@ -8,12 +8,13 @@ import { refusalOf } from "./admission.ts";
 import { allowStart, addLaunch, shutDown } from "./executor/members.ts";
 import { killMember } from "./executor/session.ts";
 import { acceptance, asBriefly } from "./fold.ts";
+import { holderFor } from "./guests.ts";
 import { mustWait } from "./operations.ts";
 import { actOnKill, withdraw } from "./run-control.ts";
 import { agentAddresses, type AgentSettings } from "./settings.ts";
 import { type AgentState, type AgentTask, type FullLaunch, type Leader, idOf, isExecutor, isMember, phaseOf } from "./state.ts";
 import { forget, makeUpdate, sayForgotten, sayHeadAfresh } from "./status-stream.ts";
-import { KILLING } from "./statuses.ts";
+import { HOLDER_ENDED, KILLING } from "./statuses.ts";
 import type { Step } from "./step.ts";
 
 /** 6.1. A known launch is answered with its record; a new one is journaled, then started or ended. */
@@ -40,6 +41,7 @@ function admit(state: AgentState, step: Step, order: FullLaunch, leader: Leader)
   // Nothing can be promised now, not even to refuse; the leader says it again. Nor before its executor was taken (6.8).
   if (state.storage === "stalled" || (order.runId !== undefined && !state.runs.has(order.runId))) return;
   const refusal = refusalOf(state, order);
+  const holder = refusal === undefined ? holderFor(state, order) : undefined;
   const accepted: TaskAccepted = {
     launchId: order.launchId,
     framework,
@@ -52,6 +54,7 @@ function admit(state: AgentState, step: Step, order: FullLaunch, leader: Leader)
     refused: refusal !== undefined,
     runId: order.runId,
     group: order.group,
+    ...(holder && { holder: idOf(holder) }),
     ...(order.grant && { grant: order.grant }),
     ...(isOfCustom(order) && { agentTerm: order.agentTerm, generation: state.epoch.generation }),
     heard: [],
@@ -103,7 +106,16 @@ export function orderKill(state: AgentState, step: Step, task: AgentTask, order:
   if (isMember(task)) return killMember(state, step, task);
   if (isExecutor(task)) return shutDown(state, step, task.run, killer(state, step));
   if (first && phaseOf(task) === "running" && wantsKilling(task)) makeUpdate(state, step, task, KILLING);
+  killGuests(state, step, task);
   actOnKill(state, step, task.run);
+}
+
+/** 24.3. Does nothing while the holder continues. If its process has ended, its lease may have too, so its guests get no grace period. */
+export function killGuests(state: AgentState, step: Step, { guests, run: { end }, killGraceMs, ownGrace }: AgentTask): void {
+  if (guests === undefined || (end === undefined && killGraceMs === undefined)) return;
+  const hasFailed = end !== undefined && !(end.kind === "lost" && end.byShutdown === true);
+  const limitMs = hasFailed ? 0 : ownGrace === true ? Infinity : (killGraceMs ?? Infinity);
+  for (const guest of [...guests]) orderKill(state, step, guest, { graceMs: Math.min(graceOf(state, guest), limitMs), reason: HOLDER_ENDED });
 }
 
 /** Ends a task for what happened to another. */

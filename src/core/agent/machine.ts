@@ -19,7 +19,7 @@ import { killer, resumeLaunches } from "./launches.ts";
 import { startVolumeChanges, volumesChanged } from "./operations.ts";
 import { preemptionChanged } from "./preemption.ts";
 import { AgentReservations } from "./reservations.ts";
-import { cancelAnswered, recover, runChanged, runDue, spawned, startFailed } from "./runs.ts";
+import { cancelAnswered, recover, releaseHolders, runChanged, runDue, spawned, startFailed } from "./runs.ts";
 import { fromMaster, linkClosed, linkOpened, pingDue, reportDue } from "./session.ts";
 import type { AgentSettings } from "./settings.ts";
 import type { AgentState, DeadlineKind } from "./state.ts";
@@ -106,6 +106,7 @@ export class AgentMachine {
     const step = new Step(this.#state, now, wall);
     if (!deferBehindReplay(this.#state, input)) handle(this.#state, step, input);
     resumeLaunches(this.#state, step);
+    releaseHolders(this.#state, step);
     propagateTerminations(this.#state, step, killer(this.#state, step));
     completeResizes(step);
     startVolumeChanges(this.#state, step);

@@ -1,6 +1,6 @@
 /** What is asked of a run: to start, not to start, to end. It is ended once none of its tasks is to go on (6.4). */
 import { sendShutdown } from "./executor/session.ts";
-import { type AgentState, type AgentTask, type Run, livingIn } from "./state.ts";
+import { type AgentState, type AgentTask, type Run, hasGuests, livingIn } from "./state.ts";
 import type { Verdict } from "./statuses.ts";
 import type { Step } from "./step.ts";
 
@@ -31,6 +31,8 @@ export function cancel(step: Step, run: Run, failure?: Verdict): void {
 /** Running: by its monitor. Not seen yet: whoever takes the start mark decides (6.4). An executor that listens is asked first. */
 export function actOnKill(state: AgentState, step: Step, run: Run): void {
   if (run.phase !== "running") return withdraw(step, run);
+  // A holder is killed after its guests (24.3).
+  if (hasGuests(run)) return;
   const graces = deciding(run).map(({ killGraceMs }) => killGraceMs);
   if (graces.length === 0 || !graces.every((grace) => grace !== undefined)) return;
   const graceMs = Math.max(...graces);

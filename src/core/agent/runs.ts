@@ -2,11 +2,11 @@
 import type { RunState } from "../interfaces/containers.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import { beginChecks, reportAddress } from "./checks.ts";
-import { graceOf, orderKill } from "./launches.ts";
+import { graceOf, killGuests, orderKill } from "./launches.ts";
 import { recoverDefault } from "./executor/members.ts";
 import { awaitSubscriptionIfNeeded } from "./executor/session.ts";
 import { actOnKill, armStart, cancel, deciding } from "./run-control.ts";
-import { type AgentState, type AgentTask, type Run, hasProcess, isMember, isUnannounced, livingIn } from "./state.ts";
+import { type AgentState, type AgentTask, type Run, hasGuests, hasProcess, isMember, isUnannounced, livingIn } from "./state.ts";
 import { forget, makeUpdate } from "./status-stream.ts";
 import { completionMsOf, HOST_RESTARTED, RUNNING, type Verdict, endOf, monitorFailureOf, notStarted } from "./statuses.ts";
 import type { Step } from "./step.ts";
@@ -16,7 +16,7 @@ const FINAL: ReadonlySet<RunState["kind"]> = new Set(["cancelled", "exited", "ne
 
 /** What an earlier process left behind (8.4): the journal says what was promised, the runs what became of it. */
 export function recover(state: AgentState, step: Step, seen: ReadonlyMap<string, RunState>): void {
-  for (const run of [...state.runs.values()].sort(byProcess)) {
+  for (const run of [...state.runs.values()].sort((a, b) => byProcess(a, b) || Number(hasGuests(a)) - Number(hasGuests(b)))) {
     if (!hasProcess(run)) {
       recoverDefault(state, step, run);
       continue;
@@ -30,6 +30,7 @@ export function recover(state: AgentState, step: Step, seen: ReadonlyMap<string,
       observe(state, step, run, is);
     }
     // A kill ordered of the earlier process: its grace begins anew.
+    for (const task of livingIn(run)) killGuests(state, step, task);
     actOnKill(state, step, run);
   }
   for (const [runId, { kind }] of seen) {
@@ -89,6 +90,15 @@ export function runDue(state: AgentState, step: Step, runId: string): void {
   }
 }
 
+/** Called at the end of each step. A holder is killed, or its end is reported, once its last guest has ended (24.3). */
+export function releaseHolders(state: AgentState, step: Step): void {
+  for (const holder of new Set(step.ended.map(({ task }) => task.holder))) {
+    if (holder === undefined || holder.ended || hasGuests(holder.run)) continue;
+    if (holder.run.end === undefined) actOnKill(state, step, holder.run);
+    else observe(state, step, holder.run, holder.run.end);
+  }
+}
+
 /** Ends every task, because the registry says so. */
 export function killAll(state: AgentState, step: Step): void {
   for (const task of state.tasks.values()) {
@@ -111,6 +121,10 @@ function observe(state: AgentState, step: Step, run: Run, is: RunState): void {
   if (FINAL.has(is.kind)) run.phase = "over";
   const living = membersFirst(run);
   if (living.length === 0) return;
+  if (FINAL.has(is.kind) && hasGuests(run)) {
+    run.end = is;
+    return killGuests(state, step, living[0]!);
+  }
   if (is.kind === "running") return running(state, step, run, deciding(run), is);
   const failure = run.phase === "starting" ? monitorFailureOf(is) : undefined;
   // A second monitor may be on its way, so the start mark decides.

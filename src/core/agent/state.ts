@@ -14,6 +14,7 @@ import {
 import type { Digest } from "../model/digest.ts";
 import type { Resources } from "../model/resources/resources.ts";
 import type { Storage } from "../interfaces/checkpoint.ts";
+import type { RunState } from "../interfaces/containers.ts";
 import type { Launch } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { IdentityTaken, TaskAccepted, UpdateMade } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";
@@ -65,6 +66,8 @@ export interface Run {
   image?: ImageFacts;
   /** The latest report of a task with a copy instruction. Each new status has it. */
   copyReport?: CopyReport;
+  /** How a holder's process ended. Its task ends only after its guests (24.3). */
+  end?: RunState;
 }
 
 /** The part of an executor's SUBSCRIBE that did not fit into its first step. */
@@ -89,6 +92,10 @@ export interface AgentTask {
   readonly run: Run;
   /** The run of its executor: the same where that is a custom one. Undefined: it needs none. */
   readonly host: Run | undefined;
+  /** The task whose volumes a guest mounts. */
+  readonly holder: AgentTask | undefined;
+  /** A holder's guests that have not ended. */
+  guests?: Set<AgentTask>;
   /** Of a group: a leader has said in this process that it may start. */
   cleared: boolean;
   /** Its custom executor has it; undefined: only that knows, as the agent was restarted since. */
@@ -241,6 +248,11 @@ export function phaseOf(task: AgentTask): Phase {
   if (ended || run.phase === "over") return "ended";
   if (!isMember(task)) return run.phase;
   return task.given === true || latestUpdate(task) !== undefined ? "running" : "starting";
+}
+
+/** Whether the run's task is a holder with a guest that has not ended. */
+export function hasGuests(run: Run): boolean {
+  return (run.tasks.get(run.id)?.guests?.size ?? 0) > 0;
 }
 
 /** Tasks of a run that have not ended. */

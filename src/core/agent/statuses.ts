@@ -3,6 +3,8 @@ import type { Random } from "../../util/base/random.ts";
 import { containerIdError, containerName } from "../model/container-ids.ts";
 import { exactMillisecondsOf } from "../model/duration.ts";
 import { EXIT_STATUS_LABEL, HELD_LABEL, IMAGE_LABEL, labelOf } from "../model/labels.ts";
+import { HOLDER_GONE_LABEL } from "../model/shared-volumes.ts";
+import { isTerminal } from "../model/task-state.ts";
 import type { RunState } from "../interfaces/containers.ts";
 import type { CheckInfo, CheckStatusInfo, ContainerID, ContainerStatus, Label, Resource, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import {
@@ -30,7 +32,12 @@ export interface Verdict {
   readonly exceeded?: Exceeded;
   /** Ports at which it listened without holding them. */
   readonly takenPorts?: readonly number[];
+  /** A guest ended because of its holder, without a kill by this agent. */
+  readonly isHolderGone?: boolean;
 }
+
+/** The reason for the kill of a guest. Journals contain this text, and it decides about `HOLDER_GONE_LABEL`. */
+export const HOLDER_ENDED = "the task whose volumes it uses has ended or is being stopped";
 
 type Exited = Extract<RunState, { kind: "exited" }>;
 
@@ -51,6 +58,8 @@ export function statusOf(state: AgentState, task: AgentTask, verdict: Verdict, w
   const agentId = state.identity.agentId || accepted.task?.agentId?.value;
   const taskId = accepted.task?.taskId;
   const labels = verdict.exitStatus === undefined ? [] : [exitLabel(verdict.exitStatus)];
+  const wasKilledForHolder = task.killReason === HOLDER_ENDED && verdict.state !== TaskState.TASK_FINISHED && isTerminal(verdict.state);
+  if (verdict.isHolderGone === true || wasKilledForHolder) labels.push({ key: HOLDER_GONE_LABEL, value: "true" });
   if (isUnannounced(task) && task.run.image !== undefined) labels.push({ key: IMAGE_LABEL, value: JSON.stringify(task.run.image) });
   if (verdict.state === TaskState.TASK_RUNNING && labelOf(accepted.task, HELD_LABEL) !== undefined) {
     labels.push({ key: HELD_LABEL, value: labelOf(last, HELD_LABEL) ?? "true" });
@@ -211,6 +220,9 @@ function endWithExecutor({ accepted, killGraceMs, run: { failure } }: AgentTask,
 
 function exitOf(task: AgentTask, run: Exited): Verdict {
   const { status, returned, killed } = run;
+  if (run.orphaned === true && status !== 0) {
+    return { state: TaskState.TASK_KILLED, message: `Killed, because ${HOLDER_ENDED}`, byCommand: true, exitStatus: status, isHolderGone: true };
+  }
   if (run.launchError !== undefined) return { ...notProvided(run.launchError), exitStatus: status };
   const exceeded = exceededBy(run);
   const excess = exceeded === undefined ? "" : `${inWords(exceeded)}. `;

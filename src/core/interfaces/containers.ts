@@ -41,6 +41,8 @@ export interface RunSpec {
   readonly attended?: boolean;
   /** Another run, in whose control groups it is, and with which it ends. */
   readonly within?: string;
+  /** The run of a guest's holder. This run is killed when that one or its lease ends, also without the agent (24.4). */
+  readonly holder?: string;
   /** For a run within a container: a user of that container. Default: the user of the container's own process. */
   readonly userInside?: string;
   /** What it has apart from its host; absent: nothing, so it is a plain process. Its environment and user are then the container's. */
@@ -117,6 +119,8 @@ export type RunState =
       readonly endedAtMs: number;
       readonly memoryLimit?: number;
       readonly diskLimit?: number;
+      /** A guest was killed without the agent, because its holder or the holder's lease had ended (24.4). */
+      readonly orphaned?: true;
       /** Why the runtime could not start the command. `status` is then 127 (not found), 126 (not executable) or 125. */
       readonly launchError?: string;
     }

@@ -22,7 +22,7 @@ export interface RunContainer {
   readonly ifUserUnknown?: UnknownUser | undefined;
   readonly volumes: readonly RunVolume[];
   /** Images that are mounted as volumes. */
-  readonly images?: readonly { readonly target: string; readonly mounts: readonly RootMount[]; readonly isReadOnly: boolean }[];
+  readonly images?: readonly RunImage[];
   /** Secret files. Only the container's user can read them, and they are never on disk while it runs. */
   readonly secrets?: readonly { readonly target: string; readonly data: Uint8Array; readonly isReadOnly: boolean }[];
   /** Other owners and modes for some of the secrets. */
@@ -85,6 +85,14 @@ export interface RunContainer {
   readonly taskVariables?: readonly string[];
 }
 
+export interface RunImage {
+  readonly target: string;
+  readonly mounts: readonly RootMount[];
+  readonly isReadOnly: boolean;
+  /** The file or directory of the image that is shown. Default: its root. */
+  readonly path?: string | undefined;
+}
+
 /** A host file or directory that is mounted in the container. */
 export interface RunVolume {
   /** An absolute path, or a path relative to `within`, which is created if it is missing. */
@@ -94,6 +102,8 @@ export interface RunVolume {
   /** An absolute path, or a path relative to the sandbox. */
   readonly target: string;
   readonly isReadOnly: boolean;
+  /** Other tasks can change the path to the source while the container starts. */
+  readonly isShared?: boolean;
   /** Creates a missing host path as a directory. */
   readonly isMade?: boolean;
   /** Propagates later mounts from the host into the container (`rslave`). */

@@ -1,6 +1,8 @@
 /** Gives runs access to persistent volumes. Every call is idempotent, because a restarted agent repeats it. */
+import type { GuestMount } from "../model/shared-volumes.ts";
 import type { VolumeMount, VolumeSpec } from "../model/volume-spec.ts";
 import type { RunSpec } from "./containers.ts";
+import type { RootMount } from "./run-container.ts";
 
 /** The volumes of a run that is about to start. */
 export interface RunVolumes {
@@ -8,6 +10,15 @@ export interface RunVolumes {
   readonly own: readonly VolumeMount[];
   /** Only for a task in a group: the volumes of its executor, which the task reaches through PARENT sandbox paths. */
   readonly group?: { readonly runId: string; readonly sandbox: string; readonly mounts: readonly VolumeMount[] } | undefined;
+  /** Only for a guest: the volumes of its holder, and the directories of them that it mounts. */
+  readonly guest?: { readonly held: readonly VolumeMount[]; readonly mounts: readonly GuestMount[] } | undefined;
+}
+
+/** The directories of persistent volumes that get the files of an image while they are new (24.5). */
+export interface Fills {
+  /** By mount point. A call provides the image, and pulls it if necessary. */
+  readonly images: ReadonlyMap<string, () => Promise<readonly RootMount[]>>;
+  readonly signal: AbortSignal;
 }
 
 export type RunningRun = Pick<RunSpec, "runId" | "sandbox">;
@@ -15,7 +26,7 @@ export type RunningRun = Pick<RunSpec, "runId" | "sandbox">;
 /** Methods reject with `invalid` or `refused` if the request can never work on this host, and with another code otherwise. */
 export interface TaskVolumes {
   /** Gives the volumes to the run's user. Links them into the sandbox of a plain process, or returns the container with their mounts. */
-  prepare(spec: RunSpec, volumes: RunVolumes): Promise<RunSpec>;
+  prepare(spec: RunSpec, volumes: RunVolumes, fills?: Fills): Promise<RunSpec>;
   /** Makes a volume appear in the sandbox of a custom executor that is running. */
   attach(run: RunningRun, mount: VolumeMount): Promise<void>;
   /** Undoes `attach`. Files that the executor has open stay open. */

@@ -6,6 +6,7 @@ import { OWNER_LABEL } from "../../../src/core/model/task-owner.ts";
 import { stateName } from "../../../src/core/model/task-state.ts";
 import type { AgentMessage, TaskUpdate } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { OperationRecord } from "../../../src/wire/gen/mesarch/v1/operations.ts";
+import type { RunGrant } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { FrameworkInfo, type Offer_Operation, type Resource, TaskInfo, type TaskStatus } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { create, reserve, reserved, volume } from "../../core/master/operations/builders.ts";
 import type { Order } from "../agent-master.ts";
@@ -22,6 +23,7 @@ export interface LaunchOptions {
   readonly principal?: string;
   readonly owner?: string;
   readonly task?: Partial<TaskInfo>;
+  readonly grant?: RunGrant | undefined;
 }
 
 export class LaunchedTask {
@@ -96,7 +98,10 @@ export class CopyLeader {
   }
 
   /** The instruction has generation 1 unless it names another. */
-  launch(action: Action | undefined, { command = "true", principal = "services", owner = "alice", task: more }: LaunchOptions = {}): LaunchedTask {
+  launch(
+    action: Action | undefined,
+    { command = "true", principal = "services", owner = "alice", task: more, grant }: LaunchOptions = {},
+  ): LaunchedTask {
     const launched = new LaunchedTask();
     const { launchId } = launched;
     const instruction = action && ({ lineage: LINEAGE, generation: 1, keep: KEEP, ...action } as CopyInstruction);
@@ -111,7 +116,7 @@ export class CopyLeader {
     if (action?.action !== "read") task.resources.push(...this.volumes);
     const framework = FrameworkInfo.fromPartial({ user: "", name: "test", principal, id: { value: "framework-1" } });
     this.tasks.set(launchId, launched);
-    const launch = { launchId, framework, task: { ...task, ...more }, traceparent: "", role: "db", reservationsVersion: this.#version };
+    const launch = { launchId, framework, grant, task: { ...task, ...more }, traceparent: "", role: "db", reservationsVersion: this.#version };
     this.#send({ $case: "launch", value: launch });
     return launched;
   }

@@ -8,6 +8,7 @@ import { createInterface } from "node:readline";
 import { workPaths } from "../../../src/agent/checkpoint/paths.ts";
 import { unmountBelow } from "../../../src/cli/dev/unmount-below.ts";
 import { eventually } from "../../support/eventually.ts";
+import { killOwnDaemon } from "../../../src/agent/util/own-daemon.ts";
 import { AgentMaster } from "../agent-master.ts";
 import { CopyLeader, type LaunchedTask } from "./copy-leader.ts";
 
@@ -78,6 +79,7 @@ export class RealHost extends CopyLeader implements AsyncDisposable {
     await eventually("the end of all tasks", () => this.tasks.values().every(({ state }) => !LIVING.includes(state)));
     await this.killAgent();
     await this.#master[Symbol.asyncDispose]();
+    killOwnDaemon(workPaths(this.#directory).images);
     unmountBelow(this.#directory);
     await rm(this.#directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
   }

@@ -36,7 +36,7 @@ export function isFinal({ kind }: RunState): boolean {
 
 async function recordedState(
   runDirectory: string,
-  { start, child, failure, signalled, returned, exit, shutdown, diskLimit }: Ledger,
+  { start, child, failure, signalled, returned, exit, shutdown, diskLimit, orphaned }: Ledger,
 ): Promise<RunState | undefined> {
   if (exit && shutdown) return { kind: "lost", byShutdown: true };
   // The exit is the last entry of all but a late kill.
@@ -44,7 +44,7 @@ async function recordedState(
     const endedAtMs = Math.trunc((await stat(ledgerPath(runDirectory))).mtimeMs);
     const exceeded = exit.killed && diskLimit !== undefined && { diskLimit };
     const status = signalled !== undefined && exit.status === KILLED_STATUS ? 128 + signalled : exit.status;
-    return { kind: "exited", ...exit, status, endedAtMs, ...(returned && { returned }), ...exceeded };
+    return { kind: "exited", ...exit, status, endedAtMs, ...(returned && { returned }), ...(orphaned && { orphaned }), ...exceeded };
   }
   if (start === "cancelled") return { kind: "cancelled" };
   if (child === "void") return { kind: "neverRan", ...(failure !== undefined && { launchError: failure }) };

@@ -17,6 +17,7 @@ import { readText, withLocalFile, writeOnce } from "./local-file.ts";
  *     grace <seconds>                  for the kill that a shutdown of the host makes
  *     shutdown                         its host shuts down; counts unless a kill or the exit came first
  *     kill <seconds>                   TERM now, KILL after so long
+ *     orphaned                         a guest is killed, because its holder or the holder's lease has ended
  *     signalled <number>               the stop signal would have ended the first process, which gets KILL in its place
  *     returned <status>                a status above 128 is the command's own, not that of a signal
  *     exit <status> <0 or 1>           status as shells report it; whether a kill was obeyed before
@@ -38,6 +39,7 @@ export interface Ledger {
   readonly shutdown?: true;
   /** Of the last kill request. */
   readonly graceSeconds?: number;
+  readonly orphaned?: true;
   readonly signalled?: number;
   readonly returned?: true;
   readonly exit?: { readonly status: number; readonly killed: boolean };
@@ -81,6 +83,7 @@ export function parseLedger(text: string): Ledger {
     else if (kind === "shutdown" && ledger.graceSeconds === undefined && ledger.exit === undefined) ledger.shutdown = true;
     else if (kind === "kill" && Number.isFinite(Number(words[0]))) ledger.graceSeconds = Number(words[0]);
     else if (/^signalled \d+$/.test(line)) ledger.signalled ??= Number(words[0]);
+    else if (kind === "orphaned" && ledger.exit === undefined) ledger.orphaned = true;
     else if (kind === "returned") ledger.returned = true;
     else if (kind === "exit" && /^exit \d+ [01]$/.test(line)) {
       ledger.exit ??= { status: Number(words[0]), killed: words[1] === "1" };

@@ -160,16 +160,36 @@ timer='command eval sleep \"\$1\"
 has_lease() {
   for attempt in 1 2 3 4 5 6 7 8; do
     read_clock
-    read -r owner until again < "$run/lease" && [ "$owner" = "$boot" ] || return 1
+    read -r owner until again < "$lease" && [ "$owner" = "$boot" ] || return 1
     [ "$until" != "$again" ] || break
   done
   left=$((until - now))
   [ "$left" -gt 0 ]
 }
 
-# Kills the task when its lease ends, also without the agent and the monitor. `sleep` does not count a suspension, so it is short.
+# Whether the process of a guest's holder runs. At a shutdown of the host, the guest keeps its own grace period.
+has_holder() {
+  held= is_stopping=
+  while read -r kind rest; do
+    case $kind in child) held=${held:-$rest} ;; shutdown) is_stopping=1 ;; esac
+  done < "$run/holder/ledger"
+  [ -z "$is_stopping" ] || return 0
+  [ -n "$held" ] && read_stat "${held% *}" || return 1
+  set -- ${stat##*) }
+  [ "$1" != Z ] && [ "${20}" = "${held#* }" ]
+}
+
+# Whether the task's lease and its holder, as far as it has them, allow it to run. Sets left as has_lease does.
+may_run() {
+  left=1000
+  { [ -z "$is_guest" ] || has_holder; } && { [ -z "$lease" ] || has_lease; } && return
+  [ -z "$is_guest" ] || echo orphaned >> "$ledger"
+  return 1
+}
+
+# Kills the task when its lease or its holder ends, also without the agent and the monitor. `sleep` does not count a suspension, so it is short.
 watch_lease() {
-  while has_lease; do
+  while may_run; do
     ! find_last exit || return
     if [ "$left" -ge 1000 ]; then pause=1; else pause=$((1000 + left)) pause=0.${pause#1}; fi
     command eval 'sleep "$pause"'
@@ -189,9 +209,10 @@ watch_lease() {
 
 # The watchdog is not a child of the monitor, for which `wait` would wait.
 start_watchdog() {
-  [ -f "$run/lease" ] || return 0
-  is_leased=1
-  command eval '(watch_lease &) > /dev/null 3>&- 4<&-' || { echo "failed no process can watch its lease" >> "$ledger"; return 1; }
+  [ ! -L "$run/holder" ] || is_guest=1
+  for file in "$run/holder/lease" "$run/lease"; do [ ! -f "$file" ] || lease=$file; done
+  [ -n "$lease$is_guest" ] || return 0
+  command eval '(watch_lease &) > /dev/null 3>&- 4<&-' || { echo "failed no process can watch its lease or its holder" >> "$ledger"; return 1; }
 }
 
 become_task() {
@@ -204,7 +225,7 @@ become_task() {
   identify
   claim child "$pid" "$born" || exit
   # The watchdog finds the entry if the lease ends after this check.
-  [ -z "$is_leased" ] || has_lease || exit 137
+  may_run || exit 137
   exec "$@" < "$run/launch" 2>&3 3>&- 5>&- 6>&- 7>&- 8>&-
 }
 
@@ -295,7 +316,7 @@ finish() {
 main() {
   run=$1 cgroups=$2
   shift 2
-  ledger=$run/ledger child= grace= deadline= awaited= timers= is_leased=
+  ledger=$run/ledger child= grace= deadline= awaited= timers= lease= is_guest=
   exec 3>&2 2> /dev/null
   trap '' TERM HUP INT QUIT
   heed_signals

@@ -40,6 +40,7 @@ export async function prepareRun(
     writeMonitorScript(runDirectory),
     spec.note !== undefined && replaceFile(join(runDirectory, "note"), spec.note, { mode: 0o600 }),
     isOwnSandbox && link(runDirectory, "sandbox", spec.sandbox),
+    spec.holder !== undefined && link(runDirectory, "holder", join("..", spec.holder)),
     written !== undefined && link(runDirectory, "written", written),
   ]);
 }
@@ -84,8 +85,8 @@ function writtenLayer(container: RunSpec["container"]): string | undefined {
   return options.find((option) => option.startsWith("upperdir="))?.slice("upperdir=".length);
 }
 
-/** Links to the run's files from its directory, for log rotation, disk usage measurement and operators. */
-async function link(runDirectory: string, name: "sandbox" | "written", target: string): Promise<void> {
+/** Links to the run's files from its directory, for its monitor, log rotation, disk usage measurement and operators. */
+async function link(runDirectory: string, name: "sandbox" | "written" | "holder", target: string): Promise<void> {
   await symlink(target, join(runDirectory, name)).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "EEXIST") throw error;
   });

@@ -1,6 +1,7 @@
 /** Reads a file of an image from its layers, as the container would see it. No symbolic link leads out of the image. */
 import { constants, type Stats } from "node:fs";
 import { lstat, open, readlink } from "node:fs/promises";
+import { resolve } from "node:path";
 import { descriptorPath } from "../../../util/files/open-path.ts";
 import { walkPath } from "../../util/path-walk.ts";
 
@@ -18,6 +19,18 @@ interface Entry {
  * A directory that an upper layer deleted and created again (opaque) is merged with the lower ones: Node cannot read that attribute.
  */
 export async function readImageFile(layers: readonly string[], path: string, maxBytes: number): Promise<string | undefined> {
+  const found = await resolveInImage(layers, path);
+  // A deleted file is a character device in the layer that deleted it.
+  return found?.stats.isFile() === true ? readBounded(found.layer, found.components, maxBytes).catch(() => undefined) : undefined;
+}
+
+/** Returns undefined unless `path` leads to a directory below the image's root. */
+export async function statImageDirectory(layers: readonly string[], path: string): Promise<Stats | undefined> {
+  const found = await resolveInImage(layers, resolve("/", path));
+  return found?.stats.isDirectory() === true ? found.stats : undefined;
+}
+
+async function resolveInImage(layers: readonly string[], path: string): Promise<{ stats: Stats; layer: string; components: string[] } | undefined> {
   const remaining = path.split("/");
   /** The directories entered so far, each with the layers that contribute to it. */
   const trail: { readonly name: string; readonly layers: readonly string[] }[] = [];
@@ -31,13 +44,11 @@ export async function readImageFile(layers: readonly string[], path: string, max
     if (top.target !== undefined) {
       if (top.target.startsWith("/")) trail.length = 0;
       remaining.unshift(...top.target.split("/"));
+    } else if (remaining.length === 0) {
+      return { stats: top.stats, layer: top.layer, components: [...parents, name] };
     } else if (top.stats.isDirectory()) {
       trail.push({ name, layers: directories });
-    } else {
-      // A deleted file is a character device in the layer that deleted it.
-      const isReadable = remaining.length === 0 && top.stats.isFile();
-      return isReadable ? readBounded(top.layer, [...parents, name], maxBytes).catch(() => undefined) : undefined;
-    }
+    } else return undefined;
   }
   return undefined;
 }

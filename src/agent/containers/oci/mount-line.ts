@@ -23,6 +23,14 @@ export function mountLine({ type, source, options }: RootMount, directory: strin
   return shared === undefined ? line : `(cd ${quote(shared)} && ${line})`;
 }
 
+/**
+ * Binds a directory in which running tasks could plant symbolic links while root writes there. Through the new mount, no link is
+ * followed. That needs Linux 5.10 and util-linux 2.38; earlier ones ignore the option.
+ */
+export function bindWithoutLinks(source: string, directory: string): string {
+  return `mount --no-canonicalize --bind ${quote(source)} ${quote(directory)} && { mount -o remount,bind,nosymfollow ${quote(directory)} || :; }`;
+}
+
 /** Returns the deepest common ancestor of the overlay's directories, or undefined if that is only "/" or ".". */
 function sharedDirectory(options: readonly string[]): string | undefined {
   const paths = options.flatMap((option) => DIRECTORIES.exec(option)?.[2]?.split(":") ?? []);

@@ -56,7 +56,7 @@ import { checkGrant, checkMountPoints, withoutImageDevices } from "./restriction
 import { NO_LIMIT, ownHardLimits } from "./rlimits.ts";
 import type { SeccompProfile } from "./seccomp-profile.ts";
 import { recordProgram, type RuntimeFiles, runtimeFiles } from "./runtime-files.ts";
-import { prepareImageVolumes, prepareSecretVolumes, prepareVolumes, stageVolumes } from "./volumes.ts";
+import { prepareImageVolumes, prepareSecretVolumes, stageSharedVolumes, stageVolumes } from "./volumes.ts";
 
 /** Node has `JSON.rawJSON`, but TypeScript's library does not declare it yet. */
 const raw = JSON as unknown as { rawJSON(text: string): unknown };
@@ -156,7 +156,7 @@ export class ContainerRuntime {
     const names = await prepareNameFiles(bundle, rootDirectory, container);
     const own =
       grant === undefined
-        ? { volumes: await prepareVolumes(container, sandbox, user), lines: [] }
+        ? await stageSharedVolumes(container, sandbox, user, join(bundle, VOLUMES))
         : await stageVolumes(container, { sandbox, grant }, user, join(bundle, VOLUMES));
     const images = await prepareImageVolumes(container.images, join(bundle, IMAGES));
     const secrets = await prepareSecretVolumes(container, bundle, user, grant);
@@ -202,10 +202,9 @@ export class ContainerRuntime {
     await replaceFile(join(bundle, "config.json"), toRuntimeJson(configuration), { mode: 0o600 });
     const lines = [
       ...names.lines,
-      ...images.lines,
       ...secrets.lines,
       ...nested.lines,
-      ...(await inFile(join(bundle, MOUNTS), [...docker.lines, ...own.lines, ...copies, ...points.lines])),
+      ...(await inFile(join(bundle, MOUNTS), [...images.lines, ...docker.lines, ...own.lines, ...copies, ...points.lines])),
     ];
     const script = this.#script(bundle, spec, container, lines, groups.own);
     return { shell: false, value: "unshare", arguments: ["unshare", "--mount", "--propagation", "slave", "/bin/sh", "-c", script] };

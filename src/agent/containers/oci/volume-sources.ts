@@ -22,20 +22,28 @@ export function openInSandbox(sandbox: string, path: string, user: ContainerUser
 }
 
 /**
- * Checks the source of a restricted run's volume, and returns shell commands that mount it at `staging`, which only root can change.
+ * Checks the source of a shared volume, or of one of a restricted run, and returns shell commands that mount it at `staging`, which only root can change.
  * The commands fail unless they mounted the file that was checked: the runtime would follow whatever took its place.
  */
-export async function stageVolume(volume: RunVolume, sandbox: string, user: ContainerUser, grant: RunGrant, staging: string): Promise<string[]> {
+export async function stageVolume(
+  volume: RunVolume,
+  sandbox: string,
+  user: ContainerUser,
+  grant: RunGrant | undefined,
+  staging: string,
+): Promise<string[]> {
   const { source, within = sandbox } = volume;
-  await using found = source.startsWith("/") ? await openHostPath(volume, user, grant) : await openInSandbox(within, source, user);
+  await using found = source.startsWith("/") ? await openHostPath(volume, user, grant!) : await openInSandbox(within, source, user);
   const stats = await found.stat({ bigint: true });
   await mkdir(stats.isDirectory() ? staging : dirname(staging), { recursive: true, mode: 0o700 });
   if (!stats.isDirectory()) await writeFile(staging, "");
-  const identity = `${stats.dev}:${stats.ino}:${stats.uid}`;
+  // Another guest may give a shared directory a new owner meanwhile.
+  const [format, identity] =
+    volume.isShared === true ? ["%d:%i", `${stats.dev}:${stats.ino}`] : ["%d:%i:%u", `${stats.dev}:${stats.ino}:${stats.uid}`];
   const real = await realpath(descriptorPath(found, source)).catch((error: unknown) => rejectVolume(source, error));
   return [
     `mount --rbind ${quote(real)} ${quote(staging)}`,
-    orFail(`[ "$(stat -c %d:%i:%u ${quote(staging)})" = ${identity} ]`, `volume ${source} was replaced while the task was starting`),
+    orFail(`[ "$(stat -c ${format} ${quote(staging)})" = ${identity} ]`, `volume ${source} was replaced while the task was starting`),
   ];
 }
 

@@ -11,8 +11,9 @@ import type { RunContainer, RunVolume } from "../../../core/interfaces/run-conta
 import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { quote } from "../monitor/launch-script.ts";
 import type { ContainerUser } from "./configuration.ts";
+import { VOLUME_FUNCTIONS } from "./docker-volumes.ts";
 import { mountLine } from "./mount-line.ts";
-import { checkPathInVolume, openInSandbox, stageVolume } from "./volume-sources.ts";
+import { checkPathInVolume, openInSandbox, orFail, stageVolume } from "./volume-sources.ts";
 
 /** Returns the volumes, after creating their sources where required. Rejects with a system error, or `invalid`. */
 export async function prepareVolumes(container: RunContainer, sandbox: string, user: ContainerUser): Promise<RunVolume[]> {
@@ -21,11 +22,29 @@ export async function prepareVolumes(container: RunContainer, sandbox: string, u
   return Promise.all(
     volumes.map(async (volume) => {
       const { source, within = sandbox, isMade } = volume;
+      if (volume.isShared === true) return volume;
       if (!source.startsWith("/")) return { ...volume, source: await makeWithin(within, source, user) };
       if (isMade === true && !existsSync(source)) await makeDirectory(source, 0o755).catch((cause: unknown) => refuse(source, cause));
       return volume;
     }),
   );
+}
+
+/** Like `prepareVolumes`. The shell commands mount the sources of shared volumes below `directory`, and those volumes refer to the mounts. */
+export async function stageSharedVolumes(
+  container: RunContainer,
+  sandbox: string,
+  user: ContainerUser,
+  directory: string,
+): Promise<{ volumes: RunVolume[]; lines: string[] }> {
+  const volumes = await prepareVolumes(container, sandbox, user);
+  const lines: string[] = [];
+  for (const [at, volume] of volumes.entries()) {
+    if (volume.isShared !== true) continue;
+    volumes[at] = { ...volume, source: join(directory, String(at)) };
+    lines.push(...(await stageVolume(volume, sandbox, user, undefined, volumes[at].source)));
+  }
+  return { volumes, lines };
 }
 
 /** Like `prepareVolumes`, for a restricted run. The shell commands mount each source below `directory`, and the volumes refer to those mounts. */
@@ -71,7 +90,18 @@ export async function prepareImageVolumes(
 ): Promise<{ volumes: RunVolume[]; lines: string[] }> {
   const volumes = images.map(({ target, isReadOnly }, at) => ({ source: join(directory, String(at)), target, isReadOnly }));
   for (const { source } of volumes) await makeDirectory(source, 0o700);
-  return { volumes, lines: images.flatMap(({ mounts }, at) => mounts.map((mount) => mountLine(mount, volumes[at]!.source))) };
+  const lines = images.flatMap(({ mounts }, at) => mounts.map((mount) => mountLine(mount, volumes[at]!.source)));
+  if (images.some(({ path }) => path !== undefined)) lines.push(VOLUME_FUNCTIONS);
+  for (const [at, { path, target }] of images.entries()) {
+    if (path === undefined) continue;
+    const volume = volumes[at]!;
+    const part = `${volume.source}.part`;
+    const isThere = orFail('[ -d "$found" ] || [ -f "$found" ]', `volume ${target}: its image has no file or directory ${path}`);
+    const mountPoint = `if [ -d "$found" ]; then mkdir -p ${quote(part)}; else : > ${quote(part)}; fi`;
+    lines.push(`in_root ${quote(volume.source)} ${quote(path)}`, isThere, mountPoint, `mount --bind "$found" ${quote(part)}`);
+    volume.source = part;
+  }
+  return { volumes, lines };
 }
 
 /**

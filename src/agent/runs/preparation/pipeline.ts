@@ -3,6 +3,7 @@ import { type ErrorCode, toMesarchError } from "../../../util/base/errors.ts";
 import type { Input } from "../../../core/agent/input.ts";
 import type { RunSpec } from "../../../core/interfaces/containers.ts";
 import type { GroupTable } from "../../../core/model/group-table.ts";
+import type { ImageRequest } from "../../../core/interfaces/images.ts";
 import type { NetworkInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { ContainerRequest } from "../provisioner.ts";
 import type { ProvisionedResources } from "../run-container.ts";
@@ -13,6 +14,8 @@ export interface Preparation {
   readonly containerRequest: ContainerRequest;
   /** The images and networks that earlier steps have provided. */
   readonly provided?: ProvisionedResources;
+  /** The rights with which the run got its image. They were determined before the image could choose the user. */
+  readonly imageAccess?: Partial<ImageRequest>;
   /** For the task's status. Absent if the run uses the host's network. */
   readonly networks?: readonly NetworkInfo[];
   /** Set if the run has stable addresses. */

@@ -42,7 +42,7 @@ export function preparationSteps(dependencies: StepDependencies): readonly Prepa
     forContainers((preparation) => provisioner.describeContainer(preparation)),
     forContainers((preparation) => provisioner.nameContainer(preparation)),
     ...(prepareCopies === undefined ? [] : [prepareSet(prepareCopies)]),
-    ...(volumes === undefined ? [] : [provideVolumes(volumes)]),
+    ...(volumes === undefined ? [] : [provideVolumes(volumes, provisioner)]),
   ];
 }
 
@@ -68,11 +68,12 @@ function prepareSet(run: PreparationStep["run"]): PreparationStep {
 }
 
 /** Must follow the fetcher, which could otherwise write into a volume, and the description of the container, which determines the user. */
-function provideVolumes(host: Pick<TaskVolumes, "prepare">): PreparationStep {
+function provideVolumes(host: Pick<TaskVolumes, "prepare">, provisioner: Provisioner): PreparationStep {
   return {
-    run: (preparation) => {
+    run: (preparation, signal) => {
       const { volumes } = preparation.containerRequest;
-      return volumes === undefined ? preparation : host.prepare(preparation.spec, volumes).then((spec) => ({ ...preparation, spec }));
+      if (volumes === undefined) return preparation;
+      return host.prepare(preparation.spec, volumes, provisioner.fillsOf(preparation, signal)).then((spec) => ({ ...preparation, spec }));
     },
     failure: (runId, reason, code) =>
       code === "invalid" || code === "refused"

@@ -33,6 +33,8 @@ export function allowStart(state: AgentState, step: Step, task: AgentTask, killT
   task.cleared = true;
   const { run, accepted } = task;
   if (isMember(task)) return;
+  // Preparing a guest can write to volumes that its holder is about to give up.
+  if (task.holder !== undefined && task.killGraceMs !== undefined) return;
   const all = groupOf(task);
   // A member failed before this task was accepted, or before the agent restarted.
   if (all.some(hasFailed)) return killTask(task);

@@ -102,7 +102,11 @@ export interface TaskAccepted {
   /** Of an executor: where it may look for its agent, an ip:port or the path of a socket each. None: wherever that is. */
   agentAddresses: string[];
   /** See TaskRecord in registry.proto. */
-  grant?: RunGrant | undefined;
+  grant?:
+    | RunGrant
+    | undefined;
+  /** The launch id of a guest's holder (24.1). */
+  holder?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -496,6 +500,7 @@ function createBaseTaskAccepted(): TaskAccepted {
     hasToken: undefined,
     agentAddresses: [],
     grant: undefined,
+    holder: undefined,
   };
 }
 
@@ -554,6 +559,9 @@ export const TaskAccepted: MessageFns<TaskAccepted> = {
     }
     if (message.grant !== undefined) {
       RunGrant.encode(message.grant, writer.uint32(146).fork()).join();
+    }
+    if (message.holder !== undefined) {
+      writer.uint32(154).string(message.holder);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -657,6 +665,11 @@ export const TaskAccepted: MessageFns<TaskAccepted> = {
             message.grant = RunGrant.decode(reader, reader.uint32());
             continue;
           }
+          case 19: {
+            if (tag !== 154) break;
+            message.holder = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -698,6 +711,7 @@ export const TaskAccepted: MessageFns<TaskAccepted> = {
     message.grant = (object.grant !== undefined && object.grant !== null)
       ? RunGrant.fromPartial(object.grant)
       : undefined;
+    message.holder = object.holder ?? undefined;
     return message;
   },
 };

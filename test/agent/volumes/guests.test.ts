@@ -1,0 +1,160 @@
+/** Guests, filled directories and image volumes, in real containers under an agent process. */
+import { existsSync } from "node:fs";
+import test from "ava";
+import { COPY_IMAGE_ANNOTATION } from "../../../src/core/model/docker-annotations.ts";
+import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, mountParameter } from "../../../src/core/model/image-mounts.ts";
+import { labelOf, REQUIRES_VOLUMES_LABEL, INSTANCE_LABEL } from "../../../src/core/model/labels.ts";
+import { GUEST_LABEL, GUEST_PARAMETER, HOLDER_GONE_LABEL } from "../../../src/core/model/shared-volumes.ts";
+import { OWNER_LABEL } from "../../../src/core/model/task-owner.ts";
+import { RunGrant } from "../../../src/wire/gen/mesarch/v1/registry.ts";
+import { ContainerInfo, ContainerInfo_Type, Image_Type, type Parameter, Volume_Mode } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import { Btrfs } from "../../support/btrfs.ts";
+import { eventually } from "../../support/eventually.ts";
+import type { LaunchedTask } from "../copies/copy-leader.ts";
+import { RealHost } from "../copies/real-host.ts";
+import { buildImage, makeLayer, missingPrerequisite, shellLayer, TestRegistry } from "../images/image-world.ts";
+
+const withContainers = test.serial.skipIf(missingPrerequisite ?? Btrfs.missing);
+const WAIT = "exec sleep 600";
+const NOBODY = RunGrant.fromPartial({ users: ["nobody"] });
+
+let registry: TestRegistry | undefined;
+const images = { app: "", files: "" };
+
+test.before(async () => {
+  if (missingPrerequisite !== undefined) return;
+  registry = await TestRegistry.start();
+  const app = `mkdir bin srv; for name in $($BUSYBOX --list | grep -vx -e busybox -e sh); do ln -s busybox bin/$name; done
+    for n in $(seq 200); do echo $n > srv/$n; done; chown -R 70:71 srv; chmod 750 srv`;
+  images.app = await registry.push("app", buildImage([await shellLayer(), await makeLayer(app)], { Volumes: { "/srv": {} } }));
+  const files = "mkdir sub; echo one > a; echo two > sub/b; chmod 400 a; ln -s /sub/b link";
+  images.files = await registry.push("files", buildImage([await makeLayer(files)]));
+});
+test.after.always(() => registry?.[Symbol.asyncDispose]());
+
+interface Options {
+  /** Sources by target. One that ends with ":ro" is read-only. */
+  readonly mounts: Readonly<Record<string, string>>;
+  readonly parameters?: Parameter[];
+  readonly user?: string;
+  readonly grant?: RunGrant;
+}
+
+function containerWith(parameters: Parameter[], volumes: ContainerInfo["volumes"] = []): ContainerInfo {
+  return ContainerInfo.fromPartial({ type: ContainerInfo_Type.DOCKER, docker: { image: images.app, parameters }, volumes });
+}
+
+function launchGuest(host: RealHost, holder: LaunchedTask, command: string, { mounts, parameters = [], user, grant }: Options): LaunchedTask {
+  const list = Object.entries(mounts).map(([target, source]) => ({ target, source: source.split(":")[0], isReadOnly: source.endsWith(":ro") }));
+  const labels = [
+    // The image declares this volume, and the task is refused unless its mount counts.
+    ...("/srv" in mounts ? [INSTANCE_LABEL, REQUIRES_VOLUMES_LABEL].map((key) => ({ key, value: "/web #0" })) : []),
+    { key: OWNER_LABEL, value: "alice" },
+    { key: GUEST_LABEL, value: JSON.stringify({ holder: holder.launchId, mounts: list }) },
+  ];
+  const task = { resources: [], discovery: { visibility: 0 }, labels: { labels }, container: containerWith([GUEST_PARAMETER, ...parameters]) };
+  return host.launch(undefined, { grant, task: { ...task, command: { value: command, user, uris: [], arguments: [] } } });
+}
+
+async function outputOf(host: RealHost, task: LaunchedTask): Promise<string> {
+  return host.output(await host.until(task, "TASK_FINISHED"));
+}
+
+/** Resolves when it handles TERM. */
+async function startWriter(host: RealHost, holder: LaunchedTask): Promise<LaunchedTask> {
+  const command = "trap 'sleep 1.5; echo stopped > /files/last; exit' TERM; echo ready; while :; do sleep 0.1; done";
+  const writer = await host.until(launchGuest(host, holder, command, { mounts: { "/files": "data/files" } }), "TASK_RUNNING");
+  await eventually("its output", async () => (await host.output(writer)) === "ready\n");
+  return writer;
+}
+
+const pidOf = ({ statuses }: LaunchedTask): number => statuses.find((each) => each.containerStatus?.executorPid)!.containerStatus!.executorPid!;
+const isHolderGone = ({ statuses }: LaunchedTask): boolean => labelOf(statuses.at(-1), HOLDER_GONE_LABEL) !== undefined;
+
+for (const kind of ["plain volume", "set"]) {
+  withContainers(`guests share directories of a ${kind}, and stop in order before their holder (24.2, 24.3)`, async (t) => {
+    await using host = await RealHost.open("a");
+    host.createVolumes();
+    const action = kind === "set" ? ({ action: "write" } as const) : undefined;
+    const holder = await host.until(host.launch(action, { command: WAIT }), "TASK_RUNNING");
+    const run = (command: string, options: Options): Promise<string> => outputOf(host, launchGuest(host, holder, command, options));
+
+    await run("echo hello > /files/a; ln -s /etc /files/out", { mounts: { "/files": "data/files" }, user: "1000:1000" });
+    const mounts = { "/in": "data/files:ro", "/one": "data/files/a", "/all": "data" };
+    t.is(await run("cat /in/a /one; stat -c %u /in /all; ! touch /in/b", { mounts }), "hello\nhello\n1000\n0\n");
+    t.is(await run("cat /files/a; ! touch /files/b", { mounts: { "/files": "data/files" }, user: "nobody", grant: NOBODY }), "hello\n");
+    const linked = await host.until(launchGuest(host, holder, "true", { mounts: { "/out": "data/files/out" } }), "TASK_ERROR");
+    t.regex(linked.statuses.at(-1)!.message!, /out is a symbolic link/);
+
+    const writer = await startWriter(host, holder);
+    host.kill(holder, 60_000);
+    await host.until(holder, "TASK_KILLED");
+    t.deepEqual([writer.state, isHolderGone(writer)], ["TASK_KILLED", true]);
+    t.is(await outputOf(host, host.launch(action, { command: "cat data/files/last" })), "stopped\n");
+  });
+}
+
+for (const cause of ["process", "lease"]) {
+  withContainers(`a guest is killed without the agent when its holder's ${cause} ends (24.4)`, async (t) => {
+    await using host = await RealHost.open("a");
+    host.createVolumes();
+    const action = cause === "lease" ? ({ action: "write", leaseSeconds: 12 } as const) : undefined;
+    const holder = await host.until(host.launch(action, { command: WAIT }), "TASK_RUNNING");
+    const writer = await startWriter(host, holder);
+    await host.killAgent();
+    t.true(existsSync(`/proc/${pidOf(writer)}`));
+    if (cause === "process") process.kill(pidOf(holder), "SIGKILL");
+    await eventually("the guest's end", () => !existsSync(`/proc/${pidOf(writer)}`));
+    await host.startAgent();
+    await Promise.all([host.until(holder, "TASK_FAILED"), host.until(writer, "TASK_KILLED")]);
+    t.true(isHolderGone(writer));
+  });
+}
+
+withContainers("guests that start together copy their image's files once, after one whose image has none (24.2)", async (t) => {
+  await using host = await RealHost.open("a");
+  host.createVolumes();
+  const holder = await host.until(host.launch(undefined, { command: WAIT }), "TASK_RUNNING");
+  const list = (target: string, source: string, more: Partial<Options> = {}): Promise<string> => {
+    const parameters = [{ key: "annotation", value: `${COPY_IMAGE_ANNOTATION}=${target}` }];
+    const command = `ls -A ${target} | wc -l; stat -c %u:%a ${target}; ! grep nosymfollow /proc/mounts`;
+    return outputOf(host, launchGuest(host, holder, command, { mounts: { [target]: source }, parameters, ...more }));
+  };
+  for (const source of ["data/a", "data/b"]) t.is(await list("/absent", source), "0\n0:755\n");
+  t.deepEqual(await Promise.all([1, 2, 3].map(() => list("/srv", "data/a"))), Array(3).fill("200\n70:750\n"));
+  t.is(await list("/srv", "data/b", { user: "nobody", grant: NOBODY }), "200\n65534:755\n");
+});
+
+withContainers("a directory is filled once, for the container's user, and then needs no image (24.5)", async (t) => {
+  await using host = await RealHost.open("a");
+  host.createVolumes();
+  const holder = await host.until(host.launch({ action: "write" }, { command: WAIT }), "TASK_RUNNING");
+  const run = (command: string, source: string, more: Partial<Options> = {}, image = images.files): Promise<string> => {
+    const options = { mounts: { "/srv": source }, parameters: [mountParameter(FILL_FROM_PARAMETER, "/srv", image)], ...more };
+    return outputOf(host, launchGuest(host, holder, `cd /srv; ${command}`, options));
+  };
+  const show = "echo $(ls -A) $(stat -c %u:%a . a sub/b); echo more >> a";
+  t.deepEqual(await Promise.all([run(show, "data/a"), run(show, "data/a")]), Array(2).fill("a link sub 70:755 70:600 70:644\n"));
+  t.is(await run(show, "data/b", { user: "1000:1000" }), "a link sub 1000:755 1000:600 1000:644\n");
+  t.is(await run(show, "data/c", { user: "nobody", grant: NOBODY }), "a link sub 65534:755 65534:600 65534:644\n");
+  await run("rm -r *", "data/a");
+  t.is(await run("ls -A", "data/a", {}, `${registry!.address}/missing`), "");
+});
+
+withContainers("a task fills its own volume, and shows parts of an image read-only (24.5)", async (t) => {
+  await using host = await RealHost.open("a");
+  host.createVolumes();
+  const launch = (command: string, path: string): LaunchedTask => {
+    const image = { type: Image_Type.DOCKER, docker: { name: images.files } };
+    const shown = ["/whole", "/part", "/etc/one"].map((containerPath) => ({ containerPath, image, mode: Volume_Mode.RO }));
+    const parameters = [
+      mountParameter(IMAGE_PATH_PARAMETER, "/part", "sub"),
+      mountParameter(IMAGE_PATH_PARAMETER, "/etc/one", path),
+      mountParameter(FILL_FROM_PARAMETER, "/own", images.files),
+    ];
+    const container = containerWith(parameters, [...shown, { containerPath: "/own", hostPath: "data/own", mode: Volume_Mode.RW }]);
+    return host.launch(undefined, { command, task: { container } });
+  };
+  t.is(await outputOf(host, launch("cat /whole/a /part/b /etc/one /own/a; ! touch /part/c /etc/one", "/link")), "one\ntwo\ntwo\none\n");
+  t.regex((await host.until(launch("true", "/absent"), "TASK_FAILED")).statuses.at(-1)!.message!, /its image has no file or directory \/absent/);
+});
