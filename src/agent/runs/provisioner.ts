@@ -89,7 +89,8 @@ export class Provisioner {
   fillsOf(preparation: Preparation, signal: AbortSignal): Fills {
     const { images } = this.#options;
     const provide = async (reference: string, at: number): Promise<RootFileSystem["mounts"]> => {
-      if (images === undefined || preparation.imageAccess === undefined) throw new MesarchError("refused", "only a task with an image can fill a volume");
+      if (images === undefined || preparation.imageAccess === undefined)
+        throw new MesarchError("refused", "only a task with an image can fill a volume");
       const request = { reference, isCached: true, ...preparation.imageAccess };
       return (await images.rootFor(`${preparation.spec.runId}/fill-${at}`, request, signal)).mounts;
     };
