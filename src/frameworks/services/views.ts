@@ -37,6 +37,8 @@ export interface ServiceView {
   readonly copies?: readonly IndexCopiesView[] | undefined;
   /** For each index that has volumes. Undefined without `durability.backup`. */
   readonly volumeBackups?: readonly IndexBackupsView[] | undefined;
+  /** Only for a guest, and for a holder that has some. */
+  readonly sharing?: SharingView | undefined;
   /** Undefined if it has none. */
   readonly routes?: readonly RouteView[] | undefined;
   /** The address that its short name has in containers with `stableAddresses`. Absent if there are none in its group. */
@@ -45,6 +47,15 @@ export interface ServiceView {
   readonly rollout?: RolloutView | undefined;
   /** The latest one. */
   readonly releaseStep?: StepView | undefined;
+}
+
+export interface SharingView {
+  /** The service that has the volumes. */
+  readonly holder: string;
+  /** Undefined until the volumes exist. */
+  readonly host: string | undefined;
+  /** All services that name the holder in `volumesFrom`. */
+  readonly guests: readonly string[];
 }
 
 export interface RolloutView {
@@ -189,7 +200,7 @@ export type InstanceCounts = Readonly<
 >;
 
 export interface Waiting {
-  readonly code: "dependency" | "backoff" | "offers" | "volume";
+  readonly code: "dependency" | "backoff" | "offers" | "volume" | "holder";
   readonly message: string;
   readonly indexes: readonly number[];
   /** For `backoff`: when the next launch is due. */
@@ -265,8 +276,11 @@ export interface InstanceView {
   readonly volumes: readonly { readonly containerPath: string; readonly persistenceId: string }[];
 }
 
-/** `reserving`: its task only creates the volumes of its index, so that peers can be given its address, and then exits. */
-export type StopReason = "reserving" | "updated" | "scaled" | "removed" | "drained" | "duplicate" | "unhealthy" | "requested";
+/**
+ * `reserving`: its task only creates the volumes of its index, so that peers can be given its address, and then exits.
+ * `holder`: the instance whose volumes it shares is stopping.
+ */
+export type StopReason = "reserving" | "updated" | "scaled" | "removed" | "drained" | "duplicate" | "unhealthy" | "requested" | "holder";
 
 export interface InstancePort {
   readonly name: string | undefined;

@@ -70,7 +70,7 @@ export function unopenedPortWarnings(changes: readonly ServiceChange[]): string[
 /** Names the services that wait longer for a silent host because of a field whose main purpose is another. */
 export function lateReplacementWarnings(changes: readonly ServiceChange[]): string[] {
   return changes.flatMap(({ id, action, after: app }) => {
-    if (app === undefined || action === "none" || app.instances === 0 || app.everyHost === true) return [];
+    if (app === undefined || action === "none" || app.instances === 0 || app.everyHost === true || app.volumesFrom !== undefined) return [];
     if (app.unreachableStrategy === "disabled" || app.unreachableStrategy.replaceWhenSilent === false) return [];
     const hold = silenceHoldOf(app);
     if (hold === undefined) return [];
@@ -115,7 +115,7 @@ async function explainWaits({ services: { queries } }: ApiContext, user: User, t
   for (const [position, wait] of view.waiting.slice(0, MAX_WAITS).entries()) {
     if (wait.code === "offers") waiting[position] = await explainWait(user, wait, await inTurns(queries.tryWaiting(trial, id, wait.indexes)));
   }
-  if (releaseStep?.state !== "waiting") return { waiting };
+  if (releaseStep?.state !== "waiting" || waiting.some(({ code }) => code === "holder")) return { waiting };
   const outcome = await inTurns(queries.tryStep(trial, app, owner.principal));
   const message = typeof outcome === "string" ? LAUNCH_PENDING : withRemedy(await describeFor(user, outcome));
   return outcome === "unknown" ? { waiting } : { waiting, releaseStep: { ...releaseStep, message } };

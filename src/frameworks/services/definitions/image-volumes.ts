@@ -3,7 +3,8 @@
  * release of the agent and of the framework treats them like any other data.
  *
  * For `/var/lib/mysql`, the mount's source is `VOLUME/image/%2Fvar%2Flib%2Fmysql`. VOLUME is the service's first writable persistent
- * volume, because the list of those cannot change. A service that has none gets one.
+ * volume, because the list of those cannot change. A service that has none gets one. A guest gets none, and uses
+ * `VOLUME/guests/ID/image/…` in a volume of its holder.
  */
 import { parameterValues } from "../../../core/model/container-requests.ts";
 import { COPY_IMAGE_ANNOTATION } from "../../../core/model/docker-annotations.ts";
@@ -16,27 +17,37 @@ const NAMED_DIRECTORY = `${ADDED_VOLUME}/named/`;
 const CONTINUED_PREFIX = "mesarch.continued_volume=";
 const DEFAULT_SIZE_MIB = 1_024;
 
+interface VolumeChoice {
+  readonly minimumSize?: number;
+  /** For a guest: the name of a writable volume of its holder. */
+  readonly holderVolume?: string | undefined;
+}
+
 /** Whether the service asks for such mounts, and nothing in its definition rules out a persistent volume. */
 export function wantsImageVolumes(app: App): boolean {
   const mayReserve = app.role !== "*" && app.acceptedResourceRoles?.includes("*") !== false;
-  return typeof app.imageVolumes === "object" && mayReserve && canHaveMounts(app);
+  return typeof app.imageVolumes === "object" && (mayReserve || app.volumesFrom !== undefined) && canHaveMounts(app);
 }
 
 /** The paths whose data is kept. */
-export function keptImagePaths({ container }: App): string[] {
-  return container?.volumes.filter(isKeptMount).map(({ containerPath }) => containerPath) ?? [];
+export function keptImagePaths(app: App): string[] {
+  return keptMountsOf(app).map(({ containerPath }) => containerPath);
 }
 
 /** The result is the same in whichever order paths were added. A path at which the service mounts something itself is left out. */
-export function withImageVolumes(app: App, paths: readonly string[], minimumSize: number = 0): App {
+export function withImageVolumes(app: App, paths: readonly string[], { minimumSize = 0, holderVolume }: VolumeChoice = {}): App {
   const container = app.container!;
-  const own = container.volumes.filter((volume) => !isKeptMount(volume));
+  const own = container.volumes.filter((volume) => !isKeptMount(app, volume));
   const existing = persistentVolumes(app).find(({ mode }) => mode === "RW");
   const name = existing?.containerPath ?? ADDED_VOLUME;
   const size = Math.max(minimumSize, (app.imageVolumes || {}).size ?? existing?.persistent.size ?? DEFAULT_SIZE_MIB);
-  const added: PersistentVolume[] = name === ADDED_VOLUME ? [{ containerPath: name, mode: "RW", persistent: { type: "root", size } }] : [];
+  const added: PersistentVolume[] =
+    name === ADDED_VOLUME && holderVolume === undefined ? [{ containerPath: name, mode: "RW", persistent: { type: "root", size } }] : [];
   const kept = [...new Set([...keptImagePaths(app), ...paths]).difference(mountPointsOf(own, container.docker!))].sort();
-  const mounts = kept.map((path): Volume => ({ containerPath: path, hostPath: name + directoryOf(path), mode: "RW" }));
+  const mounts = kept.map((path): Volume => {
+    const source = holderVolume === undefined ? { hostPath: name + directoryOf(path) } : { sharedPath: holderVolume + guestDirectoryOf(app, path) };
+    return { containerPath: path, ...source, mode: "RW" };
+  });
   const annotations = new Set(kept.map(copyAnnotation));
   const others = container.docker!.parameters.filter(({ value }) => !annotations.has(value));
   const parameters = [...others, ...Array.from(annotations, (value) => ({ key: "annotation", value }))];
@@ -54,9 +65,10 @@ export function inheritImageVolumes(app: App, current: App): App {
   const added = addedVolumeOf(current);
   const paths = keptImagePaths(current);
   if ((added === undefined && paths.length === 0) || app.imageVolumes === false || !canHaveMounts(app)) return app;
-  if (added === undefined) return withImageVolumes(app, paths);
+  if (app.volumesFrom !== current.volumesFrom) return app;
+  if (added === undefined) return withImageVolumes(app, paths, { holderVolume: holderVolumeOf(current) });
   const namedSize = persistentVolumes(app).reduce((sum, { persistent }) => sum + persistent.size, 0);
-  return withImageVolumes(storedInAddedVolume(app, paths), paths, Math.max(added.persistent.size, namedSize));
+  return withImageVolumes(storedInAddedVolume(app, paths), paths, { minimumSize: Math.max(added.persistent.size, namedSize) });
 }
 
 /**
@@ -117,7 +129,22 @@ function directoryOf(path: string): string {
   return `/image/${encodeURIComponent(path.toWellFormed())}`;
 }
 
-function isKeptMount(volume: Volume): boolean {
+function guestDirectoryOf({ id }: App, path: string): string {
+  return `/guests${id}${directoryOf(path)}`;
+}
+
+/** The volume of its holder in which a guest keeps such data already. */
+export function holderVolumeOf(app: App): string | undefined {
+  const mount = keptMountsOf(app).find((volume) => "sharedPath" in volume);
+  return mount?.sharedPath.split("/", 1)[0];
+}
+
+function keptMountsOf(app: App): Volume[] {
+  return app.container?.volumes.filter((volume) => isKeptMount(app, volume)) ?? [];
+}
+
+export function isKeptMount(app: App, volume: Volume): boolean {
+  if ("sharedPath" in volume) return volume.sharedPath === volume.sharedPath.split("/", 1)[0] + guestDirectoryOf(app, volume.containerPath);
   return "hostPath" in volume && volume.hostPath === volume.hostPath.split("/", 1)[0] + directoryOf(volume.containerPath);
 }
 

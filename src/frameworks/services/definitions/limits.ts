@@ -20,6 +20,8 @@ export const limits = {
   secrets: 64,
   artifacts: 64,
   dependencies: 64,
+  /** The services that share the volumes of one holder. Its placement compares each offer with all of them. */
+  guests: 100,
   /** A year. */
   seconds: 365 * 86_400,
 } as const;

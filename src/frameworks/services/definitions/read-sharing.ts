@@ -29,10 +29,12 @@ export function checkSharing(fields: Fields, app: App): void {
     return;
   }
   const field = fields.require("volumesFrom");
+  // Only a Docker parameter makes an older agent refuse the task, instead of starting it without the volumes.
+  if (app.container?.type !== "DOCKER") field.refuse("needs a container of type DOCKER", "Set container.docker.image, and remove container.type.");
   if (isStateful(app))
     field.refuse("cannot be combined with persistent volumes", `Keep the data in a volume of ${app.volumesFrom}, with sharedPath.`);
   if (app.everyHost === true) field.refuse("cannot be combined with everyHost", "Remove one of them.");
   if (app.durability !== undefined) {
-    fields.require("durability").refuse("cannot be combined with volumesFrom", `Set it on ${app.volumesFrom}, which has the volumes.`);
+    fields.get("durability")!.refuse("cannot be combined with volumesFrom", `Set it on ${app.volumesFrom}, which has the volumes.`);
   }
 }

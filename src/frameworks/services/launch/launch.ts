@@ -23,6 +23,8 @@ export interface Launch {
   /** Undefined without persistent volumes. `replaced`: the earlier ones were lost, and these have not been accepted or refilled. */
   readonly volumeState?: "new" | "kept" | "replaced" | "recovered" | undefined;
   readonly copyInstruction?: CopyInstruction | undefined;
+  /** For a guest: the task whose volumes it mounts. */
+  readonly holderTaskId?: string | undefined;
   /** It gets no traffic until its owner accepts the replacement of its volumes. */
   readonly isHeld?: boolean | undefined;
   /** Returns the value of a stored secret, or throws. */

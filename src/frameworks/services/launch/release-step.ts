@@ -1,6 +1,7 @@
 /** Builds the task of a release step from its service's definition. */
 import type { TaskInfo } from "../../../sdk/index.ts";
 import { type App, isStep, persistentVolumes, roleOf, type Volume } from "../definitions/app.ts";
+import { isKeptMount } from "../definitions/image-volumes.ts";
 import type { Launch } from "./launch.ts";
 import { taskInfoOf, taskName } from "./task-info.ts";
 
@@ -23,14 +24,17 @@ export function appWithCommand(service: App, { cmd, args }: Pick<App, "cmd" | "a
   return { ...app, container: { ...container, docker: { ...container.docker, parameters } } };
 }
 
-/** The command runs beside the instances, so it gets neither their fixed ports nor their persistent volumes. */
+/** The command runs beside the instances, so it gets neither their fixed ports nor their persistent volumes. It does get shared ones. */
 function besideInstances(app: App): App {
   const names = new Set(persistentVolumes(app).map(({ containerPath }) => containerPath));
   const isPersistent = (volume: Volume): boolean => "persistent" in volume || ("hostPath" in volume && names.has(volume.hostPath.split("/")[0]!));
   return {
     ...app,
     role: roleOf(app),
-    container: app.container && { ...app.container, volumes: app.container.volumes.filter((volume) => !isPersistent(volume)) },
+    container: app.container && {
+      ...app.container,
+      volumes: app.container.volumes.filter((volume) => !isPersistent(volume) && !("sharedPath" in volume && isKeptMount(app, volume))),
+    },
     ports: app.ports.map((port) => (port.hostPort === undefined ? port : { ...port, hostPort: 0 })),
     everyHost: undefined,
     healthChecks: [],

@@ -3,6 +3,7 @@ import { COPY_LABEL } from "../../../core/model/copy-tasks.ts";
 import { STABLE_ADDRESSES_LABEL } from "../../../core/model/group-table.ts";
 import { HELD_LABEL, INSTANCE_LABEL, START_INTERVAL_LABEL } from "../../../core/model/labels.ts";
 import { STOPS_LAST_LABEL } from "../../../core/model/machines.ts";
+import { GUEST_LABEL } from "../../../core/model/shared-volumes.ts";
 import { instanceName } from "../../../core/model/task-name.ts";
 import { DiscoveryInfo_Visibility, type LaunchRequest, type TaskInfo } from "../../../sdk/index.ts";
 import { scalarsOf, urisOf } from "../../common/task-parts.ts";
@@ -12,6 +13,7 @@ import { checksOf } from "./checks.ts";
 import { containerOf, labelsOf } from "./container.ts";
 import { diagnosisRequestOf } from "./diagnosis.ts";
 import { environmentOf } from "./environment.ts";
+import { guestRequestOf } from "./guest.ts";
 import { imageRequestOf, usesImageCheck } from "./image.ts";
 import type { Launch } from "./launch.ts";
 import { loopbackRequestOf } from "./loopback.ts";
@@ -24,8 +26,8 @@ import { withTemplates } from "./templates.ts";
 export function taskInfoOf(launch: Launch, shownName?: string): TaskInfo {
   const { app, taskId } = launch;
   const grace = app.taskKillGracePeriodSeconds;
-  // The agent trusts this label. New definitions cannot have it, but stored ones may.
-  const { [COPY_LABEL]: _instruction, ...ownLabels } = app.labels;
+  // The agent trusts these labels. New definitions cannot have them, but stored ones may.
+  const { [COPY_LABEL]: _instruction, [GUEST_LABEL]: _mounts, ...ownLabels } = app.labels;
   const task: TaskInfo = {
     name: taskName(app.id),
     taskId: { value: taskId },
@@ -41,6 +43,7 @@ export function taskInfoOf(launch: Launch, shownName?: string): TaskInfo {
       [INSTANCE_LABEL]: shownName ?? instanceName(app.id, launch.index),
       ...ownLabels,
       ...(launch.copyInstruction && { [COPY_LABEL]: JSON.stringify(launch.copyInstruction) }),
+      ...guestRequestOf(launch),
       ...loopbackRequestOf(launch),
       ...(app.stableAddresses && { [STABLE_ADDRESSES_LABEL]: shownName === undefined ? ownNamesOf(app).join(",") : "" }),
       ...(app.everyHost && { [STOPS_LAST_LABEL]: "true" }),

@@ -7,6 +7,10 @@ const NONE: ReadonlySet<never> = new Set();
 export class MultiMap<K, V> {
   readonly #sets = new Map<K, Set<V>>();
 
+  get isEmpty(): boolean {
+    return this.#sets.size === 0;
+  }
+
   get(key: K): ReadonlySet<V> {
     return this.#sets.get(key) ?? NONE;
   }

@@ -32,7 +32,10 @@ import type { Action, GrantView, HistoryEvent, InstancePort, RolloutFailure, Ste
 import type { SeedRecord, SetRecord } from "./copies/set-records.ts";
 
 export const RECORD_FORMAT = 1;
-/** Of a store in which a volume has snapshots. Release 0.3.0 would start such an instance without its lease, or empty beside its copy. */
+/**
+ * Of a store in which a volume has snapshots or guests. Release 0.3.0 would start such an instance without its lease, or empty beside its
+ * copy, and a guest on any host.
+ */
 export const COPIES_FORMAT = 2;
 
 export interface GroupRecord extends Group {
@@ -189,6 +192,8 @@ export interface InstanceRecord {
   readonly runVersion: string;
   /** Undefined while the instance waits for an offer. It is not stored then. */
   readonly launch?: (Location & { readonly hostPorts: readonly (number | null)[]; readonly stagedAt: number }) | undefined;
+  /** For a guest: the task of its holder. */
+  readonly holderTaskId?: string | undefined;
   /** Kept until the task runs, to ask whether the launch arrived. Release 0.2.0 does not store it. */
   readonly origin?: LaunchOrigin | undefined;
   readonly startedAt?: number | undefined;

@@ -6,6 +6,7 @@ import type { Failure, HistoryEvent, ServicesEvent } from "../views.ts";
 import { BackupState } from "./backups/backup-state.ts";
 import { CopyState } from "./copies/copy-state.ts";
 import { Roster } from "./every-host/roster.ts";
+import { GuestState } from "./guests/guest-state.ts";
 import { Counter, IdTree } from "./indexes.ts";
 import { type Instance, InstanceState } from "./instances/instance-state.ts";
 import { OrphanState } from "./instances/orphan-state.ts";
@@ -47,6 +48,8 @@ export interface Service extends VolumeHolder {
   history: History;
   /** It has had routes during this term, so an ingress may have connections to its instances. */
   wasRouted?: boolean;
+  /** For a holder: the task beside which its guests could start at its last convergence. */
+  sharedTaskId?: string | undefined;
   /** The task id of the release step that waits for an offer. */
   waitingStep?: string | undefined;
   /** When a step whose launch was dropped is launched again. */
@@ -109,6 +112,7 @@ export class State {
   readonly rollouts: RolloutState = new RolloutState();
   readonly volumes: VolumeState = new VolumeState();
   readonly copies: CopyState = new CopyState();
+  readonly guests: GuestState = new GuestState();
   readonly backups: BackupState = new BackupState();
   readonly placement: PlacementState = new PlacementState();
   readonly roster: Roster = new Roster();

@@ -1,6 +1,7 @@
 /** Adds and removes services, versions and groups, and keeps the indexes and the usage in step with them. */
 import type { App } from "../../definitions/app.ts";
 import { ROOT } from "../../definitions/ids.ts";
+import { raiseFormat } from "../copies/store-format.ts";
 import { type GroupRecord, keys, type ServiceRecord, type VersionRecord } from "../records.ts";
 import { neighborhoodOf } from "../routing/primary.ts";
 import { claimAddress, releaseAddress } from "../stable/addresses.ts";
@@ -66,6 +67,9 @@ export function addVersion(state: State, service: Service, record: VersionRecord
   service.versions.set(record.version, { ...record, bytes });
   state.usage.add(service.record.owner.principal, { bytes: bytes - replaced });
   state.lastVersionAt = Math.max(state.lastVersionAt, Date.parse(record.version));
+  if (record.app.volumesFrom === undefined) return;
+  state.guests.services.add(record.app.volumesFrom, service);
+  raiseFormat(state);
 }
 
 export function storedBytes(app: App): number {
@@ -91,8 +95,11 @@ export function pruneVersions(state: State, service: Service): void {
 }
 
 function deleteVersion(state: State, service: Service, version: string): void {
-  state.usage.add(service.record.owner.principal, { bytes: -service.versions.get(version)!.bytes });
+  const { bytes, app } = service.versions.get(version)!;
+  state.usage.add(service.record.owner.principal, { bytes: -bytes });
   service.versions.delete(version);
+  if (app.volumesFrom !== undefined && service.versions.values().every((other) => other.app.volumesFrom !== app.volumesFrom))
+    state.guests.services.delete(app.volumesFrom, service);
   service.placements.delete(version);
   service.spreads.delete(version);
   state.delete(keys.version(service.record.id, version));

@@ -10,7 +10,7 @@ export function withInheritedMounts(state: State, edit: Edit, { withoutImageVolu
   if (edit.app === undefined) return edit;
   const given = withoutImageVolumes?.has(edit.id) === true ? { ...edit.app, imageVolumes: undefined, durability: undefined } : edit.app;
   const service = state.services.get(edit.id);
-  const isEarlyRollback = edit.isRollback === true && service?.volumes.size === 0;
+  const isEarlyRollback = edit.isRollback === true && service?.volumes.size === 0 && given.volumesFrom === undefined;
   if (service === undefined || isRemoving(service) || isEarlyRollback) return { ...edit, app: given };
   const current = currentVersion(service).app;
   const wouldUnmount = edit.isRollback === true && given.imageVolumes === false && keptImagePaths(current).length > 0;

@@ -7,6 +7,7 @@ import { checkLaunchable } from "../../launch/launchable.ts";
 import { stepAppOf } from "../../launch/release-step.ts";
 import type { ChangeOptions, ChangeResult, RolloutFailure, ServiceChange } from "../../views.ts";
 import type { SeedRecord } from "../copies/set-records.ts";
+import { checkGuests } from "../guests/guest-checks.ts";
 import { isHalted } from "../rollout/rollout-rules.ts";
 import { isStopped } from "../rollout/rollout-view.ts";
 import { RouteAdmission, withServicePorts } from "../routing/admission.ts";
@@ -119,6 +120,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });
   }
   for (const change of changes) checkRunnable(state, change, change.owner ?? request.owner!, options);
+  checkGuests(state, changes, request.owner);
   if (options.force !== true) checkLocks(state, changes);
   checkCapacity(state, changes, groups, request.owner);
   checkRoles(state, changes, request.owner);

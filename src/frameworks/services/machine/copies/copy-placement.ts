@@ -6,6 +6,7 @@ import { agentRules } from "../../../common/placement/rules.ts";
 import { scalarsOf } from "../../../common/task-parts.ts";
 import { type App, persistentVolumes } from "../../definitions/app.ts";
 import { wantedHostPorts } from "../../launch/launch.ts";
+import { guestConstraintRule, lackForGuests } from "../guests/guest-rules.ts";
 import { Counter } from "../indexes.ts";
 import { addLocation, locationOf } from "../placement/placement.ts";
 import { rulesOf } from "../placement/rules.ts";
@@ -38,7 +39,7 @@ export function requestCopy(state: State, service: Service, writer: Writer, agen
   dropWaiting(state, writer.token);
   const disk = persistentVolumes(app).reduce((sum, { persistent }) => sum + (persistent.type === "root" ? persistent.size : 0), 0);
   const resources = scalarsOf({ ...COPY_AMOUNTS, disk: disk + headroomOf(writer.disks, app) }).map((each) => ({ ...each, role: "*" }));
-  const byRules = forOffers(rulesOf(state, { app, principal: writer.owner, siblings: siblingsOf(service, writer.index, app) }));
+  const byRules = forOffers(rulesOf(state, { app, principal: writer.owner, siblings: siblingsOf(service, writer.index, app), purpose: "copy" }));
   const placement: Placement = (offer, planned, spend) =>
     obstacleOf(state, app, state.copies.writers.get(writer.token)!, offer, strictness) ?? byRules(offer, planned, spend);
   requestCopyTask(state, writer, writer.token, signature, {
@@ -50,12 +51,13 @@ export function requestCopy(state: State, service: Service, writer: Writer, agen
   watch.waiting = { ...watch.waiting!, since: state.now - age };
 }
 
-/** Why the instance must not move to the offer's host. A recovery ignores constraints, because the data has no other host. */
+/** Why the instance must not move to the offer's host. A recovery ignores constraints and guests, because the data has no other host. */
 export function constraintProblem(state: State, service: Service, writer: Writer, offer: Offer): string | undefined {
   if (!isMove(writer.set.transfer!)) return undefined;
   const { app } = currentVersion(service);
-  const result = forOffers(agentRules(state.placement, app, siblingsOf(service, writer.index, app)))(offer, [], () => {});
-  return result === true ? undefined : String(result);
+  const rules = [...agentRules(state.placement, app, siblingsOf(service, writer.index, app)), guestConstraintRule(state, app.id, writer.owner)];
+  const result = forOffers(rules)(offer, [], () => {});
+  return result === true ? lackForGuests(state, app, writer.owner, offer, { isReserved: true }) : String(result);
 }
 
 function obstacleOf(state: State, app: App, writer: Writer, offer: Offer, strictness: number): string | undefined {
@@ -65,7 +67,10 @@ function obstacleOf(state: State, app: App, writer: Writer, offer: Offer, strict
   if (unsupported !== undefined && state.now < unsupported.until) return unsupported.reason;
   if (isTransferring(writer) && writer.set.transfer!.toAgentId !== agentId) return "the instance is being moved";
   if (strictness >= 1 && Boolean(writer.zone) && zoneOf(offer) === writer.zone) return "another zone is preferred";
-  const lacksRoom = strictness >= 2 && typeof new OfferPool(offer).match(new ResourceRequest(scalarsOf(app), wantedHostPorts(app))) === "string";
+  if (strictness < 2) return undefined;
+  const lacksRoom =
+    typeof new OfferPool(offer).match(new ResourceRequest(scalarsOf(app), wantedHostPorts(app))) === "string" ||
+    lackForGuests(state, app, writer.owner, offer, { isReserved: false }) !== undefined;
   return lacksRoom ? "a host with room for the instance is preferred" : undefined;
 }
 

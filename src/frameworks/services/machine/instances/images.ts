@@ -5,12 +5,14 @@
  * and the next launch reserves a volume. No instance of the version has run by then, so the version is changed in place.
  */
 import { MesarchError, sameContent, type TaskStatus } from "../../../../sdk/index.ts";
-import { keptImagePaths, wantsImageVolumes, withImageVolumes } from "../../definitions/image-volumes.ts";
+import { type App, persistentVolumes } from "../../definitions/app.ts";
+import { holderVolumeOf, keptImagePaths, wantsImageVolumes, withImageVolumes } from "../../definitions/image-volumes.ts";
 import { limits } from "../../definitions/limits.ts";
 import { instanceImageOf, openPortsOf, withImageCheck } from "../../launch/image.ts";
 import { checkLaunchable } from "../../launch/launchable.ts";
 import { addVersion, storedBytes } from "../changes/catalog.ts";
 import { writeVersion } from "../changes/stored-versions.ts";
+import { holderOf } from "../guests/holders.ts";
 import { currentVersion, type State, updateInstance } from "../state.ts";
 import { recordEvent } from "../views/history.ts";
 import { hasSameStorage } from "../volumes/storage-changes.ts";
@@ -44,11 +46,14 @@ export function addImageVolumes(state: State, instance: Instance, status: TaskSt
   const { service, record } = instance;
   const paths = (status && instanceImageOf(status)?.volumes) ?? [];
   if (paths.length === 0 || record.startedAt !== undefined || record.stopReason !== undefined || !awaitsImageVolumes(instance)) return false;
-  const isKept = canKeep(instance, paths);
+  const holderVolume = writableHolderVolume(state, instance);
+  const withMounts = (app: App): App => withImageVolumes(app, paths, { holderVolume });
+  const hasPlace = instance.app.volumesFrom === undefined || holderVolume !== undefined;
+  const isKept = hasPlace && canKeep(instance, withMounts(instance.app), paths);
   // Instances use the definition of the run version, which is the oldest. With that one last, a takeover in between only repeats this.
   for (const { bytes: _bytes, ...version } of [...service.versions.values()].reverse()) {
     if (version.runVersion !== record.runVersion) continue;
-    const changed = { ...version, app: isKept ? withImageVolumes(version.app, paths) : { ...version.app, imageVolumes: undefined } };
+    const changed = { ...version, app: isKept ? withMounts(version.app) : { ...version.app, imageVolumes: undefined } };
     addVersion(state, service, changed, storedBytes(changed.app));
     writeVersion(state, service, changed, false);
   }
@@ -59,9 +64,13 @@ export function addImageVolumes(state: State, instance: Instance, status: TaskSt
   return true;
 }
 
+function writableHolderVolume(state: State, { app, service }: Instance): string | undefined {
+  const holder = holderOf(state, app, service.record.owner.principal);
+  return holder && (holderVolumeOf(app) ?? persistentVolumes(currentVersion(holder).app).find(({ mode }) => mode === "RW")?.containerPath);
+}
+
 /** If the mounts would not change or could not work, the service runs without them, and a notice warns of that. */
-function canKeep({ app, service }: Instance, paths: readonly string[]): boolean {
-  const changed = withImageVolumes(app, paths);
+function canKeep({ app, service }: Instance, changed: App, paths: readonly string[]): boolean {
   const { volumes, docker } = changed.container!;
   const fits = volumes.length <= limits.volumes && docker!.parameters.length <= limits.entries && storedBytes(changed) <= limits.definitionBytes;
   if (!fits || keptImagePaths(changed).length === keptImagePaths(app).length) return false;

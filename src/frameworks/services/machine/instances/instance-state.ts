@@ -59,6 +59,8 @@ export interface Instance {
   backlogUntil?: number;
   drain?: Drain;
   volumeWait?: VolumeWait;
+  /** Its agent has reported to a guest that it is ending. */
+  guestsPausedUntil?: number;
   /** With `everyHost`: the agent for which this term created it. */
   pinnedTo?: string | undefined;
 }

@@ -5,6 +5,7 @@ import { healthChecksOf } from "../../launch/checks.ts";
 import { withImageCheck } from "../../launch/image.ts";
 import type { InstanceChange, StopReason } from "../../views.ts";
 import { isReplacedWriter } from "../copies/sets.ts";
+import { forgetGuests, hasDrainingGuests, stopGuests } from "../guests/guest-instances.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { type InstanceRecord, keys } from "../records.ts";
 import { availableAt } from "../rollout/rollout-rules.ts";
@@ -54,6 +55,7 @@ export function addInstance(state: State, service: Service, record: InstanceReco
   };
   service.instances.set(record.taskId, instance);
   state.instances.byTaskId.set(record.taskId, instance);
+  if (record.holderTaskId !== undefined) state.guests.instances.add(record.holderTaskId, instance);
   if (record.launch !== undefined) state.instances.byAgent.add(record.launch.agentId, instance);
   return instance;
 }
@@ -61,6 +63,7 @@ export function addInstance(state: State, service: Service, record: InstanceReco
 /** The tracker kills its task if that is still alive, now or when its agent returns. */
 export function forgetInstance(state: State, instance: Instance): void {
   const { service, record } = instance;
+  forgetGuests(state, instance);
   // An unreachable task may have written to its volume without reporting its start.
   if (instance.phase === "unreachable") confirmVolume(state, instance);
   instance.phase = "ended";
@@ -72,6 +75,7 @@ export function forgetInstance(state: State, instance: Instance): void {
   membersChanged(state, record.serviceId);
   state.instances.byTaskId.delete(record.taskId);
   state.instances.unconfirmed.delete(instance);
+  if (record.holderTaskId !== undefined) state.guests.instances.delete(record.holderTaskId, instance);
   state.deadlines.clear(`instance:${record.taskId}`);
   state.tracker.remove(record.taskId);
   state.dirty.add(service);
@@ -90,6 +94,7 @@ export function stopInstance(state: State, instance: Instance, stopReason: StopR
   const earlier = instance.record.stopReason;
   // A user's reason replaces any other, because it also gives up an unreachable instance.
   if (earlier === stopReason || earlier === "removed") return;
+  stopGuests(state, instance);
   // No other instance becomes primary before this one has ended, so waiting for its clients would only prolong the outage.
   const handsOver = instance === instance.service.primary && stopReason !== "removed" && instance.service.record.indexes.length > 0;
   const mayHaveClients = !handsOver && (instance.wasReady || instance.isPassing || instance.phase === "unconfirmed");
@@ -128,7 +133,7 @@ export function reviewInstance(state: State, instance: Instance): void {
   else publishListing(state, instance);
   publishPrimary(state, instance);
   setAvailable(state, instance, isDue(availableAt(instance)));
-  if (isDue(instance.killAt) && isDraining(state, instance)) instance.killAt = state.now + DRAIN_CHECK_MS;
+  if (isDue(instance.killAt) && (isDraining(state, instance) || hasDrainingGuests(state, instance))) instance.killAt = state.now + DRAIN_CHECK_MS;
   if (isDue(instance.killAt)) {
     instance.killAt = undefined;
     state.tracker.kill(taskId);
@@ -249,6 +254,8 @@ function unreachableDeadlines(state: State, instance: Instance): { lostAt?: numb
   if (runsOnEveryHost(service) && record.stopReason !== "removed" && record.stopReason !== "requested") {
     return { lostAt: unreachableSince, expungeAt: unreachableSince + HOST_RETURN_MS };
   }
+  // A guest can be replaced only beside its holder, so it stays for as long as that does.
+  if (record.holderTaskId !== undefined && record.stopReason !== "removed") return {};
   // No other instance takes its place, or the user has asked for that.
   const holdsVolume = isStateful(app) && (service.volumes.get(record.index)?.agentId === record.launch?.agentId || isReplacedWriter(state, instance));
   const isUnwanted = record.stopReason === "removed" || (!holdsVolume && (record.stopReason === "scaled" || record.stopReason === "requested"));

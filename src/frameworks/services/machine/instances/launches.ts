@@ -14,6 +14,7 @@ import { type App, isStateful, persistentVolumes, roleOf } from "../../definitio
 import { assignHostPorts, wantedHostPorts } from "../../launch/launch.ts";
 import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
 import { isLaunchHeld, isRecovered, writerLaunch } from "../copies/writers.ts";
+import { runningHolder } from "../guests/holders.ts";
 import { countLocation, locationOf, placementOf, sharedPlacementOf } from "../placement/placement.ts";
 import { volumeRules } from "../placement/rules.ts";
 import { spreadOf } from "../placement/spread.ts";
@@ -45,7 +46,15 @@ export function launchInstance(
   const current = currentVersion(service);
   const taskId = newTaskId(state, serviceId);
   const version = current.runVersion === runVersion ? current.version : runVersion;
-  const instance = addInstance(state, service, { taskId, serviceId, index, version, runVersion });
+  const holder = runningHolder(state, service.versions.get(runVersion)!.app, service.record.owner.principal);
+  const instance = addInstance(state, service, {
+    taskId,
+    serviceId,
+    index,
+    version,
+    runVersion,
+    ...(holder && { holderTaskId: holder.record.taskId }),
+  });
   instance.pinnedTo = pinnedTo;
   requestOffer(state, instance, reservesOnly);
   return instance;
@@ -64,9 +73,10 @@ export function requestOffer(state: State, instance: Instance, reservesOnly: boo
 
 function stateless(state: State, instance: Instance): Requirements {
   const { app, service, record } = instance;
+  const holderAgentId = state.instances.byTaskId.get(record.holderTaskId ?? "")?.record.launch!.agentId;
   return {
     ...(instance.pinnedTo === undefined
-      ? { ...sharedPlacementOf(state, service, record.runVersion), spread: spreadOf(instance) }
+      ? { ...sharedPlacementOf(state, service, record.runVersion), spread: spreadOf(instance), agentId: holderAgentId }
       : { ...placementOf(state, service, { app, isPinned: true }), agentId: instance.pinnedTo }),
     build: (context) => {
       const task = place(state, instance, context);

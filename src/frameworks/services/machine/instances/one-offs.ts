@@ -7,6 +7,7 @@ import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { type App, roleOf } from "../../definitions/app.ts";
 import { oneOffTaskOf } from "../../launch/one-off.ts";
 import type { OneOffView } from "../../views.ts";
+import { holderWait } from "../guests/guest-views.ts";
 import { servingVersion } from "../rollout/rollout-view.ts";
 import { isRemoving, type Service, type State } from "../state.ts";
 import { newOneOffTaskId, parseOneOffTaskId } from "./task-ids.ts";
@@ -43,7 +44,10 @@ export function renewOneOff(state: State, taskId: string): OneOffView {
   state.deadlines.set(`oneOff:${taskId}`, state.now + LEASE_MS);
   if (oneOff.result !== undefined) return oneOff.result;
   const task = state.tracker.get(taskId);
-  if (task?.phase === "waiting") return { taskId, state: "waiting", message: briefReason(state.tracker, taskId)?.message };
+  if (task?.phase === "waiting") {
+    const wait = oneOff.launched && holderWait(state, oneOff.launched.app, oneOff.service.record.owner.principal);
+    return { taskId, state: "waiting", message: wait ?? briefReason(state.tracker, taskId)?.message };
+  }
   return { taskId, state: task?.hasStarted === true ? "running" : "starting", host: task?.hostname };
 }
 

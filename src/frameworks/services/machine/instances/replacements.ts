@@ -73,6 +73,6 @@ export function setReplaced(state: State, instance: Instance, isReplaced: boolea
 /** Only silence that the current leader reports counts, because a host may have returned while there was no leader. */
 function replaceAt({ settings }: State, { service, record, phase, silence }: Instance): number {
   if (record.isReplaced === true || (phase !== "staging" && phase !== "running")) return Infinity;
-  if (exclusivityOf(service) !== undefined) return Infinity;
+  if (exclusivityOf(service) !== undefined || record.holderTaskId !== undefined) return Infinity;
   return (silence?.since ?? Infinity) + settings.silenceMs;
 }

@@ -13,6 +13,7 @@ import { type App, roleOf } from "../../definitions/app.ts";
 import { assignHostPorts, type Launch, wantedHostPorts } from "../../launch/launch.ts";
 import { searchDomainOf } from "../../launch/tenant.ts";
 import { readSecret } from "../changes/secrets.ts";
+import { runningHolder } from "../guests/holders.ts";
 import { locationOf, placementOf } from "../placement/placement.ts";
 import { needRole } from "../placement/roles.ts";
 import type { Location } from "../records.ts";
@@ -65,6 +66,7 @@ export function requestSingleTask(state: State, service: Service, { taskId, app,
         taskId,
         version: version(),
         index: 0,
+        holderTaskId: runningHolder(state, app, service.record.owner.principal)?.record.taskId,
         hostPorts: assignHostPorts(app, context.ports),
         readPeer: (reference) => readPeer(state, { service, app }, undefined, reference),
       };

@@ -9,6 +9,7 @@ import { type App, isStateful, persistentVolumes, roleOf } from "../../definitio
 import { wantedHostPorts } from "../../launch/launch.ts";
 import { stepAppOf } from "../../launch/release-step.ts";
 import type { ServiceChange } from "../../views.ts";
+import { holderOf, sharedVolumeOf, stopsFirst } from "../guests/holders.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import type { VolumeRecord } from "../records.ts";
 import { capacityOf } from "../rollout/rollout.ts";
@@ -50,8 +51,9 @@ export function* tryWaiting(state: State, trial: Trial, id: string, indexes: rea
   if (pinnedTo !== undefined) return { outcome: "unknown", overlaps: false };
   const volume = service.volumes.get(record.index);
   const demand = demandOf(state, subjectOf(service, app, record.runVersion), volume);
+  const volumeHost = (volume ?? holderVolume(state, app, service.record.owner.principal))?.host;
   const overlaps = instances.some((each) => each.isReady && each.record.runVersion !== record.runVersion);
-  return { outcome: yield* trial.place(demand, waiting.length), volumeHost: volume?.host, overlaps };
+  return { outcome: yield* trial.place(demand, waiting.length), volumeHost, overlaps };
 }
 
 export function tryStep(state: State, trial: Trial, app: App, principal: string): Steps<Outcome> {
@@ -107,11 +109,16 @@ function subjectOf(service: Service, app: App, runVersion: string): Subject {
   return { app, principal: service.record.owner.principal, service, runVersion, wanted: service.record.indexes.length };
 }
 
+function holderVolume(state: State, app: App, principal: string): VolumeRecord | undefined {
+  const holder = holderOf(state, app, principal);
+  return holder && sharedVolumeOf(holder);
+}
+
 /** Whether the rollout may stop no old instance before a new one is ready. */
 function mustOverlap(app: App, old: readonly Instance[]): boolean {
   const { minReady } = capacityOf(app.instances, app.upgradeStrategy, isStateful(app));
   const isAllServing = old.every(({ isReady }) => isReady);
-  return !isStateful(app) && app.everyHost !== true && old.length > 0 && old.length <= minReady && isAllServing;
+  return !isStateful(app) && !stopsFirst(app) && app.everyHost !== true && old.length > 0 && old.length <= minReady && isAllServing;
 }
 
 function* release(trial: Trial, instances: readonly Instance[]): Steps<undefined> {
@@ -147,7 +154,8 @@ function demandOf(state: State, subject: Subject, volume?: VolumeRecord): Demand
   const chosen = new Set<string | undefined>();
   return {
     ...needsOf(app, undefined),
-    ...forTrial(rulesOf(state, { app, principal, siblings, isPinned: app.everyHost === true })),
+    ...forTrial(rulesOf(state, { app, principal, siblings, isPinned: app.everyHost === true, purpose: "trial" })),
+    agentId: holderVolume(state, app, principal)?.agentId,
     onlyFrom: onlyRoleOf(app),
     onPlaced: (offer) => {
       chosen.add(offer.agentId?.value);

@@ -27,6 +27,11 @@ export function drainImpact(state: State, id: string, agentIds: ReadonlySet<stri
   const live = [...service.instances.values()].filter(({ record }) => record.launch !== undefined && record.stopReason === undefined);
   const affected = live.map(({ record }) => record.launch!).filter(({ agentId }) => agentIds.has(agentId));
   if (affected.length === 0) return undefined;
+  const holder = state.instances.byTaskId.get(live.find(({ record }) => record.holderTaskId !== undefined)?.record.holderTaskId ?? "");
+  if (holder !== undefined && agentIds.has(holder.record.launch!.agentId)) {
+    const impact = drainImpact(state, holder.record.serviceId, agentIds);
+    return impact && withMessage({ ...impact, id, instances: service.record.indexes.length });
+  }
   const stays = ({ record: { launch } }: Instance): boolean => !agentIds.has(launch!.agentId) && !state.placement.vacatedAgents.has(launch!.agentId);
   const capacity = new DrainCapacity(service);
   const counts = { id, instances: service.record.indexes.length, minimum: capacity.minReady, remaining: countReady(service, stays) };

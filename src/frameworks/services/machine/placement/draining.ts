@@ -64,7 +64,8 @@ export function markDisplaced(state: State, service: Service): void {
       continue;
     }
     state.placement.inverseOffers.dirty.add(launch.agentId);
-    if (stopReason !== undefined) continue;
+    // A guest leaves with its holder.
+    if (stopReason !== undefined || instance.record.holderTaskId !== undefined) continue;
     if (moveForDrain(state, service, instance.record.index)) {
       setDisplaced(state, instance, false);
       continue;
@@ -97,7 +98,7 @@ function canDoWithout(state: State, agentId: string): boolean {
   const remaining = state.instances.byAgent
     .get(agentId)
     .values()
-    .filter(({ service, record }) => record.stopReason === undefined && !runsOnEveryHost(service));
+    .filter(({ service, record }) => record.stopReason === undefined && record.holderTaskId === undefined && !runsOnEveryHost(service));
   if (state.placement.vacatedAgents.has(agentId)) return remaining.next().done === true;
   const staying = remaining.filter(({ service, record }) => drainTargetOf(state, service, record.index) === undefined);
   const locations = new Map(staying.map(({ service, record }) => [service, record.launch!]));

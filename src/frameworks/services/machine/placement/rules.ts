@@ -4,6 +4,7 @@ import type { Siblings } from "../../../common/placement/constraint-rule.ts";
 import { firstObstacle, type PlacementRule } from "../../../common/placement/rule.ts";
 import { agentRules, maintenanceRule } from "../../../common/placement/rules.ts";
 import { type App, isStateful, persistentVolumes } from "../../definitions/app.ts";
+import { guestConstraintRule, guestRoomRule, holderRule } from "../guests/guest-rules.ts";
 import type { Location } from "../records.ts";
 import type { Service, State } from "../state.ts";
 import { chooseDisks } from "../volumes/disks.ts";
@@ -16,17 +17,22 @@ export interface Task {
   readonly siblings?: Siblings | undefined;
   /** An instance of a service with `everyHost` stops last, so it also starts during maintenance. */
   readonly isPinned?: boolean;
+  /** A trial does not need the holder of a guest to run, and a copy does not need room for its guests. */
+  readonly purpose?: "trial" | "copy";
 }
 
 const DRAINED = "it is being drained for maintenance";
 const STORE_FULL = "the framework's store is full; remove or scale down services, or see `mesarch store list`";
 const NO_DISK = "it has no free disk of the volume's type and size";
 
-export function rulesOf(state: State, { app, principal, siblings, isPinned }: Task): PlacementRule[] {
+export function rulesOf(state: State, { app, principal, siblings, isPinned, purpose }: Task): PlacementRule[] {
+  const isGuest = app.volumesFrom !== undefined;
   return [
+    ...(isGuest && purpose !== "trial" ? [holderRule(state, app, principal)] : []),
     ...agentRules(state.placement, app, siblings),
-    ...(isPinned === true ? [] : [availabilityRule(state)]),
-    ...(isStateful(app) ? [diskRule(app)] : []),
+    ...(isPinned === true || isGuest ? [] : [availabilityRule(state)]),
+    ...(isStateful(app) ? [diskRule(app), guestConstraintRule(state, app.id, principal)] : []),
+    ...(isStateful(app) && purpose !== "copy" ? [guestRoomRule(state, app, principal)] : []),
     storeRule(state, principal),
   ];
 }

@@ -8,6 +8,9 @@ import { reviewSets } from "../copies/review.ts";
 import { isLaunchHeld } from "../copies/writers.ts";
 import { convergeHosts } from "../every-host/converge.ts";
 import { reviewCoverage } from "../every-host/selection.ts";
+import { wakeGuests } from "../guests/guest-instances.ts";
+import { awaitsHolderData } from "../guests/guest-views.ts";
+import { holderOf, runningHolder, stopsFirst } from "../guests/holders.ts";
 import { dropEnded, endedAtCurrent, reviewEnded, staysEnded } from "../instances/ended.ts";
 import { restartUnhealthy } from "../instances/health-restarts.ts";
 import type { Instance } from "../instances/instance-state.ts";
@@ -52,6 +55,7 @@ export function converge(state: State, service: Service): void {
   if (service.instances.values().some(({ phase }) => phase === "unconfirmed")) return;
   reviewSets(state, service);
   reviewBackups(state, service);
+  wakeGuests(state, service);
   restartUnhealthy(state, service);
   advanceRollout(state, service);
   if (rollBackIfAsked(state, service)) return;
@@ -75,7 +79,7 @@ function modeOf(service: Service): Mode {
 function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   const { app, runVersion } = currentVersion(service);
   resolveSurplus(state, service, mode !== "rolling");
-  const { stops, launches } = planOf(service, mode);
+  const { stops, launches } = planOf(state, service, mode);
   for (const [member, reason] of stops) {
     if ("ended" in member) dropEnded(state, service, member.ended);
     else stopInstance(state, member.instance, reason);
@@ -85,7 +89,7 @@ function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   const unplaced = launches.length === 0 ? new Set<number>() : unplacedPeers(service, app);
   for (const launch of launches) {
     const step = nextStep(state, service, launch.index, launch.runVersion === runVersion ? unplaced : new Set(), lastNewIndex);
-    if (step === "wait" || isLaunchHeld(state, service, launch.index)) continue;
+    if (step === "wait" || isLaunchHeld(state, service, launch.index) || awaitsHolder(state, service, launch.runVersion)) continue;
     const until = service.backoffs.get(backoffKey(launch.index, launch.runVersion))?.until ?? 0;
     if (until > state.now) wakeAt = Math.min(wakeAt, until);
     else if (++launched > LAUNCHES_PER_STEP) state.dirty.add(service);
@@ -106,7 +110,8 @@ function advanceRollout(state: State, service: Service): void {
   if (needsStep(service)) advanceStep(state, service);
   else if (part.phase === "blocked") updateService(state, service, { deployment: { ...part, phase: "rolling" } });
   // Another version cannot help an instance that waits for its owner or for a restore, so no deadline runs meanwhile.
-  if (!needsStep(service) && (indexesAwaitingOwner(service).length > 0 || isRestoring(state, service))) service.progress = undefined;
+  const awaitsData = !needsStep(service) && (indexesAwaitingOwner(service).length > 0 || isRestoring(state, service));
+  if (awaitsData || awaitsHolderData(state, service)) service.progress = undefined;
   else watchProgress(state, service);
   wakeDependentsAfterStart(state, service);
 }
@@ -133,13 +138,24 @@ function nextStep(state: State, service: Service, index: number, unplaced: Reado
   return isNamed && volume === undefined ? "reserve" : "wait";
 }
 
+function awaitsHolder(state: State, { versions, record }: Service, runVersion: string): boolean {
+  const { app } = versions.get(runVersion)!;
+  return app.volumesFrom !== undefined && runningHolder(state, app, record.owner.principal) === undefined;
+}
+
+/** The change that ended the sharing may have removed the holder too. */
+function hasLostHolder(state: State, { versions, record }: Service, runVersion: string | undefined): boolean {
+  const app = versions.get(runVersion ?? "")?.app;
+  return app?.volumesFrom !== undefined && holderOf(state, app, record.owner.principal) === undefined;
+}
+
 function firstUnreadyIndex(service: Service): number {
   const { record, instances } = service;
   const ready = new Set(instances.values().flatMap((instance) => (instance.isReady ? [instance.record.index] : [])));
   return Math.min(...record.indexes.filter((index) => !ready.has(index) && !staysEnded(service, index)));
 }
 
-function planOf(service: Service, mode: Mode): Plan<InstanceMember> {
+function planOf(state: State, service: Service, mode: Mode): Plan<InstanceMember> {
   const { app, runVersion } = currentVersion(service);
   const { indexes, proven, deployment } = service.record;
   const fallbackIndexes = fallbackIndexesOf(service);
@@ -152,9 +168,9 @@ function planOf(service: Service, mode: Mode): Plan<InstanceMember> {
     indexes,
     members: [...service.ended.values().map(endedMember), ...instances.map(memberOf)],
     target: runVersion,
-    fallback: proven[0] === runVersion ? undefined : proven[0],
+    fallback: proven[0] === runVersion || hasLostHolder(state, service, proven[0]) ? undefined : proven[0],
     strategy: app.upgradeStrategy,
-    isStateful: isStateful(app) || service.volumes.size > 0,
+    isStateful: isStateful(app) || service.volumes.size > 0 || stopsFirst(app),
     mayFallBack: (index) => fallbackIndexes.has(index),
   });
 }

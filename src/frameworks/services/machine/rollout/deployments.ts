@@ -1,6 +1,7 @@
 /** Tracks which services belong to which deployment, and which services wait for others. */
 import { ancestorsOf } from "../../definitions/ids.ts";
 import type { DeploymentView } from "../../views.ts";
+import { needsHolderFirst } from "../guests/guest-dependencies.ts";
 import { endedAtCurrent } from "../instances/ended.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
 import type { Deployment } from "./rollout-state.ts";
@@ -69,7 +70,7 @@ export function awaitDependencies(state: State, service: Service): boolean {
 }
 
 function blocks(state: State, id: string, dependent: Service): boolean {
-  if (!state.rollouts.deploying.has(id)) return false;
+  if (!state.rollouts.deploying.has(id) || needsHolderFirst(state, id, dependent)) return false;
   const dependency = state.services.get(id);
   return dependency === undefined || !awaitsOnlyStart(dependent, id) || !hasStarted(dependency);
 }

@@ -3,6 +3,7 @@ import { MesarchError } from "../../../../sdk/index.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { change } from "../changes/commit.ts";
 import { countAfter } from "../changes/scaling.ts";
+import { holderWait } from "../guests/guest-views.ts";
 import { backoffKey, currentVersion, type Service, type State, updateService } from "../state.ts";
 import { noticesOf } from "../views/notices.ts";
 import { giveUpStep } from "./release-steps.ts";
@@ -84,6 +85,8 @@ function causeOf(state: State, service: Service): string {
   const { attemptId, version } = record.deployment!;
   const isCurrent =
     lastFailure !== undefined && (attemptId !== undefined || lastFailure.at >= Date.parse(version)) && lastFailure.version >= runVersion;
+  const wait = holderWait(state, currentVersion(service).app, record.owner.principal);
+  if (wait !== undefined) return wait;
   if (needsStep(service)) {
     const cause = isCurrent && lastFailure.isStep === true ? lastFailure.message : stepView(state, service)?.message;
     return `the release step cannot start: ${cause || "an earlier one has not ended"}`;

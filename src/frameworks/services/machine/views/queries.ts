@@ -30,6 +30,7 @@ import { backupViews, restoreWaits } from "../backups/backup-views.ts";
 import { jobAccess } from "../changes/job-access.ts";
 import { copyWaits, indexViews } from "../copies/index-views.ts";
 import { describeHostWait, hostNotices } from "../every-host/notices.ts";
+import { holderWait, sharingView } from "../guests/guest-views.ts";
 import { endedViews } from "../instances/ended.ts";
 import { appearsUnreachable } from "../instances/listing.ts";
 import { unstableIndexes } from "../instances/stability.ts";
@@ -38,7 +39,7 @@ import { drainImpact, orphanImpacts, servicesOn } from "../placement/drain-impac
 import { availabilityRule } from "../placement/rules.ts";
 import { keys, type RemovalRecord } from "../records.ts";
 import { blockerOf, dependenciesOf, deploymentView } from "../rollout/deployments.ts";
-import { failureOf, rolloutView, servingVersion, stepView } from "../rollout/rollout-view.ts";
+import { failureOf, needsStep, rolloutView, servingVersion, stepView } from "../rollout/rollout-view.ts";
 import { acmeCounts, routeViews } from "../routing/route-views.ts";
 import { getsTraffic, primaryNotices } from "../routing/primary.ts";
 import { stableAddressOf } from "../stable/addresses.ts";
@@ -81,6 +82,7 @@ export class Queries {
     const desired = record.indexes.length - ended;
     const deploymentId = isDeploying(service) ? record.deployment!.id : undefined;
     const waiting = waitingOf(this.#state, service);
+    const sharing = sharingView(this.#state, service);
     return withHealth({
       id,
       owner: record.owner,
@@ -106,6 +108,7 @@ export class Queries {
         ...uploadNotices(this.#state, service),
       ],
       ...((service.volumes.size > 0 || record.seed !== undefined) && { copies: indexViews(this.#state, service, false) }),
+      ...(sharing && { sharing }),
       volumeBackups: backupViews(this.#state, service),
       routes: routeViews(this.#state, id),
       ...((app.stableAddresses === true || isFollowed(this.#state, id)) && { stableAddress: stableAddressOf(record) }),
@@ -349,10 +352,19 @@ function countsOf(service: Service): InstanceCounts {
   return counts;
 }
 
+function holderWaits(state: State, service: Service): Waiting[] {
+  const message = holderWait(state, currentVersion(service).app, service.record.owner.principal);
+  if (message === undefined) return [];
+  const ready = new Set(service.instances.values().flatMap(({ isReady, record }) => (isReady ? [record.index] : [])));
+  const indexes = service.record.indexes.filter((index) => !ready.has(index));
+  return indexes.length > 0 || needsStep(service) ? [{ code: "holder", message, indexes }] : [];
+}
+
 function waitingOf(state: State, service: Service): Waiting[] {
   const { indexes } = service.record;
   const blocker = failureOf(service)?.isStopped === true ? undefined : blockerOf(state, service);
   const waiting: Waiting[] = blocker === undefined ? [] : [{ code: "dependency", message: `waiting for the deployment of ${blocker}`, indexes }];
+  if (blocker === undefined) waiting.push(...holderWaits(state, service));
   const unplaced = unplacedPeers(service, currentVersion(service).app);
   const present = new Set(service.instances.values().map(({ record }) => record.index));
   const held = blocker !== undefined || unplaced.size === 0 ? [] : indexes.filter((index) => !present.has(index) && !unplaced.has(index));
@@ -373,7 +385,7 @@ function waitingOf(state: State, service: Service): Waiting[] {
     if (problem !== undefined) waiting.push({ code: "volume", message: problem, indexes: [record.index] });
     const reason = phase === "waiting" && problem === undefined ? briefReason(state.tracker, record.taskId) : undefined;
     if (reason === undefined) continue;
-    const host = service.volumes.get(record.index)?.host;
+    const host = service.volumes.get(record.index)?.host ?? state.instances.byTaskId.get(record.holderTaskId ?? "")?.record.launch?.host;
     const hint = reason.code === "no_offers" ? "; is that agent drained or deactivated?" : "";
     const withoutVolume = instance.pinnedTo === undefined ? reason.message : describeHostWait(state, instance.pinnedTo, reason, byMessage.size);
     const message = host === undefined ? withoutVolume : `waiting for its volume on ${host}: ${reason.message}${hint}`;

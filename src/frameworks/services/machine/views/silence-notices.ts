@@ -1,6 +1,7 @@
 /** Explains what happens to a service's instances on silent hosts, and why. */
 import type { Notice } from "../../views.ts";
 import { recoveryAdvice } from "../copies/index-views.ts";
+import { outlookOfHolder } from "../guests/guest-views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { lifecycleOf } from "../instances/lifecycle.ts";
 import { beyondLimit, type Exclusivity, exclusivityOf, MAX_REPLACED_PER_INDEX, silentInstances } from "../instances/replacements.ts";
@@ -39,9 +40,11 @@ export function silenceNotices(state: State, service: Service): Notice[] {
   return notices;
 }
 
-function outlookOf({ settings, isStoreFull, now }: State, { service, record, silence }: Instance, isBeyondLimit: boolean): string {
+function outlookOf({ settings, isStoreFull, now, instances }: State, { service, record, silence }: Instance, isBeyondLimit: boolean): string {
   if (record.stopReason !== undefined) return "the instance stops when the agent returns";
   if (record.isReplaced === true) return "another instance takes over the index";
+  const holder = instances.byTaskId.get(record.holderTaskId ?? "");
+  if (holder !== undefined) return `no replacement starts, because ${outlookOfHolder(holder.service)}`;
   const exclusivity = exclusivityOf(service);
   const volume = service.volumes.get(record.index);
   const advice = volume && recoveryAdvice(service, volume);
