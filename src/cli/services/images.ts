@@ -45,14 +45,14 @@ function explainOldFramework(error: unknown): never {
   throw new MesarchError("refused", "the services framework is of a release without uploaded images", { remedy: "Upgrade it." });
 }
 
-/** Names each service once, with the most important of its uses. */
+/** Names each service or job once, with the most important of its uses. */
 function describeUses({ uses }: ImageView): string | undefined {
-  const order = ["current", "running", "rollback", "removed", "earlier"];
+  const order = ["current", "job", "running", "rollback", "removed", "earlier"];
   const described = Array.from(
-    Map.groupBy(uses, ({ service }) => service),
-    ([service, own]) => {
+    Map.groupBy(uses, ({ id }) => id),
+    ([id, own]) => {
       const kind = order.find((each) => own.some((use) => use.kind === each));
-      return kind === "current" ? service : `${service} (${kind})`;
+      return kind === "current" ? id : `${id} (${kind})`;
     },
   );
   return described.join(", ") || undefined;

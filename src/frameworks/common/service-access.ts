@@ -22,3 +22,12 @@ export interface ServiceAccess {
   /** Why no short name resolves at the moment. */
   readonly warning?: string | undefined;
 }
+
+/** Cron posts `{ images: JobImage[] }` here, with all its jobs that run an uploaded image. */
+export const JOB_IMAGES_PATH = "/mesarch/v1/job-images";
+
+export interface JobImage {
+  readonly job: string;
+  readonly owner: string;
+  readonly reference: string;
+}

@@ -4,7 +4,7 @@ import type { Framework, Log, ObjectCount } from "../common/framework.ts";
 import { loadStore } from "../common/load-store.ts";
 import { MachineRunner, type Output, pacer } from "../common/machine-runner.ts";
 import { withRecordFormat } from "../common/record-format.ts";
-import type { ServiceAccess } from "../common/service-access.ts";
+import type { JobImage, ServiceAccess } from "../common/service-access.ts";
 import { TURN_MS } from "../common/steps.ts";
 import type { Demand } from "../common/waiting/demand.ts";
 import type { JobSpec } from "./jobs/job.ts";
@@ -99,6 +99,10 @@ export class Cron {
 
   hasDependents(name: string): boolean {
     return this.#machine.hasDependents(name);
+  }
+
+  uploadedImages(): JobImage[] {
+    return this.#machine.uploadedImages();
   }
 
   counts(): ObjectCount[] {

@@ -1,9 +1,10 @@
 /** Runs one instance of the cron framework. */
-import { OperatorClient } from "../../sdk/index.ts";
+import { ApiClient, OperatorClient } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
 import { handleRequest } from "./api/api.ts";
 import { Cron, cronInfo } from "./cron.ts";
+import { reportImages } from "./image-reports.ts";
 import type { Settings } from "./machine/settings.ts";
 import { measureJobs } from "./metrics.ts";
 import { scheduleOf } from "./schedules/schedule.ts";
@@ -12,16 +13,18 @@ import { accessReader, type ReadAccess } from "./services-client.ts";
 export async function hostCron(options: HostOptions, settings: Partial<Settings>): Promise<void> {
   const { masters, mastersFile, identity } = options;
   using operator = new OperatorClient({ masters, mastersFile, identity });
-  await hostFramework(cronFramework(settings, accessReader(operator, identity)), options);
+  const services = new ApiClient({ name: "services", operator, identity });
+  await hostFramework(cronFramework(settings, accessReader(operator, identity), services), options);
 }
 
-function cronFramework(settings: Partial<Settings>, readAccess: ReadAccess): Framework {
+function cronFramework(settings: Partial<Settings>, readAccess: ReadAccess, services: ApiClient): Framework {
   // The first use of a time zone loads its data, which would otherwise block a step.
   scheduleOf("0 3 * * *", "Europe/Berlin", 0)(0);
   return {
     ...cronInfo,
     async start(term, { log, count, url, cluster }) {
       const cron = await Cron.start(term, { log, count, settings, readAccess });
+      void reportImages(services, () => cron.uploadedImages(), term.signal);
       return {
         done: cron.done,
         counts: () => cron.counts(),

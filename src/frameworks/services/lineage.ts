@@ -10,7 +10,7 @@ interface Lineage {
 }
 
 const KEY = "lineage";
-const FIRST_GENERATION = 1;
+export const FIRST_GENERATION = 1;
 
 /** Rejects if the term has ended, because the leader then refuses the read. */
 export async function confirmTerm({ store }: Term): Promise<void> {

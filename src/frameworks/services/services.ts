@@ -10,7 +10,7 @@ import { withRecordFormat } from "../common/record-format.ts";
 import { LINEAGE_LENGTH } from "../routing/feed.ts";
 import type { BackupChoice } from "./definitions/backup.ts";
 import type { Definitions } from "./definitions/read-definitions.ts";
-import { confirmTerm, lineageOf } from "./lineage.ts";
+import { confirmTerm, FIRST_GENERATION, lineageOf } from "./lineage.ts";
 import { applyFromBackup, cancelRestore, requestBackup, restoreBackup } from "./machine/backups/backup-commands.ts";
 import { apply, type ApplyOptions } from "./machine/changes/apply.ts";
 import * as commands from "./machine/commands.ts";
@@ -102,7 +102,9 @@ export class Services {
     const machine = new ServicesMachine(settings, now());
     await loadStore(term.store, LOAD_ORDER, machine, clock);
     machine.finishLoading();
-    const services = new Services(term, options, machine, now, lineage.since ?? 0);
+    // An earlier release may have been the first to run after a restore, at an unknown time.
+    const lineageSince = lineage.since ?? (term.generation > FIRST_GENERATION ? now() : 0);
+    const services = new Services(term, options, machine, now, lineageSince);
     await Promise.race([services.#reconciled.promise, services.done]);
     return services;
   }

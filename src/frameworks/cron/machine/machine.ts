@@ -1,5 +1,7 @@
 /** The decisions of cron: events, commands and the time in, writes and calls out. It does no I/O and reads no clock. */
+import { isUploadedImage } from "../../../core/model/uploaded-images.ts";
 import type { SchedulerEvent, TrackerCall } from "../../../sdk/index.ts";
+import type { JobImage } from "../../common/service-access.ts";
 import type { Demand } from "../../common/waiting/demand.ts";
 import type { JobSpec } from "../jobs/job.ts";
 import type { ObjectCount } from "../../common/framework.ts";
@@ -118,6 +120,13 @@ export class CronMachine {
   }
 
   /** In no particular order. */
+  uploadedImages(): JobImage[] {
+    const images = this.#state.jobs
+      .values()
+      .map(({ name, definition: { owner, spec } }) => ({ job: name, owner: owner.principal, reference: spec.container?.image ?? "" }));
+    return images.filter(({ reference }) => isUploadedImage(reference)).toArray();
+  }
+
   names(): string[] {
     return [...this.#state.jobs.keys()];
   }

@@ -22,7 +22,7 @@ export interface ApiContext {
   readonly names: ServiceNames;
   /** Without it, waiting instances have only the task tracker's reason. */
   readonly cluster?: SnapshotCache;
-  readonly uploads?: Uploads;
+  readonly uploads?: Uploads | undefined;
   /** The URL of this instance, which is the active one. */
   readonly url: string;
   readonly frameworkId: string;

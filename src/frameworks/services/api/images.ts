@@ -1,7 +1,9 @@
 /** The endpoints with which users upload and list images. uploaded-images.ts describes the upload. */
 import { IMAGES_PATH } from "../../../core/model/uploaded-images.ts";
 import { type ApiRequest, MesarchError } from "../../../sdk/index.ts";
+import type { Field } from "../../common/documents/field.ts";
 import { json, type Routes } from "../../common/routes.ts";
+import { CLIENT_HEADER, JOB_IMAGES_PATH, type JobImage } from "../../common/service-access.ts";
 import { resolveId } from "../definitions/ids.ts";
 import { parseSmallObject, readBlob, readBlobs } from "../images/blobs.ts";
 import { byteCount } from "../images/endpoints.ts";
@@ -10,6 +12,10 @@ import { imageOfKey } from "../images/uses.ts";
 import { listImages } from "../images/views.ts";
 import { type ApiContext, requireAll, targetOf } from "./access.ts";
 import { ownersAffectedBy } from "./id-owners.ts";
+import { isCron } from "./job-access.ts";
+import { bodyOf } from "./requests.ts";
+
+const MAX_JOB_IMAGES = 100_000;
 
 export const imageRoutes: Routes<ApiContext> = {
   [`POST ${IMAGES_PATH}/missing`]: async (context, request) => {
@@ -29,6 +35,15 @@ export const imageRoutes: Routes<ApiContext> = {
     const owner = await uploaderOf(context, request);
     return json(await uploadsOf(context).putManifest(owner, digest, request.body));
   },
+  [`POST ${JOB_IMAGES_PATH}`]: async (context, request) => {
+    if (request.headers[CLIENT_HEADER] === undefined || !(await isCron(context, request.user))) {
+      throw new MesarchError("refused", "only the cron framework may report the images of its jobs");
+    }
+    uploadsOf(context).coordinator.jobImages = (await bodyOf(request)).object(
+      (fields) => fields.get("images")?.list(MAX_JOB_IMAGES).map(readJobImage) ?? [],
+    );
+    return { status: 204 };
+  },
   [`GET ${IMAGES_PATH}`]: async (context, { user }) => {
     const { coordinator, bytesPerOwner } = uploadsOf(context);
     const survey = await coordinator.review();
@@ -38,10 +53,17 @@ export const imageRoutes: Routes<ApiContext> = {
       "view",
       candidates.map((principal) => ({ owner: { principal } })),
     );
-    const list = listImages(coordinator, survey, new Set(candidates.filter((_, i) => mayView[i])), bytesPerOwner);
-    return json(list);
+    return json(listImages(coordinator, survey, new Set(candidates.filter((_, i) => mayView[i])), bytesPerOwner));
   },
 };
+
+function readJobImage(field: Field): JobImage {
+  return field.object((fields) => ({
+    job: fields.require("job").string(),
+    owner: fields.get("owner")?.string() ?? "",
+    reference: fields.require("reference").string(),
+  }));
+}
 
 function uploadsOf({ uploads }: ApiContext): Uploads {
   if (uploads === undefined) throw new MesarchError("refused", "this instance of the services framework has no image store");

@@ -19,7 +19,7 @@ export async function jobAccess(context: ApiContext, { user, headers, body }: Ap
 }
 
 /** On a cluster without authentication, cron cannot be distinguished from other callers. */
-async function isCron({ cronPrincipal }: ApiContext, user: User): Promise<boolean> {
+export async function isCron({ cronPrincipal }: ApiContext, user: User): Promise<boolean> {
   const { principal } = user;
   if (principal === "") return isAdmin(user);
   // A viewer or an operator of the same name may not read even its own secrets.

@@ -42,7 +42,8 @@ export async function restoreAs(context: ApiContext, user: User, { app, version 
   if ((await user.may("change", targets)).includes(false)) {
     throw new MesarchError("refused", `${app.id} cannot be restored, because that id belongs to another principal now`, { remedy: "Ask an admin." });
   }
-  return changeAs(context, user, [app.id], options, (checked) => {
+  // The owner gets the volumes back even if an uploaded image was lost, and can then upload another.
+  return changeAs({ ...context, uploads: undefined }, user, [app.id], options, (checked) => {
     names.checkFree([app.id]);
     return services.restore(app.id, version, checked);
   });

@@ -130,16 +130,17 @@ export class Catalog {
 
   /** The images whose grace has ended. Call `review` first. */
   expired(now: number): Entry[] {
-    const isHeld = (entry: Entry): boolean => this.#predatesLineage(entry) && now < this.#lineageSince + RESTORE_GRACE_MS;
-    return [...this.entries.values()].filter((entry) => !entry.isRemoved && entry.neededAt + GRACE_MS <= now && !isHeld(entry));
+    return [...this.entries.values()].filter((entry) => !entry.isRemoved && entry.neededAt + GRACE_MS <= now && !this.#awaitsOwner(entry, now));
   }
 
-  /** The owner's images that may be removed to make room, in that order: unused ones, then those of earlier versions. Call `review` first. */
+  /** The owner's images that may be removed to make room, in that order: unused, of earlier versions, from before a restore. Call `review` first. */
   dispensable(owner: string, now: number): Entry[] {
-    const rank = (entry: Entry): number => (entry.uses.length > 0 ? 2 : this.#predatesLineage(entry) ? 1 : 0);
-    const lastUse = ({ uses, storedAt }: Entry): number => uses.reduce((latest, { version }) => Math.max(latest, Date.parse(version)), storedAt);
+    const rank = (entry: Entry): number => (entry.uses.length > 0 ? 1 : this.#awaitsOwner(entry, now) ? 2 : 0);
+    // It was uploaded to the previous active instance, and its apply may still come.
+    const isInherited = ({ uses, lastClaim, storedAt }: Entry): boolean => uses.length === 0 && lastClaim === 0 && now < storedAt + PENDING_MS;
+    const lastUse = ({ uses, storedAt }: Entry): number => uses.reduce((latest, { version = "" }) => Math.max(latest, Date.parse(version)), storedAt);
     return [...this.entries.values()]
-      .filter((entry) => entry.owner === owner && !entry.isRemoved && entry.pendingUntil <= now)
+      .filter((entry) => entry.owner === owner && !entry.isRemoved && entry.pendingUntil <= now && !isInherited(entry))
       .filter(({ uses }) => uses.every(({ kind }) => kind === "earlier"))
       .sort((a, b) => rank(a) - rank(b) || lastUse(a) - lastUse(b));
   }
@@ -149,6 +150,11 @@ export class Catalog {
     const entry = this.entries.get(imageKey(image));
     // A survey in progress may have missed the new version, so this counts as a claim.
     if (entry !== undefined) Object.assign(entry, { pendingUntil: 0, lastClaim: (this.claims += 1) });
+  }
+
+  /** A restore may have lost the definition that uses it. */
+  #awaitsOwner(entry: Entry, now: number): boolean {
+    return this.#predatesLineage(entry) && now < this.#lineageSince + RESTORE_GRACE_MS;
   }
 
   #predatesLineage({ storedAt }: Entry): boolean {

@@ -5,6 +5,7 @@ import { MesarchError } from "../../../sdk/index.ts";
 import { delay, onAbort } from "../../../util/async/abort.ts";
 import { Wakeup } from "../../../util/async/wakeup.ts";
 import type { Log } from "../../common/framework.ts";
+import type { JobImage } from "../../common/service-access.ts";
 import { type Steps, TURN_MS } from "../../common/steps.ts";
 import { Catalog, type Entry, hostOf, type ImageId } from "./catalog.ts";
 import type { Replica } from "./replica.ts";
@@ -14,7 +15,7 @@ import type { Survey } from "./uses.ts";
 /** The part of `Services` that the store needs. */
 export interface Definitions {
   readonly lineageSince: number;
-  readonly queries: { surveyImages(): Steps<Survey> };
+  readonly queries: { surveyImages(jobs: readonly JobImage[]): Steps<Survey> };
   /** Resolves when the state that `queries` has shown is stored, and the masters have confirmed that this term has not ended. */
   confirm(): Promise<void>;
 }
@@ -39,6 +40,8 @@ const SETTLING_POLL_MS = 100;
 export class Coordinator {
   readonly catalog: Catalog;
   readonly replica: Replica;
+  /** Cron's latest report. */
+  jobImages: readonly JobImage[] = [];
   readonly #options: CoordinatorOptions;
   readonly #startedAt: number;
   readonly #polls: Set<Wakeup> = new Set();
@@ -53,7 +56,10 @@ export class Coordinator {
     this.#startedAt = replica.now();
     this.#reviews = new Wakeup(replica.clock);
     const stopListening = replica.onChange(() => this.#reportOwn());
-    onAbort(signal, stopListening);
+    onAbort(signal, () => {
+      stopListening();
+      for (const poll of this.#polls) poll.notify();
+    });
     this.#reportOwn();
     void this.#reviewForever();
   }
@@ -77,7 +83,7 @@ export class Coordinator {
       await wakeup.wait(POLL_MS, signal);
       this.#polls.delete(wakeup);
     }
-    signal.throwIfAborted();
+    if (signal.aborted || this.#options.signal.aborted) throw new MesarchError("unavailable", "the poll or the term has ended");
     const now = replica.now();
     const hosts = this.#knownHosts().map(([host, at]) => [host, now - at] as const);
     return { ...catalog.planFor(request.url, now), revision: this.#revision, hosts };
@@ -94,16 +100,18 @@ export class Coordinator {
     this.#publish();
   }
 
-  /** Returns whether a host has the image. Just after a takeover, it waits for the reports of the others. */
-  async has(image: ImageId): Promise<boolean> {
+  /** Claims the image if a host has it. Just after a takeover, it waits for the reports of the others. */
+  async claimIfPresent(image: ImageId): Promise<boolean> {
     while (this.stored(image).hosts === 0 && !this.isSettled) await delay(SETTLING_POLL_MS, this.#options.signal, this.replica.clock);
-    return this.stored(image).hosts > 0;
+    if (this.stored(image).hosts === 0) return false;
+    this.claim(image);
+    return true;
   }
 
   /** Brings the uses in the catalog up to date. */
   async review(): Promise<Survey> {
     const { clock } = this.replica;
-    const steps = this.#options.definitions.queries.surveyImages();
+    const steps = this.#options.definitions.queries.surveyImages(this.jobImages);
     for (let endsAt = clock.now() + TURN_MS; ;) {
       const step = steps.next();
       if (step.done === true) {
@@ -130,6 +138,14 @@ export class Coordinator {
     return removed;
   }
 
+  async removeExpired(): Promise<void> {
+    const since = this.catalog.claims;
+    await this.review();
+    await this.remove(this.catalog.expired(this.replica.now()), since);
+    // The review may have found uses of images that some hosts lack.
+    this.#publish();
+  }
+
   #knownHosts(): [string, number][] {
     this.replica.noteHost(hostOf(this.#options.url), this.replica.now());
     return this.replica.knownHosts();
@@ -152,19 +168,11 @@ export class Coordinator {
     const { log, signal } = this.#options;
     while (!signal.aborted) {
       try {
-        if (this.catalog.entries.size > 0) await this.#removeExpired();
+        if (this.catalog.entries.size > 0) await this.removeExpired();
       } catch (error) {
         if (!signal.aborted) log.warn("unused images cannot be removed; retrying", { error });
       }
       await this.#reviews.wait(REVIEW_MS, signal);
     }
-  }
-
-  async #removeExpired(): Promise<void> {
-    const since = this.catalog.claims;
-    await this.review();
-    await this.remove(this.catalog.expired(this.replica.now()), since);
-    // The review may have found uses of images that some hosts lack.
-    this.#publish();
   }
 }

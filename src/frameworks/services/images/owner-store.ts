@@ -85,10 +85,17 @@ export class OwnerStore {
     return blob?.size === size && blob.partial === undefined;
   }
 
-  /** Protects the blobs from removal for a while, and returns those that are incomplete. */
+  requireComplete(blobs: readonly Blob[]): void {
+    const missing = blobs.find((blob) => !this.has(blob));
+    if (missing !== undefined) throw new MesarchError("conflict", `blob ${missing.digest} is incomplete`, { remedy: "Upload the image again." });
+  }
+
+  /** Protects the blobs from removal for a while, and returns those that are incomplete. Each lacks at least its last byte. */
   claim(blobs: readonly Blob[]): { digest: string; offset: number }[] {
     for (const blob of blobs.flatMap(({ digest }) => this.blobs.get(digest) ?? [])) blob.neededAt = this.#hooks.now();
-    return blobs.filter((blob) => !this.has(blob)).map(({ digest }) => ({ digest, offset: this.blobs.get(digest)?.partial?.received ?? 0 }));
+    return blobs
+      .filter((blob) => !this.has(blob))
+      .map(({ digest, size }) => ({ digest, offset: Math.max(0, Math.min(size - 1, this.blobs.get(digest)?.partial?.received ?? 0)) }));
   }
 
   /** Bytes that the blob has already are skipped. Rejects with "conflict" for a gap, and with "invalid" if the whole has another digest. */
@@ -109,10 +116,10 @@ export class OwnerStore {
   async addImage(manifest: Uint8Array, storedAt: number): Promise<void> {
     const own = blobOf(manifest);
     const blobs = [own, ...blobsOfManifest(manifest)];
-    this.#requireComplete(blobs.slice(1));
+    this.requireComplete(blobs.slice(1));
     await this.write(own, 0, manifest);
     await this.#change(async () => {
-      this.#requireComplete(blobs);
+      this.requireComplete(blobs);
       const path = this.#path("images", own.digest);
       const isNew = !this.images.has(own.digest);
       if (isNew) await writeFile(path, "");
@@ -159,11 +166,6 @@ export class OwnerStore {
 
   #change(work: () => Promise<void>): Promise<void> {
     return this.#queue.run("", work);
-  }
-
-  #requireComplete(blobs: readonly Blob[]): void {
-    const missing = blobs.find((blob) => !this.has(blob));
-    if (missing !== undefined) throw new MesarchError("conflict", `blob ${missing.digest} is incomplete`, { remedy: "Upload the image again." });
   }
 
   #register(image: LocalImage): void {

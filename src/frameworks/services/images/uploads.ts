@@ -71,14 +71,17 @@ export class Uploads {
       const blobs = blobsOfManifest(manifest);
       const own = blobOf(manifest);
       if (own.digest !== digest) throw new MesarchError("invalid", `the manifest has the digest ${own.digest}`);
-      if (!store.images.has(digest) && store.claim(blobs).length === 0) {
+      store.requireComplete(blobs);
+      if (!store.images.has(digest)) {
+        store.claim(blobs);
         if (coordinator.replica.disk.owners.values().reduce((sum, { images }) => sum + images.size, 0) >= MAX_IMAGES) {
           throw new MesarchError("exhausted", `the cluster has ${MAX_IMAGES} uploaded images`, { remedy: "Use an image registry." });
         }
         await this.#makeRoom(owner, store, [own]);
       }
-      await store.addImage(manifest, coordinator.replica.now());
+      // The claim comes first, because it ends an earlier removal of this image.
       coordinator.claim({ owner, digest });
+      await store.addImage(manifest, coordinator.replica.now());
       return coordinator.stored({ owner, digest });
     });
   }
@@ -93,10 +96,8 @@ export class Uploads {
       const known = imageReferencesOf(before ?? {});
       for (const reference of imageReferencesOf(after ?? {}).filter(isUploadedImage)) {
         const image = { owner: existing?.principal ?? creator, digest: uploadedDigestOf(reference) ?? "" };
-        if (await this.coordinator.has(image)) images.push(image);
+        if (await this.coordinator.claimIfPresent(image)) images.push(image);
         else if (!known.includes(reference)) throw absentImage(id, reference, image);
-        else continue;
-        this.coordinator.claim(image);
       }
     }
     const result = await run();
@@ -148,7 +149,7 @@ async function inflate(bytes: Uint8Array): Promise<Uint8Array> {
 }
 
 function describeRelease({ uses }: Entry): string[] {
-  const versions = [...new Set(uses.map(({ service, version }) => `${service} ${version}`))];
+  const versions = [...new Set(uses.map(({ id, version }) => `${id} ${version}`))];
   return versions.length === 0 ? [] : [`to make room, the image of an earlier version was removed: ${versions.slice(0, 5).join(", ")}`];
 }
 

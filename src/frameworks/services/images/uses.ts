@@ -1,5 +1,6 @@
 /** Finds the uploaded images that the stored definitions use. */
 import { uploadedDigestOf } from "../../../core/model/uploaded-images.ts";
+import type { JobImage } from "../../common/service-access.ts";
 import type { Steps } from "../../common/steps.ts";
 import type { App } from "../definitions/app.ts";
 import { imageReferencesOf } from "../definitions/image-references.ts";
@@ -7,12 +8,14 @@ import type { Service, State } from "../machine/state.ts";
 import type { ImageId } from "./catalog.ts";
 
 export interface ImageUse {
-  readonly service: string;
-  readonly version: string;
+  /** The id of a service, or the name of a job. */
+  readonly id: string;
+  /** Absent for a job. */
+  readonly version?: string | undefined;
   /** The reference without its digest. */
   readonly name: string;
   /** `running`: an instance or a command runs it. `rollback`: a rollback without a version returns to it. `removed`: it can be restored. */
-  readonly kind: "current" | "running" | "rollback" | "removed" | "earlier";
+  readonly kind: "current" | "job" | "running" | "rollback" | "removed" | "earlier";
 }
 
 export interface Survey {
@@ -32,20 +35,25 @@ export function imageOfKey(key: string): ImageId {
 }
 
 export function uploadsOf(app: App): { readonly name: string; readonly digest: string }[] {
-  return imageReferencesOf(app).flatMap((reference) => {
-    const digest = uploadedDigestOf(reference);
-    return digest === undefined ? [] : [{ name: reference.slice(0, -digest.length - 1), digest }];
-  });
+  return imageReferencesOf(app).flatMap(splitUpload);
 }
 
-/** The state may change between the steps. Removals come last, so that a service that is removed meanwhile is not missed. */
-export function* surveyUses(state: State): Steps<Survey> {
+function splitUpload(reference: string): ReturnType<typeof uploadsOf> {
+  const digest = uploadedDigestOf(reference);
+  return digest === undefined ? [] : [{ name: reference.slice(0, -digest.length - 1), digest }];
+}
+
+/** The state may change between the steps. The removals from before and after the pass over the services count, so that none is missed. */
+export function* surveyUses(state: State, jobs: readonly JobImage[]): Steps<Survey> {
   const uses = new Map<string, ImageUse[]>();
-  const add = (owner: string, app: App, version: string, kind: ImageUse["kind"]): void => {
-    for (const { name, digest } of uploadsOf(app)) {
+  const removals = [...state.volumes.removals.values()];
+  const add = (owner: string, app: App, version: string, kind: ImageUse["kind"]): void =>
+    addAll(owner, uploadsOf(app), { id: app.id, version, kind });
+  const addAll = (owner: string, images: ReturnType<typeof uploadsOf>, use: Omit<ImageUse, "name">): void => {
+    for (const { name, digest } of images) {
       const key = imageKey({ owner, digest });
       if (!uses.has(key)) uses.set(key, []);
-      uses.get(key)!.push({ service: app.id, version, name, kind });
+      uses.get(key)!.push({ ...use, name });
     }
   };
   for (const service of state.services.values()) {
@@ -58,8 +66,12 @@ export function* surveyUses(state: State): Steps<Survey> {
     if (launched !== undefined) add(service.record.owner.principal, launched.app, launched.version, "running");
     yield;
   }
-  for (const { record } of state.volumes.removals.values()) {
+  for (const { record } of new Set([...removals, ...state.volumes.removals.values()])) {
     add(record.owner.principal, record.app, record.version, "removed");
+    yield;
+  }
+  for (const { job, owner, reference } of jobs) {
+    addAll(owner, splitUpload(reference), { id: job, kind: "job" });
     yield;
   }
   return { uses, ownersWithOrphans: new Set(state.orphans.byTaskId.values().map(({ record }) => record.launch?.owner)) };

@@ -42,7 +42,7 @@ export function listImages(coordinator: Coordinator, { uses }: Survey, owners: R
       uploadedAt: storedAt ? new Date(storedAt).toISOString() : undefined,
       hosts,
       wantedHosts: coordinator.stored(image).wantedHosts,
-      uses: users.map(({ service, version, kind }) => ({ service, version, kind })),
+      uses: users.map(({ id, version, kind }) => ({ id, version, kind })),
     };
     return [view];
   });

@@ -1,7 +1,7 @@
 /** Read-only views of the state. Ids must be absolute; see `resolveId`. The caller filters the results by its user's permissions. */
 import { isUnhealthy } from "../../../../core/model/workload-health.ts";
 import type { Owner, RejectedOffer } from "../../../../sdk/index.ts";
-import type { AccessRequest, ServiceAccess } from "../../../common/service-access.ts";
+import type { AccessRequest, JobImage, ServiceAccess } from "../../../common/service-access.ts";
 import type { Steps } from "../../../common/steps.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import type { Outcome, Shortfall, Trial } from "../../../common/waiting/trial.ts";
@@ -309,8 +309,8 @@ export class Queries {
     return jobAccess(this.#state, request);
   }
 
-  surveyImages(): Steps<Survey> {
-    return surveyUses(this.#state);
+  surveyImages(jobs: readonly JobImage[]): Steps<Survey> {
+    return surveyUses(this.#state, jobs);
   }
 
   secretNames(principal: string): string[] {
