@@ -26,6 +26,7 @@ import { noteWaits, failureOutput } from "../services/causes.ts";
 import { chooseInstance } from "../services/choose-instance.ts";
 import { defineCopyCommands } from "../services/copies.ts";
 import { noteCopies, noteUncopied, requireCopySupport } from "../services/copy-advice.ts";
+import { requireSharedVolumes } from "../services/deployed-project.ts";
 import { defineEventsCommand } from "../services/events.ts";
 import { type FileFlags, withFileOptions } from "../services/file-options.ts";
 import { defineImagesCommand } from "../services/images.ts";
@@ -214,6 +215,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             const parameters = new URLSearchParams({ ...query, force: "true", dryRun: String(dryRun), requestId: randomUUID() });
             const body = dryRun ? (dryRunBody ?? rest.body) : rest.body;
             const reply = await api.call({ ...rest, body, path: `${path}?${parameters}` }).catch((error: unknown) => {
+              if (isCompose === true) requireSharedVolumes(error);
               const isInFile = source !== undefined && error instanceof MesarchError && error.code === "invalid";
               throw isInFile ? new MesarchError("invalid", `${source}: ${error.message}`, { remedy: error.remedy }) : explainOldFramework(error);
             });

@@ -34,6 +34,8 @@ export interface Project {
   readonly localImages: Map<string, LocalImage>;
   /** The first service that uses each public port. */
   readonly portUsers: Map<number, string>;
+  /** The addresses that services ask for. */
+  readonly fixedAddresses: Map<string, Field>;
   /** The public TCP ports that probably carry HTTP. */
   readonly httpPorts: Set<number>;
 }

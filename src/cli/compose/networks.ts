@@ -1,8 +1,10 @@
 /** Reads the network of a service, and the names by which the others find it. */
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import { readAlias } from "../../frameworks/services/definitions/ids.ts";
-import type { Draft } from "./draft.ts";
+import type { Draft, Project } from "./draft.ts";
 import { entriesOf, type Keys, type Report } from "./report.ts";
+
+const USE_THE_NAME = "Use the service's name: the cluster chooses its address.";
 
 export function readNetwork(draft: Draft): void {
   const { keys, project, fields } = draft;
@@ -39,8 +41,9 @@ function readNetworkMode(draft: Draft, field: Field): string {
 
 function readAttachment(draft: Draft, keys: Keys): void {
   keys.list("aliases", (entry) => addAlias(draft, entry));
-  for (const key of ["ipv4_address", "ipv6_address", "link_local_ips"])
-    keys.unsupported(key, "Use the service's name: its address depends on its host.");
+  for (const key of ["ipv4_address", "ipv6_address"])
+    keys.read(key, (field) => field.isEmpty || draft.project.fixedAddresses.set(field.string(), field));
+  keys.unsupported("link_local_ips", USE_THE_NAME);
   for (const key of ["driver_opts", "interface_name"]) keys.unsupported(key, "Remove it.");
   keys.read("mac_address", (field) => draft.addParameter(field, "mac-address"));
   // These choose among several networks.
@@ -51,6 +54,17 @@ export function addAlias({ aliases, project }: Draft, field: Field, name: string
   aliases.add(readAlias(field, name));
   if (name.includes("."))
     project.report.warn(field, `images with musl, such as Alpine, cannot resolve ${name}`, "Let them use a name without a dot.");
+}
+
+/** Many files fix an address only so that a proxy keeps reaching the service. That needs no change, unless a definition has the address. */
+export function checkFixedAddresses({ fixedAddresses, report }: Project, definitions: readonly object[]): void {
+  const text = fixedAddresses.size === 0 ? "" : JSON.stringify(definitions);
+  const ipv4 = new Set(text.split(/[^\d.]+/));
+  for (const [address, field] of fixedAddresses) {
+    const isUsed = address.includes(":") ? text.includes(address) : ipv4.has(address);
+    if (isUsed) report.refuse(field, `the project uses ${address}, but no service can have a fixed address`, USE_THE_NAME);
+    else report.warn(field, "has no effect", USE_THE_NAME);
+  }
 }
 
 /** Reads the top-level `networks`. */

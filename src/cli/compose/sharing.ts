@@ -1,6 +1,8 @@
 /** Groups the services that share volumes, and chooses the store of each group. Data never moves from one store to another. */
 import { basename } from "node:path";
 import { type App, isStateful } from "../../frameworks/services/definitions/app.ts";
+import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
+import { keptImagePaths } from "../../frameworks/services/definitions/image-volumes.ts";
 import type { Draft, Project } from "./draft.ts";
 import { describeKey, isGeneratedHolder, keysIn, listedVolumesOf, overlaps } from "./stores.ts";
 import { idPartOf } from "./values.ts";
@@ -41,7 +43,12 @@ export function chooseStores(project: Project, all: readonly VolumeUse[], drafts
   // A service keeps its persistent volume when its last local path becomes read-only or is removed.
   const kept = drafts.filter(({ deployed }) => listedVolumesOf(deployed).size > 0 && !isGeneratedHolder(deployed!));
   const idle = kept.map((owner) => ({ id: owner.id, owner, deployed: owner.deployed, guests: [], uses: [] }));
-  return joinStores([...stores.filter((store) => store.uses.length > 0), ...idle]).filter(checkGuests);
+  const staying = drafts.flatMap((draft): Store[] => {
+    const deployed = uses.some((use) => use.draft === draft) ? undefined : holderOfImageData(draft);
+    if (deployed === undefined) return [];
+    return [{ id: basename(deployed.id), owner: drafts.find((each) => each.deployed === deployed), deployed, guests: [draft], uses: [] }];
+  });
+  return joinStores([...stores.filter((store) => store.uses.length > 0), ...idle, ...staying]).filter(checkGuests);
 }
 
 /** A service can have a volume of its own, and hold another one only for its guests. */
@@ -102,7 +109,16 @@ function homesOf({ deployed }: Project, use: VolumeUse, group: readonly VolumeUs
   const all = [...deployed.values()].filter((app) => keysIn(app).some((key) => overlaps(key, use.key)));
   const users = group.filter(({ key }) => overlaps(key, use.key)).map(({ draft }) => draft.deployed);
   const inUse = all.filter((app) => users.some((user) => user === app || user?.volumesFrom === app.id));
-  return inUse.length > 0 && use.kind === "named" ? inUse : all;
+  const holder = holderOfImageData(use.draft);
+  return [...(inUse.length > 0 && use.kind === "named" ? inUse : all), ...(holder === undefined ? [] : [holder])];
+}
+
+/** The framework keeps the `VOLUME`s of a guest's image in its holder, so it must stay that holder's guest. */
+function holderOfImageData({ project, deployed, keys }: Draft): App | undefined {
+  const choice = fieldAt(keys.self, "x-mesarch.imageVolumes")?.node;
+  const isDisposable = choice?.kind === "scalar" && String(choice.value) === "false";
+  if (deployed?.volumesFrom === undefined || isDisposable || keptImagePaths(deployed).length === 0) return undefined;
+  return project.deployed.get(basename(deployed.volumesFrom));
 }
 
 interface Problem {
@@ -112,8 +128,8 @@ interface Problem {
 
 function conflictOf(group: readonly VolumeUse[], first: App, second: App, homes: ReadonlyMap<VolumeUse, readonly App[]>): Problem {
   const describe = (app: App): string => {
-    const use = group.find((each) => homes.get(each)!.includes(app));
-    return `${app.id.slice(1)} has ${use === undefined ? "volumes of its own" : `the volume ${describeKey(use.key)}`}`;
+    const use = group.find((each) => homes.get(each)!.includes(app) && keysIn(app).some((key) => overlaps(key, each.key)));
+    return `${app.id.slice(1)} has ${use === undefined ? "other data of these services" : `the volume ${describeKey(use.key)}`}`;
   };
   return {
     message: `these volumes must be stored together, but ${describe(first)}, and ${describe(second)}`,

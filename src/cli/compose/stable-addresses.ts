@@ -4,7 +4,7 @@ import type { Draft, Project } from "./draft.ts";
 
 /** Whether the project is deployed as the releases up to 0.3.0 translate it. Its unchanged file must then give the same definitions. */
 export function hasOldDefaults(deployed: Project["deployed"], setting: boolean | undefined): boolean {
-  const isNewer = deployed.values().some((app) => (app.stableAddresses ?? app.volumesFrom) !== undefined);
+  const isNewer = deployed.values().some((app) => app.stableAddresses === true);
   return setting === undefined && !isNewer && deployed.values().some((app) => !usesHostNetwork(app));
 }
 

@@ -1,6 +1,7 @@
 /** Decides where the volumes of a project are stored, before its services are translated, and defines the holders of shared volumes. */
 import { plainValueOf } from "../../frameworks/common/documents/document.ts";
-import type { Field } from "../../frameworks/common/documents/field.ts";
+import { Field } from "../../frameworks/common/documents/field.ts";
+import type { App } from "../../frameworks/services/definitions/app.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { readDurability } from "../../frameworks/services/definitions/read-durability.ts";
 import type { Json } from "../../frameworks/services/definitions/write-app.ts";
@@ -15,6 +16,7 @@ const IDLE = "trap 'exit 0' TERM; while :; do sleep 86400 & wait; done";
 
 export interface Holder {
   readonly definition: Json;
+  readonly deployed: App | undefined;
   readonly guests: readonly Draft[];
 }
 
@@ -42,7 +44,7 @@ export function planStorage(project: Project, drafts: readonly Draft[], names: r
       const message = `its volumes are in ${project.name}/${id}, which is not among the active services`;
       project.report.warn(guests[0]!.keys.self, message, "Do not remove that service.");
     }
-    return isGenerated ? [{ definition: holderOf(id, layout, durability), guests }] : [];
+    return isGenerated ? [{ definition: holderOf(id, layout, durability), deployed, guests }] : [];
   });
 }
 
@@ -62,10 +64,11 @@ function holderOf(id: string, { volumes, labels }: Layout, durability: Field | u
 }
 
 /** Call this after the guests have been translated. */
-export function holderDefinition({ definition, guests }: Holder, role: string | undefined): Json {
+export function holderDefinition({ definition, deployed, guests }: Holder, role: string | undefined): Json {
   const constraints = constraintsOf(guests);
   const ownRoles = guests.flatMap(({ keys }) => fieldAt(keys.self, "x-mesarch.role")?.string() ?? []).sort();
-  const chosen = role ?? ownRoles[0];
+  // The role of a service with volumes cannot change.
+  const chosen = role ?? (deployed === undefined ? ownRoles[0] : deployed.role);
   return { ...definition, ...(chosen !== undefined && { role: chosen }), ...(constraints.length > 0 && { constraints }) };
 }
 
@@ -83,9 +86,13 @@ function constraintsOf(guests: readonly Draft[]): string[][] {
 
 function commonDurability({ report }: Project, { owner, guests }: Store): Field | undefined {
   const fields = [...(owner === undefined ? [] : [owner]), ...guests].flatMap(({ keys }) => fieldAt(keys.self, "x-mesarch.durability") ?? []);
-  const values = fields.map((field) => JSON.stringify(report.attempt(() => readDurability(field))));
-  for (const [index, field] of fields.entries()) {
+  const values = fields.map(({ node, path }) => {
+    const field = new Field(node, path);
+    const value = report.attempt(() => readDurability(field));
     report.errors.push(...field.warnings);
+    return JSON.stringify(value);
+  });
+  for (const [index, field] of fields.entries()) {
     if (values[index] === values[0]) continue;
     report.refuse(field, `differs from ${fields[0]!.path}, but these services share their volumes`, "Keep only one of the two.");
   }

@@ -5,7 +5,7 @@ import { addedVolumeOf, keptImagePaths, pathInAddedVolume } from "../../framewor
 import type { Project } from "./draft.ts";
 import { contentOf, DEFAULT_SIZE_MIB } from "./local-content.ts";
 import type { Store } from "./sharing.ts";
-import { describeKey, HOLDER_VOLUME, isInside, listedVolumesOf, overlaps, type StoredVolume, VOLUMES_LABEL } from "./stores.ts";
+import { describeKey, HOLDER_VOLUME, isInside, keysIn, listedVolumesOf, overlaps, type StoredVolume, VOLUMES_LABEL } from "./stores.ts";
 import type { VolumeUse } from "./volume-uses.ts";
 
 /** Where a mount finds its data. */
@@ -51,13 +51,13 @@ export function layOut(project: Project, store: Store): Layout {
       placements.set(each, { path: isShared ? sharedPathOf(key) : pathOf(key), isShared, fillFrom: local?.fillFrom });
     }
   }
-  warnOfUnused(project, store, earlier);
+  warnOfUnused(project, store, deployed === undefined ? [] : keysIn(deployed).filter((key) => earlier.has(key) || names.includes(firstPart(key))));
   const sizeOf = (name: string): number => {
     const inside = [...listed].filter(([key]) => firstPart(pathOf(key)) === name);
     const current = deployed && persistentVolumes(deployed).find(({ containerPath }) => containerPath === name)?.persistent.size;
-    // The framework explains why a named volume cannot shrink. A sum shrinks for other reasons too.
-    if (inside.length === 0 && ownSizes.has(name)) return ownSizes.get(name)!;
-    return Math.max(current ?? 0, (ownSizes.get(name) ?? 0) + totalOf(inside));
+    const sum = (ownSizes.get(name) ?? 0) + totalOf(inside);
+    // Only the framework knows whether a volume exists, and so cannot shrink. One that the files no longer use keeps its size.
+    return name.startsWith("volume-") && !ownSizes.has(name) ? Math.max(current ?? 0, sum) : sum;
   };
   const volumes = names.map((name): PersistentVolume => ({ containerPath: name, mode: "RW", persistent: { type: "root", size: sizeOf(name) } }));
   const total = totalOf([...listed]) + ownSizes.values().reduce((sum, size) => sum + size, 0);
@@ -91,8 +91,8 @@ function deployedFill({ deployed: all }: Project, { deployed }: Store, path: str
   return mounts.find((mount) => ("sharedPath" in mount ? mount.sharedPath : mount.hostPath) === path)?.fillFrom;
 }
 
-function warnOfUnused({ report, keys, name }: Project, { id, uses }: Store, earlier: ReadonlyMap<string, StoredVolume>): void {
-  const unused = [...earlier.keys()].filter((key) => !uses.some((use) => overlaps(key, use.key)));
+function warnOfUnused({ report, keys, name }: Project, { id, uses }: Store, kept: readonly string[]): void {
+  const unused = kept.filter((key) => !uses.some((use) => overlaps(key, use.key)));
   if (unused.length === 0) return;
   const message = `${name}/${id} keeps the data of ${unused.map(describeKey).join(", ")}, which no active service mounts as a volume`;
   report.warn(keys.require("services"), message, "To use that data, mount it under the same name again.");

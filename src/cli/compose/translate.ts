@@ -10,7 +10,7 @@ import { readDependencies } from "./dependencies.ts";
 import { Draft, type Project } from "./draft.ts";
 import type { Variables } from "./interpolate.ts";
 import { Loader } from "./load.ts";
-import { checkNetworks } from "./networks.ts";
+import { checkFixedAddresses, checkNetworks } from "./networks.ts";
 import { describeProblems, entriesOf, Keys, Report } from "./report.ts";
 import { readDeploy, translateService } from "./service.ts";
 import type { LocalFiles, SourceFile } from "./sources.ts";
@@ -78,6 +78,7 @@ export function translateCompose(input: ComposeInput): Translation {
     secrets: new Map(),
     localImages: new Map(),
     portUsers: new Map(),
+    fixedAddresses: new Map(),
     httpPorts: new Set(),
   };
   const profiles = input.profiles.length > 0 ? input.profiles : (variables.get("COMPOSE_PROFILES") ?? "").split(",").map((each) => each.trim());
@@ -93,6 +94,7 @@ export function translateCompose(input: ComposeInput): Translation {
     all.map((draft) => draft.name),
   );
   const services = active.map((draft, index) => translateService(draft, deploys[index]));
+  checkFixedAddresses(project, services);
   report.check();
   const apps = [...services, ...holders.map((holder) => holderDefinition(holder, settings?.role))];
   return {

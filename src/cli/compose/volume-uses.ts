@@ -5,7 +5,7 @@ import type { Draft } from "./draft.ts";
 import { INIT_DIRECTORY, isCopiedFile, looksLikeFile } from "./files.ts";
 import { checkPath, isWithin } from "./links.ts";
 import { type Mount, readMount } from "./mount.ts";
-import type { Keys } from "./report.ts";
+import type { Keys, Report } from "./report.ts";
 import { attemptRead, localPath } from "./sources.ts";
 import { keysIn, overlaps } from "./stores.ts";
 import { readMebibytes } from "./values.ts";
@@ -71,7 +71,19 @@ export function findUses(drafts: readonly Draft[]): VolumeUse[] {
   // A copy of a read-only path would not show what another mount writes there.
   const isKept = ({ key, mount }: VolumeUse): boolean =>
     mount.path === undefined || (!mount.target.startsWith(INIT_DIRECTORY) && written.some((other) => overlaps(key, other)));
-  return candidates.filter(isKept);
+  const uses = candidates.filter(isKept);
+  warnOfSeparateParts(uses.filter(({ mount }) => mount.path !== undefined));
+  return uses;
+}
+
+/** A writable file has a volume of its own, and the key of a directory above the project does not contain those of the project. */
+function warnOfSeparateParts(uses: readonly VolumeUse[]): void {
+  const distinct = [...new Map(uses.map((use) => [use.key, use])).values()];
+  for (const { draft, mount, key } of distinct) {
+    const outer = distinct.find((other) => !overlaps(key, other.key) && isWithin(other.mount.path!, mount.path!))?.mount.source;
+    if (outer === undefined) continue;
+    draft.project.report.warn(mount.field, `is a separate volume, so ${outer} does not show its changes`, `If that matters, mount ${outer} here.`);
+  }
 }
 
 function isWritten({ draft, mount, kind, key }: VolumeUse, stored: readonly string[]): boolean {
@@ -90,7 +102,7 @@ function useOf(draft: Draft, mount: Mount): VolumeUse | undefined {
   if (type !== "volume") return undefined;
   if (source === "") return { draft, mount, kind: "anonymous", key: `anonymous/${mount.service}/${encodeURIComponent(target.toWellFormed())}` };
   if (!/^[\w.-]{1,200}$/.test(source)) field.refuse(`${source} is not a valid volume name`, "Begin a local path with ./.");
-  const settings = draft.project.report.object(draft.declared("volumes", field, source), readSettings);
+  const settings = draft.project.report.object(draft.declared("volumes", field, source), (keys) => readSettings(keys, draft.project.report));
   return { ...settings, draft, mount, kind: "named", key: `volume-${source}/data` };
 }
 
@@ -111,13 +123,17 @@ function isFile({ project }: Draft, mount: Mount, key: string, fileKey: string):
   return stats === undefined ? looksLikeFile(mount) : stats.kind === "file";
 }
 
-function readSettings(keys: Keys): VolumeSettings {
+function readSettings(keys: Keys, report: Report): VolumeSettings {
   const mountIt = "Mount the storage on the agents, and use its absolute path.";
   keys.read("driver", (field) => field.string() === "local" || field.refuse("only the driver local is supported", mountIt));
   keys.unsupported("driver_opts", mountIt);
   keys.read("external", (field) => {
-    if (field.node.kind === "object" || field.boolean())
-      field.refuse("the cluster has no volumes of Docker", "Remove it to start with an empty volume.");
+    if (field.node.kind !== "object" && !field.boolean()) return;
+    report.warn(
+      field,
+      "the cluster has no volumes of Docker, so this one starts empty, and belongs to this project",
+      "Copy in the data that it needs.",
+    );
   });
   keys.withoutEffect("name", "A volume belongs to its project.");
   keys.ignore("labels");

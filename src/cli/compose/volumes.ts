@@ -1,6 +1,7 @@
 /** Adds the mounts of a service to its definition. storage.ts has decided where their data is. */
 import { posix } from "node:path";
 import { COPY_IMAGE_ANNOTATION } from "../../core/model/docker-annotations.ts";
+import { addedVolumeOf, keptImagePaths } from "../../frameworks/services/definitions/image-volumes.ts";
 import type { Draft } from "./draft.ts";
 import { addLocalFiles } from "./files.ts";
 import type { Mount } from "./mount.ts";
@@ -61,6 +62,10 @@ function addStoredVolume(draft: Draft, { mount, kind }: VolumeUse, { path, isSha
     });
   };
   declareVolumes(draft, (draft.layout?.volumes.findIndex(({ containerPath }) => path.startsWith(`${containerPath}/`)) ?? -1) + 1);
+  const { deployed, project } = draft;
+  if (deployed !== undefined && addedVolumeOf(deployed) === undefined && keptImagePaths(deployed).includes(target)) {
+    project.report.warn(field, `hides the data that the service has kept at ${target}`, "If you need it, copy it out before this change.");
+  }
   draft.isExclusive ||= isShared && !isReadOnly;
   if (kind === "file") {
     add(posix.join(FILES_DIRECTORY, target), path, fillFrom);

@@ -95,6 +95,14 @@ test("a guest finds the data that the framework keeps for its holder's image", (
   t.deepEqual(sourcesOf(apps.dump).sort(), sourcesOf(inheritImageVolumes(apps.db, db)).sort());
 });
 
+test("a guest whose image keeps data in the holder stays its guest", (t) => {
+  const { apps } = apply(SHARING);
+  const deployed = { apps: { ...apps, cdn: withImageVolumes(apps.cdn, ["/cache"], { holderVolume: "volumes" }) } };
+  for (const cdn of ["[]", "[c:/c]"]) t.is(apply({ ...SHARING, cdn }, deployed).apps.cdn.volumesFrom, "/shop/volumes");
+  t.is(apply({ ...SHARING, cdn: "[], x-mesarch: { imageVolumes: false }" }, deployed).apps.cdn.volumesFrom, undefined);
+  t.regex(apply({ ...SHARING, cdn: "[c:/cache]" }, deployed).warnings.join(), /hides the data that the service has kept at \/cache/);
+});
+
 test("an edit for which data would have to move is refused", (t) => {
   const separate = apply({ web: "[a:/a]", db: "[b:/b]" });
   const refusals = [
@@ -139,6 +147,15 @@ test("nested local directories are shared, also with a service that only reads t
   });
   t.deepEqual(sourcesOf(apps.app), ["volumes/anonymous/app/%2Fapp%2Fnode_modules", "volumes/local/project"]);
   t.deepEqual([sourcesOf(apps.cdn), sourcesOf(apps.other)], [["volumes/local/project/static"], ["local/up-1/up", "local/up-1/up/b"]]);
+});
+
+test("a nested path that cannot be shared gets a warning", (t) => {
+  t.regex(apply({ app: "[..:/app]", db: "[./db:/db]" }).warnings.join(), /db.volumes\[0\]: is a separate volume, so \.\. does not show/);
+});
+
+test("a size that no host could provide can be lowered", (t) => {
+  const sized = (size: string) => ({ web: `[{ type: bind, source: ./data, target: /data, x-mesarch: { size: ${size} } }], scale: 2` });
+  t.deepEqual(sizesOf(apply(sized("2g"), apply(sized("2000g"))).apps.volumes), ["volumes 2048"]);
 });
 
 test("a path in the home directory is the same volume for every user", (t) => {

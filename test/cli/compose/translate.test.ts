@@ -147,6 +147,7 @@ const REFUSALS = [
   ["volumes: [/var/run/docker.sock:/s]", /no Docker engine/],
   ["volumes: [b:/b]", /b is not declared/],
   ["volumes_from: [db]", /no active service db/],
+  ["networks: { default: { ipv4_address: 10.0.0.2 } }, command: ping 10.0.0.2:80", /the project uses 10.0.0.2/],
   ["depends_on: [web]", /cycle web -> web/],
   ["extends: web", /leads back to itself/],
   ["network_mode: service:db", /network namespace/],
@@ -197,6 +198,11 @@ test("a command that Docker would not restart after exit code 0 stays ended", (t
   for (const keys of ["restart: always", "expose: [80]", "deploy: { mode: replicated-job }"])
     t.is(web(`command: run, ${keys}`).restartPolicy, undefined);
   t.regex(translate(project('restart: "no"')).warnings.join(), /started again if it fails.*replicated-job/);
+});
+
+test("an external volume, and a fixed address that nothing uses, are accepted with a warning", (t) => {
+  const keys = "volumes: [a:/a], networks: { default: { ipv4_address: 10.0.0.2 } }, command: ping 10.0.0.20";
+  t.regex(translate(project(keys, "volumes: { a: { external: true } }")).warnings.join("\n"), /ipv4_address: has no effect.*\n.*starts empty/);
 });
 
 test("a new project gets stable addresses, and so do its later services", (t) => {
