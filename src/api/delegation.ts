@@ -1,7 +1,8 @@
 /** Authenticates and authorizes the users of a trusted framework, on that framework's request (6.11). */
+import type { Checked } from "../core/model/checked.ts";
 import { MesarchError, toMesarchError } from "../util/base/errors.ts";
 import { defaultUserOf, delegateDenial, launcherFor, roleDenial } from "../core/authorization/delegation.ts";
-import { denial, type Policy } from "../core/authorization/policy.ts";
+import { denial, nameOf, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import { authorizeRun, memoryLimitDenial } from "../core/authorization/run-grant.ts";
 import { AUTHENTICATION_REQUIRED } from "../core/model/authentication-required.ts";
@@ -34,8 +35,10 @@ export class Delegation {
   readonly #policy: Policy;
   readonly #operators: OperatorCalls;
   readonly #meta: () => MetaRecord | undefined;
+  readonly #rightsOf: (owner: string) => Checked<Grant>;
 
-  constructor(policy: Policy, operators: OperatorCalls, meta: () => MetaRecord | undefined) {
+  constructor(policy: Policy, operators: OperatorCalls, meta: () => MetaRecord | undefined, rightsOf: (owner: string) => Checked<Grant>) {
+    this.#rightsOf = rightsOf;
     this.#meta = meta;
     this.#policy = policy;
     this.#operators = operators;
@@ -54,7 +57,12 @@ export class Delegation {
     });
     if (typeof user === "string") return AuthorizeResponse.create({ unauthenticated: user });
     if (user.kind === "anybody") return AuthorizeResponse.create({ unauthenticated: AUTHENTICATION_REQUIRED.message });
-    const { principal } = user;
+    const { principal, project } = user;
+    if (project !== undefined && request.acceptsDeployers === true) {
+      const denials = request.checks.map(() => `${nameOf(user)} may only deploy ${project.id}`);
+      const launch = request.launch && this.#judgeForOwner(project.owner, request.launch);
+      return AuthorizeResponse.create({ principal, projectId: project.id, projectOwner: project.owner, denials, ...launch });
+    }
     const excluded = denial(policy, user, "viewCluster");
     const agent = user.kind === "agent" || user.kind === undefined ? principal : undefined;
     if (excluded !== undefined) return AuthorizeResponse.create({ unauthenticated: excluded, agent });
@@ -73,6 +81,13 @@ export class Delegation {
     }
     const known = actions.get(action);
     return known === undefined ? "this master does not know the action" : denial(this.#policy, caller, known, { owner, user });
+  }
+
+  /** It records nothing, so a deployer neither renews nor replaces the owner's rights. */
+  #judgeForOwner(owner: string, launch: LaunchCheck): Partial<AuthorizeResponse> {
+    const rights = this.#rightsOf(owner);
+    if (!rights.ok) return { launchDenial: rights.error };
+    return { launchDenial: this.#launchDenial(rights.value, launch, defaultUserOf(this.#policy, rights.value, launch.frameworkUser)) ?? "" };
   }
 
   async #authorizeLaunch(

@@ -1,11 +1,14 @@
 /** What the commands that talk to a cluster have in common. */
 import type { Command } from "commander";
+import type { BearerToken } from "../sdk/delegation/api-client.ts";
+import { tokenCredentials } from "../security/channel-credentials.ts";
 import { abortable, timeoutSignal } from "../util/async/abort.ts";
 import { answerOptions, checkClient, clientOptions, type ClientConfig } from "./config/client-options.ts";
 import type { Declarations, Values } from "./config/declare.ts";
 import { OperatorClient } from "../sdk/operator/operator.ts";
 import { traceOfEnvironment } from "../sdk/tracing.ts";
 import type { Io } from "./io.ts";
+import { deployToken } from "./security/deploy-token.ts";
 import { mastersCache } from "./user-cache.ts";
 import { addOptions, compileOptions } from "./options.ts";
 import { userIdentity } from "./security/user-identity.ts";
@@ -15,6 +18,8 @@ import { scaled } from "../util/async/timeout.ts";
 export interface Client {
   readonly config: ClientConfig;
   readonly operator: OperatorClient;
+  /** Set if the command runs with a deploy token. */
+  readonly bearer?: BearerToken | undefined;
   readonly io: Io;
   /** A list on standard output, in the wanted form. */
   list<T extends object>(kind: Kind<T>, rows: readonly T[]): Promise<void>;
@@ -49,17 +54,19 @@ export async function withClient<D extends Declarations = {}>(
   const form = config.output;
   const note = (line: string): void => void io.stderr.write(`${line}\n`);
   const onNoLeader = (said: string): void => note(`waiting for a leader: ${said}`);
+  const bearer = await deployToken(config, io.env);
   using operator = new OperatorClient({
     masters: config.masters,
     timeoutMs: config.timeout,
     onNoLeader,
     mastersFile: mastersCache(io.env),
-    identity: userIdentity(config.identity, io.env),
+    ...(bearer ? { credentials: tokenCredentials(bearer.ca, `Bearer ${bearer.token}`) } : { identity: userIdentity(config.identity, io.env) }),
     trace: traceOfEnvironment(io.env),
   });
   const client: Client = {
     config,
     operator,
+    bearer,
     io,
     list: async (kind, rows) => void io.stdout.write(await renderList(kind, rows, form)),
     document: async (value) => void io.stdout.write(await renderDocument(value, form)),

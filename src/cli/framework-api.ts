@@ -4,11 +4,11 @@ import { traceOfEnvironment } from "../sdk/tracing.ts";
 import type { Client } from "./client.ts";
 import { userIdentity } from "./security/user-identity.ts";
 
-export function frameworkApi({ operator, config, io }: Client, name: "services" | "cron"): ApiClient {
+export function frameworkApi({ operator, config, bearer, io }: Client, name: "services" | "cron"): ApiClient {
   return new ApiClient({
     name,
     operator,
-    identity: userIdentity(config.identity, io.env),
+    ...(bearer ? { bearer } : { identity: userIdentity(config.identity, io.env) }),
     timeoutMs: config.timeout,
     trace: traceOfEnvironment(io.env),
   });

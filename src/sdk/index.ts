@@ -72,6 +72,7 @@ export type { AgentMaintenance, ScheduledMachine } from "../wire/gen/mesarch/v1/
 export type { LogOptions, LogPart } from "./operator/logs.ts";
 export { MasterOrigins, type MasterOriginsOptions } from "./delegation/master-origins.ts";
 export { forOwner, type Owner } from "./delegation/owner.ts";
+export type { Project } from "../core/model/caller.ts";
 export { Users, type LaunchRequest, type OwnedTarget, type User, type UserAction, type UserCredentials, type UsersOptions } from "./delegation/users.ts";
 export { serveApi, type ApiRequest, type ApiResponse, type ApiServer, type ApiServerOptions } from "./delegation/api-server.ts";
 export { ApiClient, type ApiCall, type ApiClientOptions, type ApiReply } from "./delegation/api-client.ts";

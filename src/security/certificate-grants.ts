@@ -12,7 +12,7 @@ export function grantOf({ subjectaltname = "", subject }: PeerCertificate): Gran
   if (uri !== undefined) return readGrant(uri);
   const { CN, OU } = (subject ?? {}) as { readonly CN?: unknown; readonly OU?: unknown };
   const [names, units] = [CN, OU].map((given) => (Array.isArray(given) ? (given as string[]) : [String(given ?? "")]));
-  const kind = KINDS.find((each) => units!.includes(each));
+  const kind = KINDS.find((each) => each !== "deployer" && units!.includes(each));
   return kind === undefined || names![0] === "" ? undefined : { kind, principal: names![0]! };
 }
 

@@ -124,6 +124,8 @@ export class ClusterAuthority implements Identities, Disposable {
 
   /** `address` is the source address of the request. */
   async enroll(caller: EdgeCaller, request: Uint8Array, address: string): Promise<EnrollResponse> {
+    if (caller.kind === "deployer")
+      throw new MesarchError("refused", "a deploy token gets no certificate", { remedy: "Set MESARCH_TOKEN to the token instead of logging in." });
     if (!ENROLLED.includes(caller.kind as Kind) || caller.isGuest === true)
       throw new MesarchError("refused", "requesting a certificate requires a token or a certificate issued by this cluster");
     if (caller.session !== undefined) throw new MesarchError("refused", "a browser session cannot request a certificate, which would outlive it");
@@ -166,10 +168,14 @@ export class ClusterAuthority implements Identities, Disposable {
     const grant = readGrant(text);
     const isJoinToken = grant?.kind === "master" && this.#options.etcdAccess !== undefined;
     if (isJoinToken && lifeMs > MASTER_TOKEN_LIFE_MS.max) throw new MesarchError("invalid", "a token for a master may be valid for one day at most");
-    if (grant === undefined || !(isJoinToken || ENROLLED.includes(grant.kind)))
-      throw new MesarchError("invalid", "tokens can only be created for frameworks, viewers, operators, admins and agents", {
-        remedy: grant?.kind === "master" ? NO_JOINS : undefined,
-      });
+    if (grant === undefined || !(isJoinToken || grant.project !== undefined || ENROLLED.includes(grant.kind)))
+      throw new MesarchError(
+        "invalid",
+        "tokens can only be created for frameworks, viewers, operators, admins, agents and the deployers of a project",
+        {
+          remedy: grant?.kind === "master" ? NO_JOINS : undefined,
+        },
+      );
     if (grant.principal === "" && grant.kind !== "agent")
       throw new MesarchError("invalid", `a token for a ${grant.kind} needs the name of its principal`);
     if (!(lifeMs >= TOKEN_LIFE_MS.min && lifeMs <= TOKEN_LIFE_MS.max))

@@ -40,6 +40,11 @@ export function fetchMasterKeys(masters: readonly string[], token: string): Prom
   });
 }
 
+/** Returns the certificate of the CA that a cluster token names, in PEM. Rejects with a `MesarchError`. */
+export function fetchTokenCa(masters: readonly string[], token: string): Promise<string> {
+  return tryEachMaster(masters, (address) => fetchPinnedCa(address, claimsOf(token)?.ca ?? []), "accept the token");
+}
+
 async function withToken<T>(masters: readonly string[], token: string, call: (client: Client, metadata: Metadata) => Promise<T>): Promise<T> {
   const claims = claimsOf(token.trim());
   if (claims === undefined)
@@ -82,7 +87,7 @@ export async function replaceIfRevoked(masters: readonly string[], present: Iden
 }
 
 /** Tries each master in turn, even after a rejection: a master may be lagging, or configured differently from the others. */
-async function tryEachMaster<T>(masters: readonly string[], act: (address: string) => Promise<T>): Promise<T> {
+async function tryEachMaster<T>(masters: readonly string[], act: (address: string) => Promise<T>, what = "issue a certificate"): Promise<T> {
   const errors: MesarchError[] = [];
   for (const address of masters) {
     try {
@@ -94,10 +99,7 @@ async function tryEachMaster<T>(masters: readonly string[], act: (address: strin
   const refusal = errors.find(({ code }) => code === "unauthenticated" || code === "refused");
   if (refusal !== undefined) throw refusal;
   const Failure = errors.every((error) => error instanceof OtherClusterError) ? OtherClusterError : MesarchError;
-  throw new Failure(
-    "unavailable",
-    `no master can issue a certificate right now: ${errors.map(({ message }, i) => `${masters[i]}: ${message}`).join("; ")}`,
-  );
+  throw new Failure("unavailable", `no master can ${what} right now: ${errors.map(({ message }, i) => `${masters[i]}: ${message}`).join("; ")}`);
 }
 
 async function requestCertificate(client: Client, metadata: Metadata, existingKey: string | undefined): Promise<Identity> {

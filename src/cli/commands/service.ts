@@ -31,7 +31,7 @@ import { defineEventsCommand } from "../services/events.ts";
 import { type FileFlags, withFileOptions } from "../services/file-options.ts";
 import { defineImagesCommand } from "../services/images.ts";
 import { chosenStreams, printServiceLogs } from "../services/logs.ts";
-import { API, call, details, pathOf } from "../services/requests.ts";
+import { API, call, details, outputSource, pathOf } from "../services/requests.ts";
 import { followRollout } from "../services/rollout.ts";
 import { defineRouteCommands, noteRoutes } from "../services/routes.ts";
 import { defineRun } from "../services/run.ts";
@@ -236,7 +236,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           const isScaling = query?.["instances"] !== undefined;
           const done: ServiceView[] = [];
           const onDone = (view: ServiceView): void => void done.push(view);
-          await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note, operator: client.operator, isScaling, onDone });
+          await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note, operator: outputSource(client), isScaling, onDone });
           if (source !== undefined) await noteCopies(client, report, done, { isCompose: isCompose === true, signal: stop.signal });
           await noteRoutes(client, report, httpPorts);
           if (source !== undefined && query?.["from"] === undefined) await checkRepositories(client, report, stop.signal);

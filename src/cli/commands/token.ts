@@ -1,15 +1,16 @@
 /** `mesarch token`: creates, lists and revokes the tokens with which agents join and clients log in or authenticate. */
 import { connectionOptions } from "../config/client-options.ts";
-import { duration, list, path } from "../config/declare.ts";
+import { duration, list, path, text } from "../config/declare.ts";
 import type { EtcdConfig } from "../config/etcd-options.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { type Grant, type Kind, KINDS, MASTER_TOKEN_LIFE_MS, TOKEN_LIFE_MS } from "../../core/model/caller.ts";
-import { clientCommand, withClient } from "../client.ts";
+import { type Client, clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { etcdConfigOf, hostEtcdOptions, hostEtcdSources } from "../host/etcd-options.ts";
 import { claimsOf } from "../../security/authority.ts";
 import { compileOptions } from "../options.ts";
 import { printCredentials, tokens } from "../output/credentials.ts";
+import { findProject } from "../services/find-project.ts";
 
 const grantableKinds: readonly Kind[] = KINDS.filter((kind) => kind !== "executor");
 
@@ -24,12 +25,14 @@ const tokenOptions = {
     default: [],
     placeholder: "users",
   }),
-  for: duration({ doc: "How long the token is valid; default: a day, or an hour for a master", ...TOKEN_LIFE_MS }),
+  project: text({ doc: "For a deployer: the existing project or group of services that it may deploy", placeholder: "name" }),
+  for: duration({ doc: "How long the token is valid; default: a day, an hour for a master, or a year for a deployer", ...TOKEN_LIFE_MS }),
   authorityKey: path({ doc: "Create the token without a master, directly from etcd with this authority key file; use it for the first admin" }),
   ...hostEtcdOptions,
 };
 
 const DEFAULT_LIFE_MS = 86_400_000;
+const DEPLOYER_LIFE_MS = 365 * 86_400_000;
 
 const SHARED_USER_WARNING =
   "warning: this framework may run tasks as nobody, and all tasks of one user can read each other's secrets; give it its own user with --user\n";
@@ -44,6 +47,17 @@ export const define: Define = (command, io) => {
     const compiled = await compileOptions(create, { ...connectionOptions, ...tokenOptions }, io, () => [], sources);
     const { values } = compiled;
     const grant = grantOf(kind, name, values.role, values.user);
+    if ((grant.kind === "deployer") !== (values.project !== undefined))
+      throw new UsageError("a deployer needs --project, and no other kind has one: mesarch token create deployer ci --project shop");
+    if (values.project !== undefined) {
+      if ((grant.roles ?? grant.users ?? values.authorityKey) !== undefined)
+        throw new UsageError("a deployer has the roles and users of its project, and needs the masters: remove --role, --user and --authority-key");
+      const createDeployer = async (client: Client): Promise<void> => {
+        const project = await findProject(client, values.project!);
+        io.stdout.write(`${await client.operator.createToken({ ...grant, project }, values.for ?? DEPLOYER_LIFE_MS)}\n`);
+      };
+      return withClient(create, io, createDeployer, tokenOptions);
+    }
     const lifeMs = values.for ?? (grant.kind === "master" ? MASTER_TOKEN_LIFE_MS.default : DEFAULT_LIFE_MS);
     if (grant.kind === "master" && lifeMs > MASTER_TOKEN_LIFE_MS.max) throw new UsageError("a token for a master may be valid for one day at most");
     const print = (token: string): void => {

@@ -3,6 +3,7 @@ import { plainValueOf } from "../../frameworks/common/documents/document.ts";
 import { Field } from "../../frameworks/common/documents/field.ts";
 import type { App } from "../../frameworks/services/definitions/app.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
+import { IDLE_COMMAND } from "../../frameworks/services/definitions/idle-holder.ts";
 import { readDurability } from "../../frameworks/services/definitions/read-durability.ts";
 import type { Json } from "../../frameworks/services/definitions/write-app.ts";
 import type { Draft, Project } from "./draft.ts";
@@ -10,9 +11,6 @@ import { chooseStores, type Store } from "./sharing.ts";
 import { type Layout, layOut } from "./store-layout.ts";
 import { isGeneratedHolder } from "./stores.ts";
 import { findUses, readMounts } from "./volume-uses.ts";
-
-/** It waits in the background, because a shell runs a trap only between commands. */
-const IDLE = "trap 'exit 0' TERM; while :; do sleep 86400 & wait; done";
 
 export interface Holder {
   readonly definition: Json;
@@ -51,7 +49,7 @@ export function planStorage(project: Project, drafts: readonly Draft[], names: r
 function holderOf(id: string, { volumes, labels }: Layout, durability: Field | undefined): Json {
   return {
     id,
-    cmd: IDLE,
+    cmd: IDLE_COMMAND,
     instances: 1,
     cpus: 0.01,
     mem: 32,

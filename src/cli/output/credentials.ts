@@ -6,7 +6,7 @@ const time = (ms: number | undefined): string | undefined => (ms === undefined ?
 
 const common: readonly Column<CredentialView>[] = [
   { header: "ID", value: (row) => row.id },
-  { header: "KIND", value: (row) => row.kind },
+  { header: "KIND", value: ({ kind, project }) => (project === undefined ? kind : `${kind} of ${project}`) },
   { header: "PRINCIPAL", value: (row) => row.principal },
   { header: "STATE", value: (row) => (row.revoked ? "revoked" : "valid") },
   { header: "ISSUED", value: (row) => time(row.issuedMs) },

@@ -4,18 +4,18 @@ import type { ServiceView } from "../../frameworks/services/views.ts";
 import { printable } from "../../util/base/printable.ts";
 import type { Client } from "../client.ts";
 import { lastOutput, outputLines } from "../task/last-output.ts";
-import { API, call } from "./requests.ts";
+import { API, call, outputSource } from "./requests.ts";
 import { waitLine } from "./views.ts";
 
 /** More ids than these do not fit a URL. */
 const MAX_NAMED = 20;
 
 /** The last output of an instance whose check fails, or else of the last failure. */
-export async function failureOutput({ operator }: Client, { instances, lastFailure, health, runVersion }: ServiceDetails): Promise<string[]> {
+export async function failureOutput(client: Client, { instances, lastFailure, health, runVersion }: ServiceDetails): Promise<string[]> {
   const unready = instances.find(({ checks = [], stopReason }) => stopReason === undefined && checks.some(({ isPassing }) => !isPassing));
   const isCurrent = lastFailure !== undefined && lastFailure.version >= runVersion;
   const task = unready ?? (isCurrent || health?.state === "failing" ? lastFailure : undefined);
-  const lines = task === undefined ? [] : outputLines(await lastOutput(operator, task.taskId));
+  const lines = task === undefined ? [] : outputLines(await lastOutput(outputSource(client), task.taskId));
   return lines.length === 0 ? [] : [`last output of ${unready ? `instance ${unready.index}` : "the failed task"}:`, ...lines];
 }
 

@@ -15,6 +15,18 @@ export async function details(client: Client, id: string): Promise<ServiceDetail
   return (await call(client, { path: pathOf("services", id) })) as ServiceDetails;
 }
 
+/** Where `lastOutput` reads. With a deploy token, the framework passes on the end of a task's output. */
+export function outputSource(client: Client): Pick<Client["operator"], "logs"> {
+  if (client.bearer === undefined) return client.operator;
+  return {
+    async *logs(taskId, { stream = "stdout" } = {}) {
+      const text = (await call(client, { path: `${pathOf("output", taskId)}?stream=${stream}` })) as string;
+      yield { data: Buffer.from(text), offset: 0, rotated: false };
+      return undefined;
+    },
+  };
+}
+
 /** An id that names the root is refused, because an unset variable must not remove every service. */
 export function pathOf(endpoint: string, id: string): string {
   const segments = id

@@ -79,10 +79,10 @@ export function denial(policy: Policy, caller: Caller, action: Action, about: Ac
 
 /**
  * Whether the rule table overrides the ACLs. An agent or a master may perform only its own actions, even if an ACL allows more to
- * everyone. As in Mesos, an executor's permissions follow from its token alone.
+ * everyone. As in Mesos, an executor's permissions follow from its token alone. So do those of a deployer.
  */
 function ignoresAcls({ kind }: Caller, may: Rule["may"]): boolean {
-  return kind === "executor" || ((kind === "agent" || kind === "master") && may[kind] === undefined);
+  return kind === "executor" || kind === "deployer" || ((kind === "agent" || kind === "master") && may[kind] === undefined);
 }
 
 /** Returns the reason if no caller may run anything as this user, and otherwise undefined. */

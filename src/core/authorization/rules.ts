@@ -132,7 +132,7 @@ export const rules = {
   joinMasters: { what: "speak as a master", may: { master: "any" } },
   watchLeader: {
     what: "ask who leads",
-    may: { framework: "any", viewer: "any", operator: "any", admin: "any", agent: "any", master: "any" },
+    may: { framework: "any", viewer: "any", operator: "any", admin: "any", agent: "any", master: "any", deployer: "any" },
     orBy: "isLeaderPublic",
   },
   serveExecutor: { what: "speak as this executor", may: { executor: "own" } },

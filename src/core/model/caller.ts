@@ -8,7 +8,7 @@ export const TOKEN_LIFE_MS = { min: 60_000, max: 3_650 * 86_400_000 };
 export const MASTER_TOKEN_LIFE_MS = { default: 3_600_000, max: 86_400_000 };
 
 /** What a principal is, which says what it may do (see `core/authorization`). */
-export const KINDS = ["framework", "viewer", "operator", "admin", "agent", "executor", "master"] as const;
+export const KINDS = ["framework", "viewer", "operator", "admin", "agent", "executor", "master", "deployer"] as const;
 export type Kind = (typeof KINDS)[number];
 
 /** Keeps what came of a change, or a refusal. `on`: what it is about; `code`: as an HTTP status. */
@@ -24,6 +24,8 @@ export interface Caller {
   readonly roles?: readonly string[] | undefined;
   /** As which its tasks may run; undefined: none are listed for it. */
   readonly users?: readonly string[] | undefined;
+  /** For a deployer: the only project that it may deploy. */
+  readonly project?: Project | undefined;
   /** Known by a password or by a token of others: it gets no certificate of this cluster, which would outlive them. */
   readonly isGuest?: boolean;
   /** The network address of a caller without a principal. It selects the caller's share of a pool, and grants nothing. */
@@ -32,6 +34,13 @@ export interface Caller {
   readonly frameworkId?: string;
   /** Set if the caller authenticated with the token of a browser session. */
   readonly session?: BrowserSession;
+}
+
+/** A service or a group of services, for as long as it has this owner. */
+export interface Project {
+  /** Absolute, such as `/shop`. */
+  readonly id: string;
+  readonly owner: string;
 }
 
 export interface BrowserSession {
@@ -86,8 +95,9 @@ export const SCHEME = "mesarch:";
  *
  *     grantText({ kind: "framework", principal: "ads", roles: ["ads"], users: ["web"] })   // "mesarch:framework/ads?role=ads&user=web"
  */
-export function grantText({ kind, principal, roles = [], users = [] }: Grant): string {
+export function grantText({ kind, principal, roles = [], users = [], project }: Grant): string {
   const listed = [...roles.map((role) => `role=${encodeURIComponent(role)}`), ...users.map((user) => `user=${encodeURIComponent(user)}`)];
+  if (project !== undefined) listed.push(`project=${encodeURIComponent(project.id)}`, `owner=${encodeURIComponent(project.owner)}`);
   return `${SCHEME}${kind}/${encodeURIComponent(principal)}${listed.length === 0 ? "" : `?${listed.join("&")}`}`;
 }
 
@@ -98,7 +108,9 @@ export function readGrant(text: string): Grant | undefined {
   if (known === undefined || !isDecodable(name)) return undefined;
   const listed = new URLSearchParams(query);
   const [roles, users] = [listed.getAll("role"), listed.getAll("user")];
-  return { kind: known, principal: decodeURIComponent(name), ...(roles.length > 0 && { roles }), ...(users.length > 0 && { users }) };
+  const [id, owner] = [listed.get("project"), listed.get("owner")];
+  const project = known === "deployer" && id && id !== "/" && owner ? { project: { id, owner } } : undefined;
+  return { kind: known, principal: decodeURIComponent(name), ...(roles.length > 0 && { roles }), ...(users.length > 0 && { users }), ...project };
 }
 
 function isDecodable(text: string): boolean {

@@ -11,6 +11,7 @@ const TIERS: { readonly [K in NonNullable<Caller["kind"]>]: Tier } = {
   framework: "user",
   viewer: "user",
   operator: "user",
+  deployer: "user",
   anybody: "unauthenticated",
 };
 

@@ -33,7 +33,18 @@ function viewOf({ authorities, revocations = NO_REVOCATIONS }: MetaRecord, entry
   const revoked = revokedReason(authorities?.tokenGeneration ?? 0, revocations.entries, grant, info) !== undefined;
   const { kind, principal, roles = [], users = [] } = grant;
   const origin = isToken ? { createdBy: createdBy || undefined } : { tokenId: parents[0] };
-  return { id, kind, principal, roles: [...roles], users: [...users], issuedMs, expiresMs, revoked, ...origin };
+  return {
+    id,
+    kind,
+    principal,
+    roles: [...roles],
+    users: [...users],
+    issuedMs,
+    expiresMs,
+    revoked,
+    ...origin,
+    ...(grant.project && { project: grant.project.id }),
+  };
 }
 
 /** The stamp of an agent's certificate is not stored, so an agent counts as revoked if its principal was and it is unreachable or gone. */

@@ -110,7 +110,7 @@ function eventOf(tables: Tables, live: LiveFacts, table: SnapshotCursor["table"]
  * @param live the leader's state, absent on a standby.
  */
 export function read(tables: Tables, call: OperatorCall, { policy, caller }: Asker, live?: LiveFacts): OperatorAnswer | Refusal | undefined {
-  const denied = isQuestion(call) ? denial(policy, caller, call.$case === "dumpRegistry" ? "dumpRegistry" : "viewCluster") : undefined;
+  const denied = isQuestion(call) ? denial(policy, caller, actionOf(call, caller)) : undefined;
   if (denied !== undefined) return { refused: "refused", message: denied };
   const sight = viewFilterFor(tables, policy, caller);
   switch (call.$case) {
@@ -171,6 +171,12 @@ export function read(tables: Tables, call: OperatorCall, { policy, caller }: Ask
     default:
       return undefined;
   }
+}
+
+/** A deployer needs to find the services framework, and to know whether the cluster has a network. */
+function actionOf(call: OperatorCall, { project }: Caller): "dumpRegistry" | "viewCluster" | "watchLeader" {
+  const isLookup = call.$case === "findFramework" || (call.$case === "getStatus" && call.value.overview !== true);
+  return project !== undefined && isLookup ? "watchLeader" : call.$case === "dumpRegistry" ? "dumpRegistry" : "viewCluster";
 }
 
 /** Answers `getTask` as `read` does, over several steps: the page of a task that has left the history keeps asking for it. */

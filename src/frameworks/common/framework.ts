@@ -64,6 +64,8 @@ export interface Framework {
   readonly name: string;
   readonly capabilities?: readonly FrameworkCapability[];
   readonly labels?: Readonly<Record<string, string>>;
+  /** It limits the holder of a deploy token to its project. */
+  readonly acceptsDeployers?: boolean;
   readonly watchHosts?: boolean;
   readonly watchAgents?: boolean;
   readonly agentEndpoints?: readonly AgentEndpoint[];

@@ -56,7 +56,7 @@ export async function hostFramework(framework: Framework, options: HostOptions):
   const { masters, mastersFile, identity, reporting, signal } = options;
   const { log } = reporting;
   using operator = new OperatorClient({ masters, mastersFile, identity });
-  const users = new Users({ operator, frameworkUser: FRAMEWORK_USER });
+  const users = new Users({ operator, frameworkUser: FRAMEWORK_USER, acceptsDeployers: framework.acceptsDeployers });
   using origins = new MasterOrigins({ operator, isSecure: identity !== undefined });
   const turns = new Turns(systemClock);
   let instance: Campaign | undefined;
@@ -175,7 +175,7 @@ async function handle(request: ApiRequest, active: () => Serving | undefined, tu
 
 /** Refuses a body before it is parsed, if the caller may neither stop nor change anything. The routes check the actual targets. */
 async function authorizeBody(request: ApiRequest): Promise<void> {
-  if (isRead(request) || request.body.length === 0) return;
+  if (isRead(request) || request.body.length === 0 || request.user.project !== undefined) return;
   const { user } = request;
   const own = { owner: { principal: user.principal } };
   const [mayStop] = await user.may("stop", [own]);

@@ -1,8 +1,10 @@
 /** Runs one instance of the services framework: the common host, with the services' API and a DNS server. */
 import { GROUP_TABLES_PATH } from "../../core/model/group-table.ts";
 import { hostPort } from "../../core/model/host-port.ts";
+import type { OutputStream } from "../../core/model/last-output.ts";
 import { DNS_SERVER_LABEL } from "../../core/model/service-dns.ts";
 import { ApiClient, MesarchError, OperatorClient, systemClock, type TaskView } from "../../sdk/index.ts";
+import { readOutputEnd } from "../../sdk/operator/output-end.ts";
 import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
 import { startIssuer } from "./acme/issuer.ts";
@@ -91,6 +93,7 @@ function servicesFramework(
     ...servicesInfo,
     agentEndpoints: [images.agentEndpoint, { path: GROUP_TABLES_PATH, handle: (request) => groupTables(current.services, request) }],
     peerEndpoints: images.peerEndpoints,
+    acceptsDeployers: true,
     async start(term, { log, count, principal, url, cluster }) {
       const { signal, session } = term;
       const dnsServer = dnsPort === 0 ? undefined : `${new URL(url).hostname}:${dnsPort}`;
@@ -116,6 +119,7 @@ function servicesFramework(
         principal,
         signal,
         frameworkId: session.frameworkId,
+        readOutput: (taskId: string, stream: OutputStream) => readOutputEnd(operator, taskId, stream),
         cronPrincipal: () => findCronPrincipal(operator),
       };
       return {

@@ -404,6 +404,8 @@ export interface ChangeOptions {
   readonly author?: string | undefined;
   /** The services for which the caller may not reserve a volume. Their `imageVolumes` is dropped. */
   readonly withoutImageVolumes?: ReadonlySet<string> | undefined;
+  /** Receives the changes before they are made, and throws to refuse them. */
+  readonly admit?: ((proposal: ChangeResult) => void) | undefined;
   /** The caller needs no grant to claim host names and public ports. */
   readonly isAdmin?: boolean | undefined;
 }

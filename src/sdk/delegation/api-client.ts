@@ -10,12 +10,20 @@ import { type ApiReply, NotConnected, readReply, replyError, sendRequest } from 
 
 export type { ApiReply };
 
+export interface BearerToken {
+  readonly token: string;
+  /** The CA certificate that the server is verified with, in PEM. */
+  readonly ca: string;
+}
+
 export interface ApiClientOptions {
   /** The framework's name, such as `services`. */
   readonly name: string;
   readonly operator: Pick<OperatorClient, "findFramework"> & Partial<Pick<OperatorClient, "outage">>;
   /** The file of the caller's identity. Default: none, which works only on a cluster without TLS. */
   readonly identity?: string | undefined;
+  /** Authenticates instead of an identity. It is sent only over TLS. */
+  readonly bearer?: BearerToken | undefined;
   /** The longest wait for a reply, including takeovers. Default 10,000. */
   readonly timeoutMs?: number | undefined;
   readonly trace?: TraceHeaders | undefined;
@@ -103,9 +111,10 @@ export class ApiClient {
   }
 
   async #attempt({ method = "GET", path, body, headers }: ApiCall, outer: AbortSignal): Promise<ApiReply> {
-    const { identity, trace = {} } = this.#options;
+    const { identity, bearer, trace = {} } = this.#options;
     const { url, principal } = await this.#currentAddress(outer);
     const own = identity === undefined ? undefined : loadIdentity(identity);
+    const authorization = bearer !== undefined && url.startsWith("https:") && { authorization: `Bearer ${bearer.token}` };
     const isRaw = body === undefined || typeof body === "string" || body instanceof Uint8Array;
     const replaced = new AbortController();
     const signal = AbortSignal.any([outer, replaced.signal]);
@@ -115,9 +124,15 @@ export class ApiClient {
         base: url,
         method,
         target: path,
-        headers: { accept: "application/json", ...(!isRaw && { "content-type": "application/json" }), ...headersOf(trace), ...headers },
+        headers: {
+          accept: "application/json",
+          ...(!isRaw && { "content-type": "application/json" }),
+          ...headersOf(trace),
+          ...authorization,
+          ...headers,
+        },
         body: isRaw ? body : JSON.stringify(body),
-        material: own && { key: own.key, cert: own.chain, ca: own.authorities },
+        material: bearer ? { key: "", cert: "", ca: bearer.ca } : own && { key: own.key, cert: own.chain, ca: own.authorities },
         principal,
         signal,
         isReplaced: () => replaced.signal.aborted,

@@ -1,5 +1,6 @@
 /** Asks the masters who a user of a trusted framework is, and what that user may do. */
 import { createHash } from "node:crypto";
+import type { Project } from "../../core/model/caller.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { errorTable, MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { AUTHENTICATION_REQUIRED } from "../../core/model/authentication-required.ts";
@@ -41,6 +42,8 @@ export interface LaunchRequest {
 export interface User {
   /** Empty on a cluster without authentication. */
   readonly principal: string;
+  /** Set for a deploy token; see `acceptsDeployers`. */
+  readonly project?: Project | undefined;
   /** Returns one decision for each target. Targets with the same owner and user cost one check. */
   may(action: UserAction, targets: readonly OwnedTarget[]): Promise<boolean[]>;
   /** Returns for each role whether the user may see its reservations and its quota. Every user from `Users` has this method. */
@@ -56,6 +59,11 @@ export interface UsersOptions {
   readonly operator: { authorize(request: AuthorizeRequest): Promise<AuthorizeResponse> };
   /** The `user` that the framework subscribes with. Default: none. */
   readonly frameworkUser?: string | undefined;
+  /**
+   * Accepts deploy tokens. The masters deny their users every action, and judge their launches by the rights of the project's owner.
+   * The framework must limit them to their `project`. Default false.
+   */
+  readonly acceptsDeployers?: boolean | undefined;
   /** For tests. */
   readonly clock?: Clock;
 }
@@ -127,7 +135,7 @@ export class Users {
 
   async #identify(send: Ask): Promise<AuthorizedUser> {
     const ask: Ask = async (request) => {
-      const response = await send(request);
+      const response = await send({ ...request, ...(this.#options.acceptsDeployers === true && { acceptsDeployers: true }) });
       if (response.unauthenticated === undefined) return response;
       throw new MesarchError("unauthenticated", response.unauthenticated, { remedy: AUTHENTICATION_REQUIRED.remedy });
     };
@@ -142,6 +150,7 @@ function agentUser(principal: string): User {
 
 class AuthorizedUser implements User {
   readonly principal: string;
+  readonly project: Project | undefined;
   readonly isOpen: boolean;
   readonly #ask: Ask;
   readonly #frameworkUser: string;
@@ -150,8 +159,9 @@ class AuthorizedUser implements User {
   /** The latest launch, because the definitions of one request are often alike. */
   #launch: { readonly key: string; readonly owner: Owner } | undefined;
 
-  constructor({ principal, isOpen }: AuthorizeResponse, ask: Ask, frameworkUser: string) {
+  constructor({ principal, isOpen, projectId, projectOwner = "" }: AuthorizeResponse, ask: Ask, frameworkUser: string) {
     this.principal = principal;
+    this.project = projectId === undefined ? undefined : { id: projectId, owner: projectOwner };
     this.isOpen = isOpen;
     this.#ask = ask;
     this.#frameworkUser = frameworkUser;

@@ -145,13 +145,14 @@ export class OperatorClient extends OperatorQueries implements Disposable {
 
   /** A token for somebody new: as an admin, of a cluster whose masters are its authority. It can be used for `lifeMs`. */
   async createToken(grant: Grant, lifeMs: number, options: CallOptions = {}): Promise<string> {
-    const { kind, principal, roles = [], users = [] } = objectOf("grant", grant);
+    const { kind, principal, roles = [], users = [], project } = objectOf("grant", grant);
     stringOf("grant.kind", kind);
     const checked = {
       kind,
       principal: stringOf("grant.principal", principal),
       roles: stringsOf("grant.roles", roles),
       users: stringsOf("grant.users", users),
+      project: project && { id: stringOf("grant.project.id", project.id), owner: stringOf("grant.project.owner", project.owner) },
     };
     const life = Math.round(numberOf("lifeMs", lifeMs));
     // Of one whose answer is lost nobody knows.

@@ -695,7 +695,7 @@ test.serial("a certificate is issued only for the caller's own identity, and onl
       .client()
       .makeUnaryRequest(path, requestSerialize as never, responseDeserialize, { request }, answer);
     const chain = await answered.promise;
-    const isGiven = !["anybody", "executor", "master"].includes(by.kind);
+    const isGiven = !["anybody", "executor", "master", "deployer"].includes(by.kind);
     t.is(chain === undefined, !isGiven, by.kind);
     if (chain !== undefined) t.regex(new X509Certificate(chain).subjectAltName!, new RegExp(`URI:mesarch:${by.kind}/${by.name}`));
 

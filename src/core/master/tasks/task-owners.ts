@@ -1,5 +1,6 @@
 /** Finds the rights by which a launch is judged: those of its framework, or those of the owner that it names (6.11). */
 import { printable } from "../../../util/base/printable.ts";
+import type { Policy } from "../../authorization/policy.ts";
 import type { Caller, Grant } from "../../model/caller.ts";
 import { accept, type Checked, refuse } from "../../model/checked.ts";
 import { labelledOwner, OWNER_LABEL } from "../../model/task-owner.ts";
@@ -29,7 +30,10 @@ export function launcherOf(state: MasterState, { caller, frameworkId }: Subscrip
 export function rightsOfOwner({ tables, policy }: MasterState, caller: Caller, owner: string): Checked<Grant> {
   const untrusted = delegateDenial(policy, caller);
   if (untrusted !== undefined) return refuse(untrusted);
+  return recordedRights(policy, tables, owner);
+}
 
+export function recordedRights(policy: Policy, tables: Tables, owner: string): Checked<Grant> {
   const withoutRights = (why: string): Checked<Grant> =>
     refuse(`the owner '${printable(owner)}' has no rights, because ${why}: it must apply a definition again with valid credentials`);
   const record = tables.owners.get(owner);

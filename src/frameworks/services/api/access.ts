@@ -1,4 +1,5 @@
 /** Applies a caller's permissions to what the API shows and changes. The masters make each decision. */
+import type { OutputStream } from "../../../core/model/last-output.ts";
 import { MesarchError, type OwnedTarget, type Owner, type User } from "../../../sdk/index.ts";
 import { takeTurn } from "../../common/turns.ts";
 import type { SnapshotCache } from "../../common/waiting/snapshot.ts";
@@ -14,6 +15,7 @@ import type { Uploads } from "../images/uploads.ts";
 import { launchRequestOf } from "../launch/task-info.ts";
 import type { ApplyOptions, Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, ServiceChange } from "../views.ts";
+import { admitChanges, confineDefinitions, type NamedTarget, requireProject } from "./deploy-scope.ts";
 import { servicesWithin, withoutHiddenNames } from "./hidden-names.ts";
 import { ownersAffectedBy } from "./id-owners.ts";
 
@@ -30,6 +32,8 @@ export interface ApiContext {
   readonly signal: AbortSignal;
   /** The framework's own principal. */
   readonly principal: string;
+  /** Reads the end of a task's output, with the framework's own rights. */
+  readonly readOutput?: (taskId: string, stream: OutputStream) => Promise<string>;
   /** Asks the masters which principal they trust as the cron framework, if any. */
   readonly cronPrincipal: () => Promise<string | undefined>;
 }
@@ -41,8 +45,8 @@ export interface Visible {
   readonly redact: (app: App) => App;
 }
 
-export function targetOf({ owner, app }: { readonly owner: Owner; readonly app?: App | undefined }): OwnedTarget {
-  return { owner, user: app?.user };
+export function targetOf({ owner, app }: { readonly owner: Owner; readonly app?: App | undefined }): NamedTarget {
+  return { owner, user: app?.user, id: app?.id };
 }
 
 /** Returns those of the services that exist and that the caller may view. Default: all services. */
@@ -83,20 +87,22 @@ export function notFound(id: string): MesarchError {
 export async function applyAs(
   context: ApiContext,
   user: User,
-  definitions: Definitions,
+  given: Definitions,
   options: Omit<ApplyOptions, "owner">,
   fromBackup?: BackupChoice,
 ): Promise<ChangeResult> {
   const { services, names } = context;
+  const { project } = user;
+  const definitions = project === undefined ? given : confineDefinitions(services.queries, project, given, options.prune === true);
   if (definitions.groups.some(({ id, dependencies }) => id === ROOT && dependencies.length > 0)) {
     throw new MesarchError("invalid", "the root group cannot have dependencies", { remedy: "Move them to its services or groups." });
   }
-  const own = { principal: user.principal };
+  const own = project === undefined ? { principal: user.principal } : requireProject(services.queries, project);
   const owners = ownersAffectedBy(services.queries, definitions);
   await requireAll(
     user,
     "change",
-    [own, ...owners].map((owner) => ({ owner })),
+    [own, ...owners].map((owner) => ({ owner, id: project?.id })),
   );
   const authorized = new Set([own, ...owners].map(({ principal }) => principal));
   const written = [...definitions.apps, ...definitions.groups].flatMap(({ id, dependencies }) => [id, ...dependencies]);
@@ -164,7 +170,9 @@ async function commandAs(
   run: (options: ChangeOptions) => Promise<ChangeResult>,
 ): Promise<ChangeResult> {
   try {
-    const rights = { isAdmin: await isAdmin(user), author: user.principal || undefined };
+    const { project } = user;
+    const admit = project && ((proposal: ChangeResult): void => admitChanges(context.services.queries, project, proposal));
+    const rights = { isAdmin: await isAdmin(user), author: user.principal || undefined, admit };
     await takeTurn();
     const launchChecks: (() => void)[] = [];
     const planned = await run({ ...rights, force: true, dryRun: true, deferLaunchCheck: (check) => void launchChecks.push(check) });
@@ -184,7 +192,7 @@ async function commandAs(
       run({ ...options, ...rights, authorized: planned, renewedOwner, withoutImageVolumes, deferLaunchCheck: () => {} });
     // A dry run precedes the upload of the images.
     const uploads = options.dryRun === true ? undefined : context.uploads;
-    const result = await (uploads?.withImagesOf(planned.changes, user.principal, commit) ?? commit());
+    const result = await (uploads?.withImagesOf(planned.changes, project?.owner ?? user.principal, commit) ?? commit());
     return { ...result, changes: result.changes.map((change) => (redacted.has(change.id) ? redactChange(change) : change)) };
   } catch (error) {
     throw await withoutHiddenNames(context.services.queries, user, error, written);
@@ -210,7 +218,7 @@ async function authorize(user: User, planned: ChangeResult): Promise<Owner | und
   const existing = (changes: readonly ServiceChange[]): OwnedTarget[] =>
     changes.flatMap(({ owner, before }) => (owner === undefined ? [] : [targetOf({ owner, app: before })]));
   const starting = planned.changes.filter((change) => !onlyStops(change));
-  const groups = planned.groups.flatMap(({ id, owner }) => (owner === undefined || id === ROOT ? [] : [{ owner }]));
+  const groups = planned.groups.flatMap(({ id, owner }) => (owner === undefined || id === ROOT ? [] : [{ owner, id }]));
   await requireAll(user, "stop", [...existing(planned.changes), ...groups]);
   await requireAll(user, "change", existing(starting));
   let owner: Owner | undefined;
@@ -220,7 +228,7 @@ async function authorize(user: User, planned: ChangeResult): Promise<Owner | und
     const isOwnAgain = action === "none" && change.owner?.principal === user.principal;
     if (after !== undefined && (isOwnAgain || !onlyStops(change))) owner = await authorizeLaunch(user, after);
   }
-  return owner;
+  return user.project === undefined ? owner : undefined;
 }
 
 /** The framework adds a volume for an image's `VOLUME` at the first launch, so the caller's right to that is checked in advance. */
@@ -258,7 +266,7 @@ function onlyStops({ action, before, after, differences }: ServiceChange): boole
   return action === "none" || (action === "scale" && differences.length === 1 && after!.instances < before!.instances);
 }
 
-export async function requireAll(user: User, action: "stop" | "change", targets: readonly OwnedTarget[]): Promise<void> {
+export async function requireAll(user: User, action: "stop" | "change", targets: readonly NamedTarget[]): Promise<void> {
   const denied = (await user.may(action, targets)).indexOf(false);
   if (denied < 0) return;
   // The masters' reason can name the target's user.

@@ -7,6 +7,7 @@ import { DeploymentConflictError } from "../services.ts";
 import type { ApiContext } from "./access.ts";
 import { appRoutes } from "./apps.ts";
 import { copyRoutes } from "./copies.ts";
+import { dispatchForDeployer } from "./deployers.ts";
 import { deploymentRoutes } from "./deployments.ts";
 import { eventStream } from "./events.ts";
 import { groupRoutes } from "./groups.ts";
@@ -71,7 +72,8 @@ const routes: Routes<ApiContext> = {
 
 export async function handleRequest(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   try {
-    return await dispatch(routes, context, request);
+    const { project } = request.user;
+    return await (project === undefined ? dispatch(routes, context, request) : dispatchForDeployer(routes, context, request, project));
   } catch (error) {
     if (!(error instanceof DocumentError || error instanceof DeploymentConflictError)) throw error;
     const { message, code, remedy } = error;

@@ -33,5 +33,5 @@ export function servicesWithin(queries: Queries, id: string): string[] {
 function targetsOf(queries: Queries, id: string): OwnedTarget[] {
   const services = servicesWithin(queries, id).map((each) => queries.definition(each)!);
   const group = queries.group(id) === undefined ? [] : [{ owner: queries.groupOwner(id) ?? { principal: "" } }];
-  return [...group, ...services.map(({ owner, app }) => ({ owner, user: app.user }))];
+  return [...group, ...services.map(({ owner, app }) => ({ owner, user: app.user, id: app.id }))];
 }

@@ -76,9 +76,9 @@ async function uploaderOf({ services: { queries } }: ApiContext, { user, query }
   if (!name) throw new MesarchError("invalid", "the parameter service must name the service that will use the image");
   const id = resolveId(name);
   const existing = queries.definition(id);
-  const own = { principal: user.principal };
+  const own = { principal: user.project?.owner ?? user.principal };
   const others =
-    existing === undefined ? ownersAffectedBy(queries, { apps: [{ id }], groups: [] }).map((owner) => ({ owner })) : [targetOf(existing)];
-  await requireAll(user, "change", [{ owner: own }, ...others]);
+    existing === undefined ? ownersAffectedBy(queries, { apps: [{ id }], groups: [] }).map((owner) => ({ owner, id })) : [targetOf(existing)];
+  await requireAll(user, "change", [{ owner: own, id }, ...others]);
   return (existing?.owner ?? own).principal;
 }

@@ -23,7 +23,7 @@ export async function readBody(
   { user, body }: ApiRequest,
   { isPartial = false, keepsCounts = false, document, ...options }: BodyOptions = {},
 ): Promise<Definitions & { readonly warnings: readonly Problem[] }> {
-  await requireAuthor(user);
+  if (user.project === undefined) await requireAuthor(user);
   const [mayChange, mayRead] = await Promise.all([permissionByOwner(user, "change"), permissionByOwner(user, "readSecrets")]);
   const current = (id: string): App | undefined => {
     const found = queries.service(id);

@@ -9,7 +9,10 @@ import { MemoryStore, MesarchError, type User } from "../../../../src/sdk/index.
 /** The permissions of these principals on the services of others. Any other principal is a tenant. */
 const RIGHTS = { admin: ["view", "stop", "change", "readSecrets"], editor: ["view", "stop", "change"], operator: ["view", "stop"], viewer: ["view"] };
 
+/** The principal `ci` has a deploy token for the admin's /shop, so the masters deny it everything. */
 export function userOf(principal: string): User {
+  if (principal === "ci")
+    return { ...userOf("nobody"), principal, project: { id: "/shop", owner: "admin" }, authorizeLaunch: async () => ({ principal }) };
   const may = (action, { owner }) => owner.principal === principal || (RIGHTS[principal] ?? []).includes(action);
   return {
     principal,

@@ -116,6 +116,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
       ),
     ],
   };
+  options.admit?.(proposal);
   if (options.authorized !== undefined && !sameContent(targetsOf(proposal), targetsOf(options.authorized))) {
     throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });
   }

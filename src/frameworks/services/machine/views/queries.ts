@@ -129,6 +129,17 @@ export class Queries {
     return found && { owner: service!.record.owner, version: found.version, app: found.app };
   }
 
+  isRemoving(id: string): boolean {
+    const service = this.#state.services.get(id);
+    return service !== undefined && isRemoving(service);
+  }
+
+  /** Whether the task is an instance, the last failure or the release step of the service. */
+  reportsTask(id: string, taskId: string): boolean {
+    const { instances, ended, lastFailure, record } = this.#state.services.get(id)!;
+    return instances.has(taskId) || [lastFailure, record.step, ...ended.values()].some((each) => each?.taskId === taskId);
+  }
+
   servingVersion(id: string): string | undefined {
     const service = this.#state.services.get(id);
     return service && servingVersion(service);

@@ -114,7 +114,11 @@ export interface CredentialView {
     | undefined;
   /** For an agent. */
   agentId?: string | undefined;
-  hostname?: string | undefined;
+  hostname?:
+    | string
+    | undefined;
+  /** For a deployer: the id of its project. */
+  project?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -698,6 +702,7 @@ function createBaseCredentialView(): CredentialView {
     createdBy: undefined,
     agentId: undefined,
     hostname: undefined,
+    project: undefined,
   };
 }
 
@@ -738,6 +743,9 @@ export const CredentialView: MessageFns<CredentialView> = {
     }
     if (message.hostname !== undefined) {
       writer.uint32(98).string(message.hostname);
+    }
+    if (message.project !== undefined) {
+      writer.uint32(106).string(message.project);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -811,6 +819,11 @@ export const CredentialView: MessageFns<CredentialView> = {
             message.hostname = reader.string();
             continue;
           }
+          case 13: {
+            if (tag !== 106) break;
+            message.project = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -838,6 +851,7 @@ export const CredentialView: MessageFns<CredentialView> = {
     message.createdBy = object.createdBy ?? undefined;
     message.agentId = object.agentId ?? undefined;
     message.hostname = object.hostname ?? undefined;
+    message.project = object.project ?? undefined;
     return message;
   },
 };

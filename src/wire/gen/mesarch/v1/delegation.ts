@@ -38,7 +38,11 @@ export interface AuthorizeRequest {
   /** At most 256. */
   checks: PermissionCheck[];
   /** If it is allowed, the master records the user's rights, by which it judges the launches that name the user as their owner. */
-  launch?: LaunchCheck | undefined;
+  launch?:
+    | LaunchCheck
+    | undefined;
+  /** The framework limits a deployer to its project. Without this, a deploy token is rejected. */
+  acceptsDeployers?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -109,6 +113,11 @@ export interface AuthorizeResponse {
   launchDenial: string;
   /** The user that the principal's tasks run as if they name none. Empty: the framework's user. */
   defaultUser: string;
+  /** Set for a deployer. Every check is denied for it, and a launch is judged by the recorded rights of the project's owner. */
+  projectId?: string | undefined;
+  projectOwner?:
+    | string
+    | undefined;
   /**
    * The caller's principal if it is an agent, and empty if the cluster authenticates no caller. An agent is no user, so
    * `unauthenticated` is set too.
@@ -118,7 +127,13 @@ export interface AuthorizeResponse {
 }
 
 function createBaseAuthorizeRequest(): AuthorizeRequest {
-  return { authorization: undefined, certificates: [], checks: [], launch: undefined };
+  return {
+    authorization: undefined,
+    certificates: [],
+    checks: [],
+    launch: undefined,
+    acceptsDeployers: undefined,
+  };
 }
 
 export const AuthorizeRequest: MessageFns<AuthorizeRequest> = {
@@ -134,6 +149,9 @@ export const AuthorizeRequest: MessageFns<AuthorizeRequest> = {
     }
     if (message.launch !== undefined) {
       LaunchCheck.encode(message.launch, writer.uint32(34).fork()).join();
+    }
+    if (message.acceptsDeployers !== undefined) {
+      writer.uint32(160).bool(message.acceptsDeployers);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -167,6 +185,11 @@ export const AuthorizeRequest: MessageFns<AuthorizeRequest> = {
             message.launch = LaunchCheck.decode(reader, reader.uint32());
             continue;
           }
+          case 20: {
+            if (tag !== 160) break;
+            message.acceptsDeployers = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -188,6 +211,7 @@ export const AuthorizeRequest: MessageFns<AuthorizeRequest> = {
     message.launch = (object.launch !== undefined && object.launch !== null)
       ? LaunchCheck.fromPartial(object.launch)
       : undefined;
+    message.acceptsDeployers = object.acceptsDeployers ?? undefined;
     return message;
   },
 };
@@ -346,6 +370,8 @@ function createBaseAuthorizeResponse(): AuthorizeResponse {
     denials: [],
     launchDenial: "",
     defaultUser: "",
+    projectId: undefined,
+    projectOwner: undefined,
     agent: undefined,
   };
 }
@@ -369,6 +395,12 @@ export const AuthorizeResponse: MessageFns<AuthorizeResponse> = {
     }
     if (message.defaultUser !== "") {
       writer.uint32(50).string(message.defaultUser);
+    }
+    if (message.projectId !== undefined) {
+      writer.uint32(242).string(message.projectId);
+    }
+    if (message.projectOwner !== undefined) {
+      writer.uint32(250).string(message.projectOwner);
     }
     if (message.agent !== undefined) {
       writer.uint32(162).string(message.agent);
@@ -415,6 +447,16 @@ export const AuthorizeResponse: MessageFns<AuthorizeResponse> = {
             message.defaultUser = reader.string();
             continue;
           }
+          case 30: {
+            if (tag !== 242) break;
+            message.projectId = reader.string();
+            continue;
+          }
+          case 31: {
+            if (tag !== 250) break;
+            message.projectOwner = reader.string();
+            continue;
+          }
           case 20: {
             if (tag !== 162) break;
             message.agent = reader.string();
@@ -441,6 +483,8 @@ export const AuthorizeResponse: MessageFns<AuthorizeResponse> = {
     message.denials = object.denials?.map((e) => e) || [];
     message.launchDenial = object.launchDenial ?? "";
     message.defaultUser = object.defaultUser ?? "";
+    message.projectId = object.projectId ?? undefined;
+    message.projectOwner = object.projectOwner ?? undefined;
     message.agent = object.agent ?? undefined;
     return message;
   },

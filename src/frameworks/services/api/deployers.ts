@@ -1,0 +1,49 @@
+/** The API as the holder of a deploy token gets it. An endpoint that is not listed here is refused. */
+import { IMAGES_PATH } from "../../../core/model/uploaded-images.ts";
+import { type ApiRequest, type ApiResponse, MesarchError, type Project } from "../../../sdk/index.ts";
+import { dispatch, json, type Routes } from "../../common/routes.ts";
+import { isProjectSecret } from "../definitions/privileges.ts";
+import type { ApiContext } from "./access.ts";
+import { liveServices, outsideProject, requireProject, scopedUser } from "./deploy-scope.ts";
+
+/** These ask for the permission on each service by its id. */
+const SHARED_ROUTES: ReadonlySet<string> = new Set([
+  "GET /mesarch/v1/services",
+  "GET /mesarch/v1/services/*",
+  "GET /mesarch/v1/events/*",
+  "GET /mesarch/v1/routes",
+  "PUT /mesarch/v1/services",
+  "POST /mesarch/v1/restart/*",
+  "POST /mesarch/v1/rollback/*",
+  `POST ${IMAGES_PATH}/missing`,
+  `PUT ${IMAGES_PATH}/blobs/:digest`,
+  `PUT ${IMAGES_PATH}/manifests/:digest`,
+]);
+
+const ownRoutes: Routes<ApiContext> = {
+  "GET /mesarch/v1/secrets": ({ services }, { user }) => {
+    const { id, owner } = user.project!;
+    return json(services.queries.secretNames(owner).filter((name) => isProjectSecret(id, name)));
+  },
+  "PUT /mesarch/v1/secrets/*": async ({ services }, { user, body }, name) => {
+    const { id, owner } = user.project!;
+    if (!isProjectSecret(id, name)) throw outsideProject(user.project!, `store a secret whose name does not begin with ${id.slice(1)}/`);
+    await services.putSecret(owner, name, body);
+    return { status: 204 };
+  },
+  // Agents give such a token no access to sandboxes, so the framework reads the end of a task's output for it.
+  "GET /mesarch/v1/output/:task": async ({ services: { queries }, readOutput }, { user, query }, taskId) => {
+    const isOwn = liveServices(queries, user.project!).some(({ app }) => queries.reportsTask(app.id, taskId));
+    if (!isOwn || readOutput === undefined) throw new MesarchError("not_found", `${user.project!.id} has no such task`);
+    return json(await readOutput(taskId, query.get("stream") === "stderr" ? "stderr" : "stdout"));
+  },
+};
+
+export function dispatchForDeployer(routes: Routes<ApiContext>, context: ApiContext, request: ApiRequest, project: Project): Promise<ApiResponse> {
+  requireProject(context.services.queries, project);
+  const refuse = (): never => {
+    throw outsideProject(project, `send ${request.method} ${request.path.slice(0, 200)}`);
+  };
+  const shared = Object.entries(routes).map(([key, handler]) => [key, SHARED_ROUTES.has(key) ? handler : refuse] as const);
+  return dispatch({ ...Object.fromEntries(shared), ...ownRoutes }, context, { ...request, user: scopedUser(request.user, project) });
+}

@@ -1,0 +1,149 @@
+/**
+ * Lists what a definition needs beyond an isolated container in its project. A deploy token may use only the privileges that its
+ * project has already. Every field, volume and parameter that is not known to be harmless counts as a privilege.
+ */
+import { parameterValues } from "../../../core/model/container-requests.ts";
+import { MOUNT_PARAMETERS, parseMountParameter } from "../../../core/model/docker-mounts.ts";
+import { dockerParameterName } from "../../../core/model/docker-parameter-name.ts";
+import { splitAssignment } from "../../../core/model/docker-values.ts";
+import { isHarmlessSysctl } from "../../../core/model/sysctls.ts";
+import { secretName } from "../machine/records.ts";
+import { type App, type Container, type Image, type Labels, type Port, usesHostNetwork, type Volume } from "./app.ts";
+import { isIdleHolder } from "./idle-holder.ts";
+import { isWithin, parentOf } from "./ids.ts";
+import { imageReferencesOf } from "./image-references.ts";
+import { type Route, routeKey } from "./routes.ts";
+import { parseTemplate } from "./templates.ts";
+
+/** Two privileges are the same if their descriptions are equal. A description follows "may not add". */
+type Privileges = readonly string[];
+type FieldRules = { readonly [Field in keyof App]?: (value: NonNullable<App[Field]>, app: App, project: string) => Privileges };
+
+const HARMLESS_FIELDS: ReadonlySet<string> = new Set<keyof App>([
+  ...(["id", "instances", "cmd", "args", "tty", "env", "files", "cpus", "mem", "disk", "resourceLimits", "constraints", "spread"] as const),
+  ...(["healthChecks", "readinessChecks", "primaryCheck", "imageHealthCheck", "imageVolumes", "imageDigest", "everyHost"] as const),
+  ...(["upgradeStrategy", "backoffSeconds", "backoffFactor", "maxLaunchDelaySeconds", "killSelection", "unreachableStrategy"] as const),
+  ...(["taskKillGracePeriodSeconds", "startOrder", "refillsVolumes", "minReadySeconds", "awaitOnlyStartOf", "restartPolicy"] as const),
+  ...(["aliases", "marathonVariables", "stableAddresses", "releaseStep", "progressDeadlineSeconds", "autoRollback"] as const),
+]);
+
+const HARMLESS_PARAMETERS: ReadonlySet<string> = new Set([
+  ...["env", "user", "entrypoint", "workdir", "init", "tty", "stop-signal", "stop-timeout", "label", "annotation", "read-only", "cap-drop"],
+  ...["hostname", "domainname", "add-host", "dns", "dns-search", "dns-opt", "dns-option", "expose", "shm-size"],
+]);
+
+/** External proxies publish services by these labels. */
+const PROXY_LABEL = /^(?:haproxy_|traefik\.|vip_)/i;
+
+const RULES: FieldRules = {
+  user: (user) => [`the host user ${user}`],
+  role: (role) => (role === "*" ? [] : [`the role ${role}`]),
+  acceptedResourceRoles: (roles) => roles.flatMap((role) => (role === "*" ? [] : [`the role ${role}`])),
+  priority: (priority) => [`the priority ${priority}`],
+  gpus: (gpus) => (gpus > 0 ? ["GPUs"] : []),
+  labels: ofLabels,
+  secrets: (secrets, _app, project) =>
+    Object.values(secrets).flatMap(({ source }) => (isProjectSecret(project, source) ? [] : [`the secret ${secretName(source)}`])),
+  fetch: (artifacts) => artifacts.map(({ uri }) => `fetching from ${/^https?:\/\//i.test(uri) ? (URL.parse(uri)?.origin ?? uri) : uri}`),
+  container: ofContainer,
+  networks: (networks, app) =>
+    hasNoNetwork(app) || isIdleHolder(app)
+      ? []
+      : networks.map(({ mode, name, labels }) => `the network ${name ?? mode}${labels ? ` with ${JSON.stringify(labels)}` : ""}`),
+  ports: (ports) => ports.flatMap(ofPort),
+  routes: (routes) => routes.flatMap(ofRoute),
+  labelRoutes: (routes) => routes.flatMap(ofRoute),
+  dependencies: (ids, _app, project) => dependencyPrivileges(project, ids),
+  volumesFrom: (id, _app, project) => (isWithin(id, project) ? [] : [`the volumes of ${id}`]),
+  templates: (templates, { id }, project) => {
+    const parts = templates.flatMap(({ text }) => parseTemplate(text, parentOf(id)));
+    return dependencyPrivileges(
+      project,
+      parts.flatMap((part) => (part.kind === "peer" ? [part.serviceId] : [])),
+    );
+  },
+  // The backup's task gets secrets that the instances do not get, so neither its image nor its destination may change.
+  durability: ({ backup }) => (backup === undefined ? [] : [`these backup settings: ${JSON.stringify(backup)}`]),
+};
+
+export function privilegesOf(app: App, project: string): string[] {
+  const ofFields = Object.entries(app).flatMap(([field, value]: [string, unknown]) => {
+    if (value === undefined || HARMLESS_FIELDS.has(field)) return [];
+    const rule = RULES[field as keyof App] as ((value: unknown, app: App, project: string) => Privileges) | undefined;
+    return rule?.(value, app, project) ?? [`${field}: ${JSON.stringify(value)}`];
+  });
+  const archives = imageReferencesOf(app).flatMap((image) => (image.startsWith("file:") ? [`the image ${image}`] : []));
+  return [...(isIdleHolder(app) ? [] : ofRuntime(app)), ...ofFields, ...archives];
+}
+
+export function isProjectSecret(project: string, source: string): boolean {
+  return `/${secretName(source)}`.startsWith(`${project}/`);
+}
+
+export function dependencyPrivileges(project: string, ids: readonly string[]): string[] {
+  return ids.flatMap((id) => (isWithin(id, project) ? [] : [`a dependency on ${id}`]));
+}
+
+/** The user is part of the privilege, because a definition that names none may run as root. */
+function ofRuntime({ container, user }: App): Privileges {
+  const asUser = user === undefined ? "as the owner's default user" : `as ${user}`;
+  if (container?.docker === undefined) return [`a process on the host, ${asUser}`];
+  return container.type === "DOCKER" ? [] : [`a container of type ${container.type}, ${asUser}`];
+}
+
+function ofContainer({ type: _type, docker, volumes, ...unknown }: Container, app: App): Privileges {
+  const privileges = [...(docker === undefined ? [] : ofImage(docker)), ...volumes.flatMap(ofVolume), ...ofUnknown(unknown)];
+  // Access to the host as one user does not include that of another.
+  const users = [app.user ?? [], parameterValues(docker?.parameters, "user")].flat();
+  return users.length === 0 ? privileges : privileges.map((privilege) => `${privilege}, as ${users.join(" and ")}`);
+}
+
+function ofImage({ image: _image, forcePullImage: _force, pullConfig: _config, privileged, parameters, ...unknown }: Image): Privileges {
+  const named = parameters.map(({ key, value }) => [dockerParameterName(key), value] as const);
+  const others = named.filter(([name, value]) => !isHarmlessParameter(name, value));
+  return [
+    ...(privileged ? ["privileged mode"] : []),
+    ...others.map(([name, value]) => `the Docker parameter ${name}=${value}`),
+    ...ofUnknown(unknown),
+  ];
+}
+
+function isHarmlessParameter(name: string, value: string): boolean {
+  const mountName = MOUNT_PARAMETERS.find((each) => each === name);
+  const mount = mountName && parseMountParameter(mountName, value);
+  if (mount !== undefined) return mount.ok && (mount.value.kind === "tmpfs" || mount.value.kind === "anonymous");
+  if (name === "sysctl") return isHarmlessSysctl(splitAssignment(value)[0]);
+  if (name === "security-opt") return /^no-new-privileges(?:[:=]true)?$/.test(value);
+  return name === "network" ? value === "none" : HARMLESS_PARAMETERS.has(name);
+}
+
+/** Such a definition names the host's network, but does not get it. Any other value of the parameter is a privilege of its own. */
+function hasNoNetwork(app: App): boolean {
+  return usesHostNetwork(app) && parameterValues(app.container?.docker?.parameters, "network").includes("none");
+}
+
+/** A relative path is in the sandbox. A directory below a host path is not covered, because the container could make it a link. */
+function ofVolume(volume: Volume): Privileges {
+  if ("hostPath" in volume) return volume.hostPath.startsWith("/") ? [`the host path ${volume.hostPath} (${volume.mode})`] : [];
+  const isKnown = ["persistent", "secret", "sharedPath", "image"].some((source) => source in volume);
+  return isKnown ? [] : ofUnknown({ volume });
+}
+
+function ofPort({ hostPort, protocol, labels, public: isPublic, containerPort, name }: Port): Privileges {
+  const fixed = hostPort ? [`the host port ${hostPort}/${protocol}`] : [];
+  return [...fixed, ...(isPublic === true ? [`the public port ${hostPort || containerPort || (name ?? 0)}/${protocol}`] : []), ...ofLabels(labels)];
+}
+
+function ofRoute(route: Route): Privileges {
+  return [
+    `the route ${routeKey(route)}${route.tls === undefined ? "" : ` with ${typeof route.tls === "object" ? `the certificate ${route.tls.secret}` : "TLS"}`}`,
+  ];
+}
+
+function ofLabels(labels: Labels): Privileges {
+  return Object.entries(labels).flatMap(([key, value]) => (PROXY_LABEL.test(key) ? [`the label ${key}=${value}`] : []));
+}
+
+function ofUnknown(fields: object): Privileges {
+  return Object.entries(fields).flatMap(([field, value]) => (value === undefined ? [] : [`${field}: ${JSON.stringify(value)}`]));
+}
