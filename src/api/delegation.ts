@@ -61,7 +61,8 @@ export class Delegation {
     if (project !== undefined && request.acceptsDeployers === true) {
       const denials = request.checks.map(() => `${nameOf(user)} may only deploy ${project.id}`);
       const launch = request.launch && this.#judgeForOwner(project.owner, request.launch);
-      return AuthorizeResponse.create({ principal, projectId: project.id, projectOwner: project.owner, denials, ...launch });
+      // The prefix keeps the token's name apart from the principals that own things.
+      return AuthorizeResponse.create({ principal: `deployer:${principal}`, projectId: project.id, projectOwner: project.owner, denials, ...launch });
     }
     const excluded = denial(policy, user, "viewCluster");
     const agent = user.kind === "agent" || user.kind === undefined ? principal : undefined;

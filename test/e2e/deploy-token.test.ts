@@ -47,7 +47,7 @@ step("CI deploys a new secret, service and release step with only its token, and
   t.is(/^owner: .*/m.exec(added!)![0], /^owner: .*/m.exec(web!)![0]);
   t.regex(added!, /healthy, 0\/0 ready, 1 ended with status 0/);
   t.regex(await asAdmin("mesarch service logs shop/once"), /done once/);
-  t.regex(await asCi("mesarch service events shop/once"), /\bci\b/);
+  t.regex(await asCi("mesarch service events shop/once"), /deployer:ci/);
   t.regex(await asCi(ROLL_BACK!), /healthy.*exit 0\s*$/s);
 });
 

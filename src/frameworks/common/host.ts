@@ -75,7 +75,8 @@ export async function hostFramework(framework: Framework, options: HostOptions):
   const peerEndpoint = (path: string): PeerEndpoint | undefined => endpointFor(path, framework.peerEndpoints);
   const handlePeer = (request: ApiRequest): Promise<ApiResponse> | undefined => {
     const endpoint = peerEndpoint(request.path);
-    if (endpoint === undefined || request.user.principal === options.principal) return endpoint?.handle(request);
+    if (endpoint === undefined || (request.user.principal === options.principal && request.user.project === undefined))
+      return endpoint?.handle(request);
     throw new MesarchError("refused", "only the framework's own instances may call this endpoint");
   };
   const isLocal = (path: string): boolean => path === "/metrics" || peerEndpoint(path) !== undefined || agentEndpoint(path)?.isOnStandbys === true;

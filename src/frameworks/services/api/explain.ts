@@ -45,7 +45,7 @@ export async function forecast(context: ApiContext, user: User, changes: readonl
   const removalsFirst = changes.toSorted((a, b) => Number(b.action === "stop") - Number(a.action === "stop"));
   const warnings: string[] = [];
   for (const change of removalsFirst.slice(0, MAX_EXPLAINED)) {
-    const finding = await inTurns(context.services.queries.tryChange(trial, change, user.principal));
+    const finding = await inTurns(context.services.queries.tryChange(trial, change, user.project?.owner ?? user.principal));
     if (finding === undefined) continue;
     const { placed } = finding.outcome;
     const subject =

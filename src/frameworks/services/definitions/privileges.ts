@@ -63,7 +63,7 @@ const RULES: FieldRules = {
     );
   },
   // The backup's task gets secrets that the instances do not get, so neither its image nor its destination may change.
-  durability: ({ backup }) => (backup === undefined ? [] : [`these backup settings: ${JSON.stringify(backup)}`]),
+  durability: ({ backup }, { id }) => (backup === undefined ? [] : [`the backups of ${id} with ${JSON.stringify(backup)}`]),
 };
 
 export function privilegesOf(app: App, project: string): string[] {
