@@ -35,11 +35,11 @@ export class HostGroupTables implements GroupTables {
   readonly #members = new Map<string, Member>();
   /** The latest table of each domain that has members. */
   readonly #tables = new Map<string, KnownTable>();
-  /** By run id. After a failed or interrupted update, any part of it may be in effect. */
+  /** By run id. After a failed update, any part of it may be in effect. */
   readonly #failures = new Map<string, { readonly table: KnownTable; readonly at: number }>();
   /** The recovered runs. The previous agent may have died during an update, so their next one skips no step. */
   readonly #recovered = new Set<string>();
-  readonly #updating = new Set<string>();
+  readonly #updates = new Map<string, Promise<void>>();
   readonly #queue = new KeyedQueue();
   readonly #semaphore = new Semaphore(MAX_CONCURRENT_UPDATES);
 
@@ -116,25 +116,24 @@ export class HostGroupTables implements GroupTables {
 
   /** A container has at most one update in progress, and skips the tables that arrive meanwhile. */
   async #applyAll(): Promise<boolean> {
-    const { clock, onError } = this.#options;
-    const outdated = [...this.#members.values()].filter((member) => !this.#isCurrent(member));
-    const updates = outdated.map(async ({ runId, domain, applied }) => {
-      if (this.#updating.has(runId)) return false;
-      const failure = this.#failures.get(runId);
-      if (failure !== undefined && failure.table === this.#tables.get(domain) && clock.now() - failure.at < RETRY_MS) return false;
-      this.#updating.add(runId);
-      try {
-        await this.#queue.run(runId, () => this.#update(runId));
-        return true;
-      } catch (error) {
-        // A container that is starting gets the error from `join`.
-        if (failure === undefined && applied !== undefined) onError(error, runId);
-        return false;
-      } finally {
-        this.#updating.delete(runId);
-      }
-    });
-    return (await Promise.all(updates)).every(Boolean);
+    for (const member of this.#members.values()) {
+      const { runId } = member;
+      if (this.#isCurrent(member) || this.#updates.has(runId) || this.#hasJustFailed(member)) continue;
+      // A container that is starting gets the error from `join`.
+      const isReported = member.applied !== undefined && !this.#failures.has(runId);
+      const update = this.#queue
+        .run(runId, () => this.#update(runId))
+        .catch((error: unknown) => void (isReported && this.#options.onError(error, runId)))
+        .finally(() => this.#updates.delete(runId));
+      this.#updates.set(runId, update);
+    }
+    await Promise.all(this.#updates.values());
+    return this.#members.values().every(({ runId }) => !this.#failures.has(runId));
+  }
+
+  #hasJustFailed({ runId, domain }: Member): boolean {
+    const failure = this.#failures.get(runId);
+    return failure !== undefined && failure.table === this.#tables.get(domain) && this.#options.clock.now() - failure.at < RETRY_MS;
   }
 
   async #update(runId: string): Promise<void> {

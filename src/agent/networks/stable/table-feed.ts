@@ -17,7 +17,7 @@ export interface TableConsumer {
   /** The domains to follow, each with the revision that is in effect in all of its containers. */
   revisions(): ReadonlyMap<string, string | undefined>;
   receive(table: ReceivedTable): void;
-  /** Applies the received tables, and returns whether all of them are in effect. It never rejects. */
+  /** Applies the received tables, and returns false if an update has failed. It never rejects. */
   applyAll(): Promise<boolean>;
 }
 
