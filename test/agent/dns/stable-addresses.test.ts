@@ -57,6 +57,8 @@ onHost("connections are divided among the backends and keep their source, also w
   t.deepEqual((await peer("one", "connect", APP, APP)).sort(), [`one ${ONE}`, `two ${ONE}`]);
   t.deepEqual(await peer("client", "connect", "db", UNUSED), ["ECONNREFUSED", "ECONNREFUSED"]);
   t.regex(await host.sh("iptables-save -c -t raw"), /^\[0:0\] -A PREROUTING/m);
+  await host.sh(`ip address add ${UNUSED}/32 dev lo`);
+  t.is(await host.sh(`${PEER.join(" ")} connectFrom ${UNUSED} ${ONE}`), `one ${UNUSED}`);
 
   await host.stopAgent();
   await host.publish(SHOP, shop([TWO]));
@@ -151,6 +153,7 @@ onHost("starts do not reload Unbound, and an address does not keep the names of 
   await eventually("a poll", async () => (await host.pollCount()) === 1);
   await host.endContainer("other");
   await eventually("the end of the poll", async () => (await host.pollCount()) === 0);
+  t.deepEqual(await host.followedDomains(), []);
 });
 
 onHost("without the framework, a container starts with the stored table, or gets its table later", async (t) => {

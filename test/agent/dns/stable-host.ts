@@ -33,7 +33,7 @@ async function call({ body, signal }: ServicesRequest): Promise<TablesResponse> 
       lastRequest = request;
       events.emit("request");
       const changed = request.tables.flatMap(({ domain, revision }) => (published.get(domain)?.revision === revision ? [] : published.get(domain)!));
-      if (changed.length > 0) return { tables: changed };
+      if (changed.length > 0 || request.tables.length === 0) return { tables: changed };
       await once(events, "change", { signal });
     }
   } finally {
@@ -128,6 +128,7 @@ export async function background(key: string, name: string, ...argv: string[]): 
 
 export const outputOf = (key: string) => outputs.get(key) ?? [];
 export const logged = () => warnings;
+export const followedDomains = () => lastRequest?.tables.map(({ domain }) => domain);
 export const pollCount = () => openPolls;
 export const pid = () => findOwnDaemon(paths.unbound);
 

@@ -33,6 +33,11 @@ const programs: Record<string, (...args: string[]) => unknown> = {
       socket.destroy();
     }
   },
+  async connectFrom(localAddress, host) {
+    const socket = connect({ port: PORT, host, localAddress });
+    console.log(String(await once(socket, "data")));
+    socket.destroy();
+  },
   /** Keeps a connection open, and prints how it ends. */
   hold(host, mode) {
     const socket = connect(PORT, host).on("data", (data) => console.log(String(data)));

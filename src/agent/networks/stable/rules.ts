@@ -41,18 +41,15 @@ function chain(table: string, suffix: string, rules: readonly string[]): string 
 /** These see a packet after its translation. They reject one that was not translated, or whose backend is no longer listed. */
 function filterRules(targets: readonly StableTarget[]): string[] {
   return [
-    // An untracked packet is not translated either, but its connection may be healthy.
+    // An invalid packet is not translated either, but its connection may be healthy.
     `-d ${STABLE_ADDRESS_RANGE} -m conntrack --ctstate INVALID -j DROP`,
-    ...rejections(`-d ${STABLE_ADDRESS_RANGE}`),
+    // This includes the rejections themselves, and the replies to a real client in the range.
+    "-m conntrack --ctdir REPLY -j RETURN",
     `-m conntrack ! --ctorigdst ${STABLE_ADDRESS_RANGE} -j RETURN`,
     ...targets.flatMap((target) => membersOf(target).map((member) => `-d ${member} -m conntrack --ctorigdst ${target.address} -j RETURN`)),
-    // The rejections themselves travel in the other direction.
-    ...rejections(`-m conntrack --ctorigdst ${STABLE_ADDRESS_RANGE} --ctdir ORIGINAL`),
+    `-p tcp -m conntrack --ctorigdst ${STABLE_ADDRESS_RANGE} -j REJECT --reject-with tcp-reset`,
+    `-m conntrack --ctorigdst ${STABLE_ADDRESS_RANGE} -j REJECT`,
   ];
-}
-
-function rejections(match: string): string[] {
-  return [`-p tcp ${match} -j REJECT --reject-with tcp-reset`, `${match} -j REJECT`];
 }
 
 /** Round robin: of n backends, the first rule takes every nth connection, the next every (n-1)th of the rest, and so on. */

@@ -65,14 +65,18 @@ export class TableFeed {
 
   /** Runs until the signal fires, and then rejects with its reason. */
   async run(signal: AbortSignal): Promise<never> {
+    let hadDomains = false;
     for (;;) {
       signal.throwIfAborted();
       this.#interruption = new AbortController();
       using round = anySignal([signal, this.#interruption.signal]);
-      if (this.#consumer.revisions().size === 0) {
+      const hasDomains = this.#consumer.revisions().size > 0;
+      // One poll without domains tells the framework that its kills need not wait for this agent.
+      if (!hasDomains && !hadDomains) {
         await abortable(new Promise(() => {}), round.signal).catch(() => {});
         continue;
       }
+      hadDomains = hasDomains;
       const hasResponse = await this.#poll(signal, round.signal);
       // The next poll reports the new revisions. A container that is slow or fails delays it only by the pause.
       using pause = withDeadline(round.signal, RETRY_MS, this.#options.clock);
