@@ -149,7 +149,10 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
         const within = await this.#use(found.mount, user, ofGroup === undefined ? spec.runId : group!.runId);
         if (found.mount.isReadOnly) await requireExisting(within, found.below, volume.source);
         else writable.push({ volume: within, path: found.below, target: volume.target });
-        redirected.push({ ...volume, within, source: found.below.join("/") || ".", isReadOnly: volume.isReadOnly || found.mount.isReadOnly });
+        const isReadOnly = volume.isReadOnly || found.mount.isReadOnly;
+        // A task counts as running while its image's files are still being copied, so its guests may start meanwhile.
+        const mayHaveGuests = container.imageCopies !== undefined && group === undefined && !found.mount.volume.isShared;
+        redirected.push({ ...volume, within, source: found.below.join("/") || ".", isReadOnly, ...(mayHaveGuests && { isShared: true }) });
       }
     }
     for (const { source, target, isReadOnly } of guest?.mounts ?? []) {

@@ -5,6 +5,7 @@ import { chmod, mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import type { AgentStartOptions } from "../../../src/agent/assembly/agent-start-options.ts";
 import { workPaths } from "../../../src/agent/checkpoint/paths.ts";
 import { unmountBelow } from "../../../src/cli/dev/unmount-below.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -19,6 +20,7 @@ export class RealHost extends CopyLeader implements AsyncDisposable {
   readonly #master: AgentMaster;
   #agent: ChildProcess | undefined;
   #starts = 0;
+  #options: object = {};
 
   private constructor(agentId: string, directory: string, master: AgentMaster) {
     super(agentId);
@@ -26,8 +28,9 @@ export class RealHost extends CopyLeader implements AsyncDisposable {
     this.#master = master;
   }
 
-  static async open(agentId: string): Promise<RealHost> {
+  static async open(agentId: string, options: Pick<AgentStartOptions, "diskLimits"> = {}): Promise<RealHost> {
     const host = new RealHost(agentId, await mkdtemp(join(tmpdir(), "mesarch-copies-")), await AgentMaster.listen());
+    host.#options = options;
     await chmod(host.#directory, 0o755);
     await host.startAgent();
     return host;
@@ -37,7 +40,11 @@ export class RealHost extends CopyLeader implements AsyncDisposable {
     const port = Number(this.address.split(":")[1] ?? 0);
     const resources = "cpus:4;mem:1024;disk:1024";
     const options = { masters: [this.#master.address], workDirectory: this.#directory, ip: "127.0.0.1", port, httpPort: 0, resources };
-    const args = ["--disable-warning=ExperimentalWarning", join(import.meta.dirname, "../agent-main.ts"), JSON.stringify(options)];
+    const args = [
+      "--disable-warning=ExperimentalWarning",
+      join(import.meta.dirname, "../agent-main.ts"),
+      JSON.stringify({ ...options, ...this.#options }),
+    ];
     this.#agent = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
     [this.address] = (await once(createInterface(this.#agent.stdout!), "line")) as [string];
     const session = await this.#master.greeted();

@@ -7,7 +7,15 @@ import { labelOf, REQUIRES_VOLUMES_LABEL, INSTANCE_LABEL } from "../../../src/co
 import { GUEST_LABEL, GUEST_PARAMETER, HOLDER_GONE_LABEL } from "../../../src/core/model/shared-volumes.ts";
 import { OWNER_LABEL } from "../../../src/core/model/task-owner.ts";
 import { RunGrant } from "../../../src/wire/gen/mesarch/v1/registry.ts";
-import { ContainerInfo, ContainerInfo_Type, Image_Type, type Parameter, Volume_Mode } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import {
+  ContainerInfo,
+  ContainerInfo_Type,
+  HealthCheck,
+  HealthCheck_Type,
+  Image_Type,
+  type Parameter,
+  Volume_Mode,
+} from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Btrfs } from "../../support/btrfs.ts";
 import { eventually } from "../../support/eventually.ts";
 import type { LaunchedTask } from "../copies/copy-leader.ts";
@@ -38,13 +46,19 @@ interface Options {
   readonly parameters?: Parameter[];
   readonly user?: string;
   readonly grant?: RunGrant;
+  readonly healthCheck?: HealthCheck;
 }
 
 function containerWith(parameters: Parameter[], volumes: ContainerInfo["volumes"] = []): ContainerInfo {
   return ContainerInfo.fromPartial({ type: ContainerInfo_Type.DOCKER, docker: { image: images.app, parameters }, volumes });
 }
 
-function launchGuest(host: RealHost, holder: LaunchedTask, command: string, { mounts, parameters = [], user, grant }: Options): LaunchedTask {
+function launchGuest(
+  host: RealHost,
+  holder: LaunchedTask,
+  command: string,
+  { mounts, parameters = [], user, grant, healthCheck }: Options,
+): LaunchedTask {
   const list = Object.entries(mounts).map(([target, source]) => ({ target, source: source.split(":")[0], isReadOnly: source.endsWith(":ro") }));
   const labels = [
     // The image declares this volume, and the task is refused unless its mount counts.
@@ -52,7 +66,13 @@ function launchGuest(host: RealHost, holder: LaunchedTask, command: string, { mo
     { key: OWNER_LABEL, value: "alice" },
     { key: GUEST_LABEL, value: JSON.stringify({ holder: holder.launchId, mounts: list }) },
   ];
-  const task = { resources: [], discovery: { visibility: 0 }, labels: { labels }, container: containerWith([GUEST_PARAMETER, ...parameters]) };
+  const task = {
+    resources: [],
+    healthCheck,
+    discovery: { visibility: 0 },
+    labels: { labels },
+    container: containerWith([GUEST_PARAMETER, ...parameters]),
+  };
   return host.launch(undefined, { grant, task: { ...task, command: { value: command, user, uris: [], arguments: [] } } });
 }
 
@@ -60,20 +80,22 @@ async function outputOf(host: RealHost, task: LaunchedTask): Promise<string> {
   return host.output(await host.until(task, "TASK_FINISHED"));
 }
 
-/** Resolves when it handles TERM. */
+/** Resolves when it handles TERM, and a command that enters its container has seen its mount. */
 async function startWriter(host: RealHost, holder: LaunchedTask): Promise<LaunchedTask> {
-  const command = "trap 'sleep 1.5; echo stopped > /files/last; exit' TERM; echo ready; while :; do sleep 0.1; done";
-  const writer = await host.until(launchGuest(host, holder, command, { mounts: { "/files": "data/files" } }), "TASK_RUNNING");
-  await eventually("its output", async () => (await host.output(writer)) === "ready\n");
+  const command = "trap 'sleep 1.5; echo stopped > /files/last; exit' TERM; touch /files/ready; while :; do sleep 0.1; done";
+  const timing = { delaySeconds: 0, intervalSeconds: 0.5, gracePeriodSeconds: 600, consecutiveFailures: 1_000 };
+  const healthCheck = HealthCheck.fromPartial({ type: HealthCheck_Type.COMMAND, command: { value: "test -f /files/ready" }, ...timing });
+  const writer = await host.until(launchGuest(host, holder, command, { mounts: { "/files": "data/files" }, healthCheck }), "TASK_RUNNING");
+  await eventually("its health", () => writer.statuses.at(-1)!.healthy === true);
   return writer;
 }
 
 const pidOf = ({ statuses }: LaunchedTask): number => statuses.find((each) => each.containerStatus?.executorPid)!.containerStatus!.executorPid!;
 const isHolderGone = ({ statuses }: LaunchedTask): boolean => labelOf(statuses.at(-1), HOLDER_GONE_LABEL) !== undefined;
 
-for (const kind of ["plain volume", "set"]) {
+for (const kind of ["plain volume", "loop device", "set"]) {
   withContainers(`guests share directories of a ${kind}, and stop in order before their holder (24.2, 24.3)`, async (t) => {
-    await using host = await RealHost.open("a");
+    await using host = await RealHost.open("a", { diskLimits: kind === "loop device" ? "loop" : "auto" });
     host.createVolumes();
     const action = kind === "set" ? ({ action: "write" } as const) : undefined;
     const holder = await host.until(host.launch(action, { command: WAIT }), "TASK_RUNNING");
@@ -151,10 +173,12 @@ withContainers("a task fills its own volume, and shows parts of an image read-on
       mountParameter(IMAGE_PATH_PARAMETER, "/part", "sub"),
       mountParameter(IMAGE_PATH_PARAMETER, "/etc/one", path),
       mountParameter(FILL_FROM_PARAMETER, "/own", images.files),
+      { key: "annotation", value: `${COPY_IMAGE_ANNOTATION}=/srv` },
     ];
-    const container = containerWith(parameters, [...shown, { containerPath: "/own", hostPath: "data/own", mode: Volume_Mode.RW }]);
+    const own = ["/own", "/srv"].map((containerPath) => ({ containerPath, hostPath: `data${containerPath}`, mode: Volume_Mode.RW }));
+    const container = containerWith(parameters, [...shown, ...own]);
     return host.launch(undefined, { command, task: { container } });
   };
-  t.is(await outputOf(host, launch("cat /whole/a /part/b /etc/one /own/a; ! touch /part/c /etc/one", "/link")), "one\ntwo\ntwo\none\n");
+  t.is(await outputOf(host, launch("cat /whole/a /part/b /etc/one /own/a /srv/200; ! touch /part/c /etc/one", "/link")), "one\ntwo\ntwo\none\n200\n");
   t.regex((await host.until(launch("true", "/absent"), "TASK_FAILED")).statuses.at(-1)!.message!, /its image has no file or directory \/absent/);
 });
