@@ -2,6 +2,7 @@ import test from "ava";
 import { restart } from "../../../src/frameworks/services/machine/commands.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import { TaskStatus_Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import { CopyCluster } from "./copies/copy-cluster.ts";
 import { SimulatedCluster } from "./driver.ts";
 
 const once = { cmd: "exit 0", restartPolicy: "on-failure" };
@@ -96,4 +97,31 @@ test("a failed update does not run the ended version again, and a new host runs 
   launchesAfter(cluster, { ...app, cmd: "crash" });
   t.like(cluster.service(), { ended: 2, rollout: { state: "rolled_back" } });
   t.is([...cluster.tasks.values()].filter(({ info }) => info.command?.value === "exit 0").length, 2);
+});
+
+test("a guest stays ended, but a holder runs again for its guests", (t) => {
+  const cluster = new SimulatedCluster(1);
+  launchesAfter(cluster, { ...once, cmd: "serve", container });
+  cluster.report(cluster.liveTasks()[0]!, FINISHED);
+  t.is(launchesAfter(cluster), 1);
+  const volumes = [{ containerPath: "/data", sharedPath: "data/files", mode: "RW" }];
+  t.is(launchesAfter(cluster, { ...once, id: "guest", volumesFrom: "/web", container: { docker: { image: "app:1" }, volumes } }), 3);
+  cluster.report(cluster.liveTasks("/web")[0]!, FINISHED);
+  t.is(launchesAfter(cluster), 4);
+  t.like([cluster.service(), cluster.service("/guest")], [{ counts: { ready: 1 } }, { ended: 1 }]);
+});
+
+test("the copy of an ended instance stays current, and a move completes with a new run", (t) => {
+  const cluster = CopyCluster.running({ restartPolicy: "on-failure" });
+  const finish = (): void => {
+    cluster.report(cluster.tasksWith("write")[0]!, FINISHED);
+    cluster.run(120_000);
+    t.like(cluster.service(), { ended: 1, health: { state: "healthy" } });
+    t.like(cluster.view().copies, [{ state: "current" }]);
+  };
+  finish();
+  cluster.move();
+  cluster.run(30_000);
+  t.like(cluster.view(), { host: "agent1", transfer: { stage: "done" } });
+  finish();
 });

@@ -5,6 +5,7 @@
 import { TaskState, type TaskStatus } from "../../../../sdk/index.ts";
 import { limits } from "../../definitions/limits.ts";
 import type { InstanceView } from "../../views.ts";
+import { guestsOf, holderOf } from "../guests/holders.ts";
 import { type EndedRecord, keys } from "../records.ts";
 import { backoffKey, currentVersion, isDeploying, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";
 import { recordInstanceEvent } from "../views/history.ts";
@@ -16,7 +17,7 @@ export function acceptExit(state: State, instance: Instance, status: TaskStatus 
   const { service, record, app } = instance;
   const { taskId, serviceId, index, version, runVersion, launch, startedAt, stopReason } = record;
   const current = currentVersion(service);
-  if (current.app.restartPolicy === undefined || launch === undefined) return false;
+  if (!mayStayEnded(state, service) || launch === undefined) return false;
   const place = app.everyHost === true ? launch.agentId : String(index);
   const earlier = service.ended.get(place);
   // An earlier term stored the end, but did not delete the instance.
@@ -36,6 +37,12 @@ export function acceptExit(state: State, instance: Instance, status: TaskStatus 
   const [latest] = service.record.proven;
   if (latest !== runVersion) updateService(state, service, { proven: latest === undefined ? [runVersion] : [runVersion, latest] });
   return true;
+}
+
+/** Guests run only while their holder does. */
+function mayStayEnded(state: State, service: Service): boolean {
+  const { id, owner } = service.record;
+  return currentVersion(service).app.restartPolicy !== undefined && guestsOf(state, id, owner.principal).length === 0;
 }
 
 /** A replacement that has been launched already is not interrupted. Its own exit then decides. */
@@ -62,7 +69,10 @@ export function dropEnded(state: State, service: Service, { serviceId, place }: 
 /** Drops the records that no longer apply. */
 export function reviewEnded(state: State, service: Service): void {
   const { app } = currentVersion(service);
-  const isWanted = app.restartPolicy !== undefined && service.record.deployment?.action !== "stop" && app.instances > 0;
+  const holder = holderOf(state, app, service.record.owner.principal);
+  if (holder !== undefined && holder.ended.size > 0 && !mayStayEnded(state, holder)) state.dirty.add(holder);
+  if (service.ended.size === 0) return;
+  const isWanted = mayStayEnded(state, service) && service.record.deployment?.action !== "stop" && app.instances > 0;
   const slots = state.roster.coverages.get(service)?.slots;
   for (const record of service.ended.values()) {
     const isOfHost = record.place === record.agentId;
