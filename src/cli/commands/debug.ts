@@ -1,6 +1,6 @@
 /** `mesarch debug bundle`: one archive with what a bug report needs. */
 import { open, rm } from "node:fs/promises";
-import { createTarGzip } from "nanotar";
+import { gzipSync } from "node:zlib";
 import { MesarchError } from "../../util/base/errors.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { clientCommand, type Client, withClient } from "../client.ts";
@@ -10,6 +10,7 @@ import type { Values } from "../config/declare.ts";
 import { collectBundle } from "../diagnostics/bundle.ts";
 import { examine, examineOptions } from "../diagnostics/examine.ts";
 import { counted } from "../output/render.ts";
+import { END_OF_TAR, tarHeader, tarPadding } from "../tar.ts";
 
 export const define: Define = (parent, io) => {
   const command = parent
@@ -36,8 +37,12 @@ async function writeBundle(client: Client, options: Values<typeof examineOptions
     const examination = await examine(client, options);
     client.note("collecting state, metrics and logs");
     const { files, missing } = await collectBundle(client.operator, examination, withLogs);
-    const entries = [...files].map(([inner, data]) => ({ name: `${name}/${inner}`, data, attrs: { mode: "600", uid: 0, gid: 0 } }));
-    await file.writeFile(await createTarGzip(entries)).catch(unwritable);
+    const parts = [...files].flatMap(([inner, data]) => {
+      const content = Buffer.from(data);
+      const header = tarHeader({ path: `${name}/${inner}`, type: "File", size: content.length, mode: 0o600, mtime: new Date() });
+      return [header, content, tarPadding(content.length)];
+    });
+    await file.writeFile(gzipSync(Buffer.concat([...parts, END_OF_TAR]))).catch(unwritable);
     if (examination.cluster === undefined) client.note("no master answered: the bundle describes only this host");
     for (const [inner, reason] of Object.entries(missing)) client.note(`left out ${inner}: ${reason}`);
     await client.done("debug bundle", path, `wrote ${counted(files.size, "file")} to ${path}; it names your hosts, frameworks and tasks`);

@@ -1,11 +1,21 @@
-/** Images that `apply` makes on this machine and uploads. Until then, definitions name each by a reference without a digest. */
+/** Images that `apply` makes on this machine and uploads. Until then, definitions name each by a placeholder, or by its name in the file. */
 import { UPLOADS_HOST } from "../../core/model/uploaded-images.ts";
 
 export type LocalImage =
-  | { readonly kind: "archive"; readonly path: string; readonly tag?: string | undefined }
+  | LocalArchive
+  /** The user's docker, podman or buildah has it. */
+  | { readonly kind: "stored"; readonly name: string }
   /** The image has one layer, with the content of the directory at its root. With `isFile`, the layer has only that file, as `/file`. */
   | { readonly kind: "directory"; readonly path: string; readonly isFile?: boolean | undefined }
-  | { readonly kind: "build"; readonly build: Build };
+  /** An optional build is needed only if no registry has the image. */
+  | { readonly kind: "build"; readonly build: Build; readonly isOptional?: boolean };
+
+export interface LocalArchive {
+  readonly kind: "archive";
+  readonly path: string;
+  /** Selects one of several images. */
+  readonly tag?: string | undefined;
+}
 
 export interface Build {
   /** An absolute path, or the URL of a Git repository. */
@@ -14,14 +24,28 @@ export interface Build {
   readonly options: readonly string[];
   /** The text of `dockerfile_inline`. */
   readonly dockerfile?: string | undefined;
+  /** Default: that of the cluster. */
+  readonly platform?: string | undefined;
+}
+
+/** An archive with a relative path is on this machine, as in `file:./shop.tar#web:1` or `./shop.tar`. An absolute one is on the agents. */
+export function localArchiveOf(reference: string): LocalArchive | undefined {
+  const [name = "", tag] = reference.split("#", 2);
+  const path = name.replace(/^file:/, "");
+  const isArchive = /^\.\.?\//.test(path) || (path !== name && !path.startsWith("/") && /\.(?:tar|tar\.gz|tgz)$/.test(path));
+  return isArchive ? { kind: "archive", path, tag } : undefined;
+}
+
+export function placeholderFor(name: string): string {
+  const words = name.toLowerCase().match(/[a-z0-9]+/g) ?? ["image"];
+  return `${UPLOADS_HOST}/${words.slice(-8).join("-")}`;
 }
 
 /** Adds the image under a name that is not taken, unless it is there already. Returns its reference. */
 export function addLocalImage(images: Map<string, LocalImage>, name: string, image: LocalImage): string {
   const text = JSON.stringify(image);
   for (const [reference, other] of images) if (JSON.stringify(other) === text) return reference;
-  const words = name.toLowerCase().match(/[a-z0-9]+/g) ?? ["image"];
-  const first = `${UPLOADS_HOST}/${words.slice(0, 8).join("-")}`;
+  const first = placeholderFor(name);
   let reference = first;
   for (let number = 2; images.has(reference); number += 1) reference = `${first}-${number}`;
   images.set(reference, image);

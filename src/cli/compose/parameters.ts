@@ -42,7 +42,6 @@ const UNSUPPORTED: Readonly<Record<string, string>> = {
 const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   annotations: "Use labels.",
   logging: "The agents keep and rotate the output; see mesarch service logs.",
-  platform: "Each agent pulls the image for its own architecture.",
   stdin_open: "Use mesarch service exec -it for a session.",
 };
 

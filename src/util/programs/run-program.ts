@@ -27,6 +27,8 @@ export interface ProgramOptions {
   readonly descriptor?: number;
   /** More standard output than this is an error. Default: 1 MiB. */
   readonly maxOutputBytes?: number;
+  /** Receives both output streams as they are written. The result then has none of them. */
+  readonly onOutput?: (text: string) => void;
   /** Makes an exit status other than 0 a result instead of an error. */
   readonly acceptsAnyStatus?: boolean;
   /** Leaves the program running if the call ends early. For a program that enforces its own time limit. */
@@ -88,7 +90,8 @@ export async function runProgram(program: string, args: readonly string[], optio
   signal?.throwIfAborted();
   const { promise, resolve, reject } = Promise.withResolvers<ProgramResult>();
   const child = start(program, args, options).on("error", reject);
-  const output = captureOutput(child, maxOutputBytes, () => fail("outputLimit", `printed more than ${maxOutputBytes} bytes`));
+  const onOverflow = (): void => fail("outputLimit", `printed more than ${maxOutputBytes} bytes`);
+  const output = options.onOutput === undefined ? captureOutput(child, maxOutputBytes, onOverflow) : forwardOutput(child, options.onOutput);
 
   function fail(failure: ProgramFailure, description: string): void {
     reject(new ProgramError(`${program} ${description}`, failure, output()));
@@ -154,6 +157,11 @@ function captureOutput(child: ChildProcess, maxBytes: number, onOverflow: () => 
   });
   child.stderr?.setEncoding("utf8").on("data", (text: string) => (stderr = (stderr + text).slice(-MAX_STDERR_LENGTH)));
   return () => ({ stdout: Buffer.concat(chunks).toString(), stderr });
+}
+
+function forwardOutput(child: ChildProcess, onOutput: (text: string) => void): () => ProgramOutput {
+  for (const pipe of [child.stdout, child.stderr]) pipe?.setEncoding("utf8").on("data", onOutput);
+  return () => ({ stdout: "", stderr: "" });
 }
 
 /** Does nothing once the program has exited, because its id may then belong to another process. */
