@@ -10,7 +10,9 @@ const { ava } = JSON.parse(readFileSync(new URL("package.json", import.meta.url)
 const MOST_AT_ONCE = 12;
 const FIRST = [
   "test/e2e/application",
-  "test/e2e/host-loss",
+  "test/e2e/volume-copies",
+  "test/e2e/patroni",
+  "test/e2e/project",
   "test/e2e/setup",
   "test/chaos/sim/seeds",
   "test/e2e/telemetry",

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { root } from "../scripts/install/tools.ts";
@@ -63,4 +63,12 @@ test("the summary lists declared and late skips by reason, and --times has every
   t.regex(stdout, /^2 skipped: needs a tape drive\n +1 .* › a\n +1 .* › b\n2 skipped: needs a modem\n/m);
   t.regex(stdout, /\n2 passed, 0 failed, 4 skipped\n$/);
   t.regex(readFileSync(times, "utf8"), / › a\n.* › b\n/);
+});
+
+test("files that run applications on several hosts come after the others, one for each core", (t) => {
+  const { args, laterArgs = [] } = plan("--all");
+  t.true(laterArgs.includes("test/e2e/patroni.test.ts"));
+  t.is(laterArgs[laterArgs.indexOf("--concurrency") + 1], String(availableParallelism()));
+  t.false(args.includes("test/e2e/patroni.test.ts"));
+  t.is(plan().laterArgs, undefined);
 });

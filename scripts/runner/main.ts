@@ -37,10 +37,11 @@ async function main(): Promise<number> {
   const times = resolve(options.timesFile ?? join(directory, "times"));
   writeFileSync(times, "");
   const results = new Results(console.log, allowedSkips);
-  const exitCode = await run(plan, times, results);
+  const firstCode = await run(plan, times, results);
+  const laterCode = plan.laterArgs === undefined ? 0 : await run({ ...plan, args: plan.laterArgs }, times, results);
 
   for (const [seconds, busy, file] of slowest(times)) console.log(`${seconds!.padStart(8)} s, busy for ${busy!.padStart(6)} s  ${file}`);
-  results.finish(exitCode);
+  results.finish(firstCode || laterCode);
   if (plan.leftOut > 0) console.log(`This was the first tier. scripts/test --all adds ${plan.leftOut} files that are slow or need more tools.`);
   console.log(results.totals);
   return results.hasFailed ? 1 : 0;

@@ -1,5 +1,6 @@
-/** Turns the runner's arguments into an invocation of AVA. */
+/** Turns the runner's arguments into invocations of AVA. */
 import { globSync, readFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { root } from "../install/tools.ts";
 import { isFirstTier } from "./tiers.ts";
@@ -7,6 +8,11 @@ import { isFirstTier } from "./tiers.ts";
 /** Files that need their own process: they leave global state behind, start whole clusters, measure CPU time, or modify the process. */
 const ISOLATED =
   /^test\/(api\/http\/browser\/session|chaos\/sim\/seeds|agent\/containers\/inheritance|core\/master\/short-steps|cost|drivers|e2e|hostile\/volume|released|sdk\/tracing|ui\/browser|util\/net)/;
+/**
+ * Files that run applications on several hosts, and assert that no request fails. Five of them at once starve a small machine for
+ * longer than a client's timeout. So they run after the others, one for each core.
+ */
+const HEAVY = /^test\/e2e\/(application|host-loss|patroni|project|shop-example|tutorial|volume-backups|volume-copies)\.test/;
 /** Assigns the other files to shared processes, so that each uses about the same CPU time. The last pattern matches the remainder. */
 const GROUP_PATTERNS = [
   /^test\/agent\/(containers|images|networks)\//,
@@ -36,6 +42,8 @@ export interface Plan {
   readonly leftOut: number;
   readonly args: readonly string[];
   readonly env?: NodeJS.ProcessEnv;
+  /** The arguments of a second invocation. */
+  readonly laterArgs?: readonly string[];
 }
 
 /** Throws if a flag lacks its value. */
@@ -75,7 +83,10 @@ export function planRun({ tier, patterns, avaFlags }: Options): Plan {
   const lists = GROUP_PATTERNS.map((pattern) => together.filter((file) => GROUP_PATTERNS.find((each) => each.test(file)) === pattern));
   const shared = GROUP_ENTRY_FILES.filter((_, index) => lists[index]!.length > 0);
   const env = { TEST_FILES: lists.map((files) => files.join("\n")).join("\n\n") };
-  return { files, leftOut, args: ["--config", "tests.config.js", ...shared, ...isolated], env };
+  const { heavy = [], light = [] } = Object.groupBy(isolated, (file) => (HEAVY.test(file) ? "heavy" : "light"));
+  const config = ["--config", "tests.config.js"];
+  const laterArgs = [...config, "--concurrency", String(availableParallelism()), ...heavy];
+  return { files, leftOut, args: [...config, ...shared, ...light], env, ...(heavy.length > 0 && { laterArgs }) };
 }
 
 function findFiles(patterns: readonly string[]): string[] {

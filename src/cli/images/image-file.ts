@@ -28,8 +28,9 @@ export async function openArchive({ path, tag }: LocalArchive, architecture: str
       throw new MesarchError("invalid", `${path} cannot be decompressed: ${cause.message}`, { remedy: "Save the image again.", cause });
     });
   }
+  const file = isCompressed ? scratch : path;
   await using onFailure = new AsyncDisposableStack();
-  const source = onFailure.use(await ArchiveSource.open({ kind: "archive", path: isCompressed ? scratch : path, tag }));
+  const source = onFailure.use(await ArchiveSource.open({ kind: "archive", path: tag === undefined ? file : `${file}#${tag}`, tag: undefined }));
   let digest: string | undefined;
   for (let depth = 0; depth <= MAX_INDEXES; depth += 1) {
     const manifest = await source.document(digest);
