@@ -2,7 +2,7 @@
  * Runs the commands of docs/tutorial.md on isolated hosts. A paragraph that begins with "On …" chooses the hosts of the next block, and a
  * comment such as `# prints "Hello"` is an assertion. The hosts already have mesarch, so nothing is installed: test/package covers that.
  */
-import { cpSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
 import { AppCluster, CONFIGS } from "../support/app-cluster/cluster.ts";
@@ -16,7 +16,7 @@ const Local = { missing: AppCluster.missing ?? missingProgram("python3") };
 const Shop = { missing: AppCluster.missing ?? missingPostgres };
 const page = readFileSync(join(import.meta.dirname, "../../docs/tutorial.md"), "utf8");
 const [localPart, hostsPart] = page.split(/^## 4\. /m);
-const INSTALLS = /^(scripts\/setup$|npm run package$|apt update )/;
+const INSTALLS = /^(scripts\/setup$|npm run package$|for host in .* scp |apt update )/;
 const ENVIRONMENT = "export MESARCH_TEST_TIMEOUT_SCALE=10 MESARCH_TIMEOUT=2m\n";
 
 function commandsIn(text) {
@@ -83,15 +83,13 @@ test.serial.skipIf(Shop.missing)("the tutorial deploys the shop on three hosts w
     for (const [daemon, text] of Object.entries({ ...CONFIGS, agent: CONTAINER_AGENT })) host.write(`/etc/mesarch/${daemon}.yaml`, text);
     host.write("/etc/resolv.conf", `nameserver ${machine.address}\n`);
   }
-  let joinCommand;
+  let joinCommand, token;
   for (const { line, place } of commandsIn(hostsPart)) {
     for (const host of places[place]) {
-      if (line.includes("scp -r dist/packages root@$host:;")) {
-        for (const { disk } of [h1, h2, h3]) cpSync(join(host.disk, "root/dist/packages"), join(disk, "root/packages"), { recursive: true });
-      } else if (line.startsWith("poweroff")) {
-        const password = await h1.sh("cat shop-password");
-        for (const { line: repeated } of commandsIn(hostsPart)) if (repeated.includes("shop-password")) await run(t, h1, repeated);
-        t.is(await h1.sh("cat shop-password"), password, "a repeated step keeps the database's password");
+      if (line.startsWith("poweroff")) {
+        const password = await machine.sh("cat shop-password");
+        for (const { line: repeated } of commandsIn(hostsPart)) if (repeated.includes("shop-password")) await run(t, machine, repeated);
+        t.is(await machine.sh("cat shop-password"), password, "a repeated step keeps the database's password");
         await host.cutPower();
         const listed = new RegExp(`ready +${host.name} `);
         await eventually("the loss to be noticed", async () => !listed.test(await places["another host"][0].sh("mesarch service status shop/web")));
@@ -99,7 +97,8 @@ test.serial.skipIf(Shop.missing)("the tutorial deploys the shop on three hosts w
         t.regex(joinCommand, new RegExp(`^${line.replaceAll(/ADDRESS|TOKEN/g, "\\S+")}$`));
         await run(t, host, joinCommand);
       } else {
-        const output = await run(t, host, line);
+        const output = await run(t, host, line.replace("TOKEN", token).replace("ADDRESSES", [h1, h2, h3].map(({ address }) => address).join()));
+        if (line.startsWith("mesarch token create")) token = /^\S{40,}$/m.exec(output)[0];
         joinCommand ??= /^mesarch join .*--master.*/m.exec(output)?.[0];
         if (line.startsWith("mesarch service copies")) {
           const victim = await hostWithCurrentCopy(h1);

@@ -45,7 +45,7 @@ export async function uploadPackages(guest: Guest): Promise<void> {
   });
 }
 
-/** Puts the shop's images and its Compose file into /root/packages, as docs/tutorial.md does. */
+/** Puts the shop's images and its Compose file into /root/packages. */
 export async function uploadShop(guest: Guest): Promise<void> {
   if (await guest.has("/root/packages")) return;
   await upload(guest, async (_, staged) => {
