@@ -97,8 +97,8 @@ ava.before(async () => {
   await laptop.provide("buildah");
   laptop.write("/etc/containers/policy.json", JSON.stringify({ default: [{ type: "insecureAcceptAnything" }] }));
   for (const [path, text] of Object.entries(FILES)) laptop.write(`/root/photos/${path}`, text);
-  laptop.write("/root/photos/app/base.tar", await makeLayer(BASE_LAYER, ""));
-  laptop.write("/root/photos/proxy/base.tar", await makeLayer(`${BASE_LAYER}\n${programLayer("nginx")}`, ""));
+  laptop.write("/root/photos/app/base.tar", (await makeLayer(BASE_LAYER)).bytes);
+  laptop.write("/root/photos/proxy/base.tar", (await makeLayer(`${BASE_LAYER}\n${programLayer("nginx")}`)).bytes);
   laptop.write("/root/token", await cluster.hosts[0].sh("mesarch token create admin laptop"));
   await sh(`mesarch login --masters ${cluster.addresses.join()} < token`);
 });
