@@ -70,8 +70,10 @@ async function describeLayer(files: readonly LocalFile[], time: Date | undefined
 async function* layerOf(files: readonly LocalFile[], time: Date | undefined): AsyncGenerator<Uint8Array, void> {
   for (const { path, name, stats, target } of files) {
     const type = stats.isDirectory() ? "Directory" : target === undefined ? "File" : "SymbolicLink";
-    const size = type === "File" ? stats.size : 0;
-    yield tarHeader({ path: name, type, size, mode: stats.mode & 0o1777, mtime: time ?? stats.mtime, linkpath: target });
+    const size = stats.isFile() ? stats.size : 0;
+    // /dev/null stands for an empty file.
+    const mode = stats.isCharacterDevice() ? 0o644 : stats.mode & 0o1777;
+    yield tarHeader({ path: name, type, size, mode, mtime: time ?? stats.mtime, linkpath: target });
     if (size > 0) yield* contentOf(path, size);
     yield tarPadding(size);
   }
