@@ -2,7 +2,7 @@
 import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { digestOf, hostPlatform } from "../../agent/images/manifest.ts";
+import { digestOf } from "../../agent/images/manifest.ts";
 import { isUploadedImage, UPLOADS_HOST } from "../../core/model/uploaded-images.ts";
 import type { ApiClient } from "../../sdk/delegation/api-client.ts";
 import { MesarchError } from "../../util/base/errors.ts";
@@ -50,13 +50,13 @@ export function deployedUpload(deployed: unknown, reference: string): string | u
 }
 
 function nameOf(reference: string): string {
-  return isUploadedImage(reference) ? reference : placeholderFor(reference.replace(/[:@][^/]*$/, ""));
+  return isUploadedImage(reference) ? reference : placeholderFor(reference);
 }
 
 /** Also finds out, before a long build, whether the cluster would accept an upload. */
 async function clusterArchitecture({ api, signal }: ProvideOptions, service: string): Promise<string> {
   try {
-    return (await askMissing({ api, service, signal }, [])).architecture ?? hostPlatform().architecture;
+    return (await askMissing({ api, service, signal }, [])).architecture;
   } catch (cause) {
     if (!(cause instanceof MesarchError) || cause.code !== "not_found") throw cause;
     throw new MesarchError("refused", `${service} needs an upload, which this release of the services framework does not accept`, {

@@ -82,6 +82,7 @@ class Upload {
 
   async #sendMissing(): Promise<void> {
     const response = await askMissing(this.#options, [...this.#blobs.values()]);
+    for (const warning of response.warnings) this.#options.note(`warning: ${warning}`);
     const missing = response.missing.map(({ digest, offset }) => ({ blob: this.#blobs.get(digest)!, offset }));
     this.#missingBytes = missing.reduce((sum, { blob, offset }) => sum + blob.size - offset, 0);
     for (const { blob, offset } of missing) await this.#sendBlob(blob, offset);
@@ -130,11 +131,13 @@ class Upload {
     const deadline = this.#clock.now() + COPY_WAIT_MS + (1_000 * this.#totalBytes) / COPY_BYTES_PER_SECOND;
     this.#notedAt = this.#clock.now();
     for (;;) {
-      const { hosts, wantedHosts } = (await api.call({ method: "PUT", path, body: manifest, signal })).body as StoredImage;
+      const { hosts, wantedHosts, obstacle } = (await api.call({ method: "PUT", path, body: manifest, signal })).body as StoredImage;
       const total = measuredSize(this.#totalBytes);
       const result = this.#sentBytes === 0 ? `the cluster has it already (${total})` : `uploaded ${measuredSize(this.#sentBytes)} of ${total}`;
       if (hosts >= wantedHosts) return note(`${result}, stored on ${hosts} ${hosts === 1 ? "host" : "hosts"}`);
-      if (this.#clock.now() >= deadline) return note(`${result}; warning: only one host has it so far. See mesarch service images.`);
+      if (obstacle !== undefined || this.#clock.now() >= deadline) {
+        return note(`${result}; warning: only one host has it so far: ${obstacle ?? "the copy is slow"}. See mesarch service images.`);
+      }
       if (this.#clock.now() - this.#notedAt >= PROGRESS_MS) {
         this.#notedAt = Infinity;
         note("waiting for a copy on a second host");

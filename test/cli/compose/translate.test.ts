@@ -121,7 +121,7 @@ test("local files travel in the definition, where viewers cannot read them, and 
 test("all problems of all files are reported together, each with its position", (t) => {
   const { message } = t.throws(() =>
     translate({
-      "compose.yaml": "services:\n  web:\n    build:\n      context: .\n    ports: [x, 80, y]\n  db:\n    image: a\n    env_file: a.env",
+      "compose.yaml": "services:\n  web:\n    labels:\n      a: b\n    ports: [x, 80, y]\n  db:\n    image: a\n    env_file: a.env",
       "compose2.yaml": "services:\n  db:\n    enviroment: {}",
       "a.env": "A=1\nno name",
     }),
@@ -133,7 +133,7 @@ test("all problems of all files are reported together, each with its position", 
     "compose.yaml:5:20:",
     "compose2.yaml:3:5:",
   ]);
-  t.regex(message, /push it to a registry.*Did you mean environment\?/s);
+  t.regex(message, /has no image.*Did you mean environment\?/s);
 });
 
 const REFUSALS = [

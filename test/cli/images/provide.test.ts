@@ -25,7 +25,7 @@ function setUp(t) {
     const lengthOf = (blob) => store.blobs.get(blob)?.length ?? 0;
     const missingOf = (blobs) => blobs.flatMap((blob) => (lengthOf(blob.digest) < blob.size ? { ...blob, offset: lengthOf(blob.digest) } : []));
     t.is(searchParams.get("service"), "/shop/web");
-    if (kind === "missing") return { body: { missing: missingOf(body.blobs), architecture: "arm64" } };
+    if (kind === "missing") return { body: { missing: missingOf(body.blobs), architecture: "arm64", warnings: [] } };
     if (kind === "manifests") {
       const manifest = JSON.parse(Buffer.from(body).toString());
       for (const blob of [manifest.config, ...manifest.layers]) t.is(digestOf(store.blobs.get(blob.digest)), blob.digest);

@@ -1,0 +1,76 @@
+/** Decides which images `mesarch service apply` takes from this machine. */
+import { existsSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import type { App } from "../../frameworks/services/definitions/app.ts";
+import { toMesarchError } from "../../util/base/errors.ts";
+import type { Client } from "../client.ts";
+import { addLocalImage, localArchiveOf, type LocalImage } from "../compose/local-images.ts";
+import { frameworkApi } from "../framework-api.ts";
+import { stopSignal } from "../io.ts";
+import { Builder, type BuilderName } from "./builder.ts";
+import { deployedUpload, provideImages } from "./provide.ts";
+import { imageUses, replaceImages } from "./references.ts";
+
+export interface ImageFlags {
+  readonly build?: boolean;
+  readonly builder?: BuilderName;
+  readonly dryRun?: boolean;
+}
+
+export interface ProjectImages {
+  readonly localImages: ReadonlyMap<string, LocalImage>;
+  readonly deployed: readonly App[];
+  /** Returns the ids of the services whose tags no registry resolves. */
+  readonly findUnresolved: () => Promise<readonly string[]>;
+}
+
+export async function withProjectImages<T>(client: Client, group: T, project: ProjectImages, flags: ImageFlags): Promise<T> {
+  const images = new Map(project.localImages);
+  if (flags.build !== true) for (const name of await imagesToPull(client, group, project, flags)) images.delete(name);
+  return withImages(client, group, images, project.deployed, flags);
+}
+
+/** For a file of definitions. Returns the same object if it names no archive on this machine. */
+export function withLocalArchives(client: Client, document: unknown, path: string, flags: ImageFlags): Promise<unknown> {
+  const images = new Map<string, LocalImage>();
+  const replaced = replaceImages(document, ({ service, reference }) => {
+    const archive = localArchiveOf(reference);
+    return archive && addLocalImage(images, service, { ...archive, path: resolve(dirname(path), archive.path) });
+  });
+  return withImages(client, images.size === 0 ? document : replaced, images, [], flags);
+}
+
+async function withImages<T>(client: Client, document: T, images: ProjectImages["localImages"], deployed: unknown, flags: ImageFlags): Promise<T> {
+  for (const reference of new Set(imageUses(document).map((use) => use.reference))) {
+    if (!reference.startsWith("file:/") || !existsSync(reference.slice("file:".length))) continue;
+    client.note(`${reference} is read on each agent's host. To upload it from here instead, name it by a relative path.`);
+  }
+  if (images.size === 0) return document;
+  using stop = stopSignal(client.io);
+  const api = frameworkApi(client, "services");
+  const options = { api, io: client.io, signal: stop.signal, deployed, isDryRun: flags.dryRun === true, builder: flags.builder };
+  return await provideImages(document, images, options);
+}
+
+/** As in Docker Compose, a service with both `image` and `build` is built if no registry has its image, and stays a built one. */
+async function imagesToPull(client: Client, group: unknown, project: ProjectImages, { builder }: ImageFlags): Promise<string[]> {
+  const { localImages, deployed } = project;
+  const isUndecided = (name: string, image: LocalImage): boolean =>
+    image.kind === "build" && image.isOptional === true && deployedUpload(deployed, name) === undefined;
+  const names = [...localImages].flatMap(([name, image]) => (isUndecided(name, image) ? [name] : []));
+  if (names.length === 0) return [];
+  // An image that is deployed came from a registry, which may only be down.
+  const known = new Set(imageUses(deployed).map(({ reference }) => reference));
+  const unresolved = new Set(names.every((name) => known.has(name)) ? [] : await project.findUnresolved());
+  const missing = new Set(imageUses(group).flatMap(({ service, reference }) => (unresolved.has(service) && !known.has(reference) ? [reference] : [])));
+  const pulled = names.filter((name) => !missing.has(name));
+  for (const name of pulled) client.note(`${name} is pulled from its registry. To build it here instead, add --build.`);
+  if (pulled.length === names.length) return pulled;
+  try {
+    await Builder.find(builder, client.io, new AbortController().signal);
+    return pulled;
+  } catch (error) {
+    client.note(`warning: ${toMesarchError(error).message}`);
+    return names;
+  }
+}
