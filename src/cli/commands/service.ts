@@ -89,6 +89,8 @@ export const define: Define = (command, io) => {
   );
   withFileOptions(apply)
     .option("--prune", "remove the services in the file's groups that the file does not list")
+    .option("--build", "Compose: also build the services that have both build and image")
+    .addOption(new Option("--builder <program>", "Compose: the program for build; default: the first that works").choices(["docker", "podman", "buildah"]))
     .option("--from-backup [time or id]", "start new services with the data of their backups; default: the latest")
     .option("-y, --yes", YES_HELP);
 

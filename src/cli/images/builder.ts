@@ -6,7 +6,7 @@ import { BULK_TIMEOUT_MS, failureReason, ProgramError, runProgram, TOOL_TIMEOUT_
 import type { Build } from "../compose/local-images.ts";
 import type { Io } from "../io.ts";
 
-export const BUILDERS = ["docker", "podman", "buildah"] as const;
+const BUILDERS = ["docker", "podman", "buildah"] as const;
 export type BuilderName = (typeof BUILDERS)[number];
 
 interface Commands {

@@ -1,12 +1,14 @@
 /** Prepares the request of `mesarch service apply`, and prints the result of `mesarch service convert`. */
 import { stringify } from "yaml";
 import { isLoopback, parseHostPort } from "../../core/model/host-port.ts";
+import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import type { App } from "../../frameworks/services/definitions/app.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import type { Client } from "../client.ts";
 import { withSecretsDigests } from "../compose/secrets-digest.ts";
 import type { Translation } from "../compose/translate.ts";
+import { type ImageFlags, withLocalArchives, withProjectImages } from "../images/apply-images.ts";
 import type { Io } from "../io.ts";
 import { type ComposeFiles, readDefinitionFiles } from "./definition-files.ts";
 import { deployedServices } from "./deployed-project.ts";
@@ -30,11 +32,13 @@ export interface PreparedFiles {
   readonly printedWarnings?: number | undefined;
 }
 
-export async function prepareFiles(client: Client, paths: readonly string[], flags: FileFlags): Promise<PreparedFiles> {
+export async function prepareFiles(client: Client, paths: readonly string[], flags: FileFlags & ImageFlags): Promise<PreparedFiles> {
   const files = await readDefinitionFiles(paths, flags, client.io);
-  if (files.kind === "compose") return prepareCompose(client, files);
+  if (files.kind === "compose") return prepareCompose(client, files, flags);
   printNotes(client.io, files);
-  return { body: files.original ?? encode(files.document), printedWarnings: files.readerWarnings, needsDurability: hasDurability(files.document) };
+  const document = await withLocalArchives(client, files.document, paths[0]!, flags);
+  const original = document === files.document ? files.original : undefined;
+  return { body: original ?? encode(document), printedWarnings: files.readerWarnings, needsDurability: hasDurability(document) };
 }
 
 export async function convertFiles(io: Io, paths: readonly string[], flags: FileFlags & { readonly output: string }): Promise<void> {
@@ -43,10 +47,11 @@ export async function convertFiles(io: Io, paths: readonly string[], flags: File
   const [document, secrets] = "group" in result ? [result.group, result.secrets.keys()] : [result.document, []];
   printNotes(io, result);
   for (const name of secrets) io.stderr.write(`the secret ${name} is not printed; apply stores it from the Compose file\n`);
+  if ("group" in result && result.localImages.size > 0) io.stderr.write("the images of this machine have no digests yet; apply uploads them\n");
   io.stdout.write(flags.output === "json" ? `${JSON.stringify(document, undefined, 2)}\n` : stringify(document, { lineWidth: 0 }));
 }
 
-async function prepareCompose(client: Client, { groupId, translate }: ComposeFiles): Promise<PreparedFiles> {
+async function prepareCompose(client: Client, { groupId, translate }: ComposeFiles, flags: ImageFlags): Promise<PreparedFiles> {
   const id = groupId();
   const readCluster = async () => ({ ...(await client.operator.status()), deployed: id === undefined ? [] : await deployedServices(client, id) });
   const { leaderAddress, network, deployed } = await readCluster().catch((error: unknown) => {
@@ -61,20 +66,27 @@ async function prepareCompose(client: Client, { groupId, translate }: ComposeFil
       remedy: "An admin can run: mesarch network enable. To use a CNI network of your own, add x-mesarch: { network: NAME } to the file.",
     });
   }
-  const { secrets, httpPorts } = translation;
-  const group = withSecretsDigests(translation);
+  const { secrets, httpPorts, localImages } = translation;
   printNotes(client.io, translation);
+  const stored = new Set(secrets.size === 0 ? [] : ((await call(client, { path: `${API}/secrets` })) as string[]));
+  const missing = new Set(secrets.keys()).difference(stored);
+  const draft = withSecretsDigests(translation);
+  const findUnresolved = (): Promise<readonly string[]> => unresolvedServices(client, withoutSecrets(draft, missing));
+  const group = await withProjectImages(client, draft, { localImages, deployed, findUnresolved }, flags);
   const common = { body: encode(group), httpPorts, isCompose: true, needsDurability: hasDurability(group) };
   if (secrets.size === 0) return common;
-  const stored = new Set((await call(client, { path: `${API}/secrets` })) as string[]);
   const storeSecrets = async (): Promise<void> => {
     for (const [name, body] of secrets) {
       await call(client, { method: "PUT", path: pathOf("secrets", name), body });
       client.note(`secret ${name} is stored`);
     }
   };
-  const missing = new Set(secrets.keys()).difference(stored);
   return { ...common, dryRunBody: encode(withoutSecrets(group, missing)), storeSecrets };
+}
+
+async function unresolvedServices(client: Client, group: Translation["group"]): Promise<readonly string[]> {
+  const path = `${API}/services?dryRun=true&force=true&resolveImages=true`;
+  return ((await call(client, { method: "PUT", path, body: encode(group) })) as ChangeReport).unresolved ?? [];
 }
 
 /** The framework refuses a service whose secret is not stored yet, so a dry run has a placeholder for each use of one. */

@@ -382,6 +382,8 @@ export interface ChangeResult {
   /** The groups that the command defines or removes. `owner` is undefined for a new one. */
   readonly groups: readonly { readonly id: string; readonly owner: Owner | undefined }[];
   readonly warnings: readonly string[];
+  /** The services whose tags could not be resolved. */
+  readonly unresolved?: readonly string[] | undefined;
 }
 
 export interface ChangeOptions {

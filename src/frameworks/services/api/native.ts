@@ -46,6 +46,7 @@ export interface ChangeReport {
   readonly routes?: readonly RouteView[];
   /** The listed services for which a copy is recommended. Absent in the responses of releases up to 0.3.0, which have no copies. */
   readonly uncopied?: readonly CopyRecommendation[];
+  readonly unresolved?: ChangeResult["unresolved"];
 }
 
 export const nativeRoutes: Routes<ApiContext> = {
@@ -172,6 +173,7 @@ async function report(context: ApiContext, request: ApiRequest, result: ChangeRe
     version,
     changes: listed,
     ...(steps.length > 0 && { steps }),
+    unresolved: result.unresolved,
     ...(backups.length > 0 && { backups }),
     volumeRetentionMs,
     warnings: [...earlier, ...warnings, ...unopenedPortWarnings(changes), ...copyWarnings, ...waits],
