@@ -22,7 +22,7 @@ import { type AgentState, executorKey, hasProcess, isExecutor, livingIn, latestU
 import { containerInGroup, sharesGroupIpc } from "../core/model/group-container.ts";
 import { STABLE_ADDRESSES_LABEL } from "../core/model/group-table.ts";
 import { IMAGE_LABEL, labelOf } from "../core/model/labels.ts";
-import { isServiceInstance } from "../core/model/task-name.ts";
+import { instanceOf, isServiceInstance } from "../core/model/task-name.ts";
 import { limits } from "../core/model/limits.ts";
 import type { Checkpoint, Storage } from "../core/interfaces/checkpoint.ts";
 import type { Checks } from "../core/interfaces/checks.ts";
@@ -477,7 +477,7 @@ export class Agent implements Component {
     const group = host !== undefined && host !== run && { runId: host.id, sandbox: this.#ports.sandboxes.path(host.id), container: accepted.task?.executor?.container };
     const [command, own] = [commandBehind(accepted)!, containerBehind(accepted)];
     const ownNames = labelOf(accepted.task, STABLE_ADDRESSES_LABEL)?.split(",");
-    if (!group) return { command, container: own, ownNames, ...volumes, ...(isServiceInstance(accepted.task) && { instance: accepted.task }) };
+    if (!group) return { command, container: own, ownNames, ...volumes, ...(instanceOf(accepted.task) !== undefined && { instance: accepted.task }) };
     return { command, container: containerInGroup(own, group.container), sharesGroupIpc: sharesGroupIpc(own, group.container), group, ...volumes };
   }
 

@@ -60,6 +60,17 @@ export class AgentAccess {
     else if (caller.kind !== "agent") throw new MesarchError("refused", "only an agent may fetch snapshots or renew a lease");
   }
 
+  /** A framework could cause the same request to an image registry by launching a task. */
+  authorizeResolve(caller: Caller): void {
+    throwIfDenied(denial(this.#options.policy, caller, "resolveImage"));
+  }
+
+  /** Throws unless the caller is an agent. Without authentication, it must be allowed to read every sandbox. */
+  authorizeImageRead(caller: Caller): void {
+    if (caller.kind === undefined) throwIfDenied(denial(this.#options.policy, caller, "accessSandbox"));
+    else if (caller.kind !== "agent") throw new MesarchError("refused", "only an agent may fetch the blobs of images");
+  }
+
   /** Throws if the caller may not run a drill, which crashes or hangs this process. */
   authorizeDrill(caller: Caller): void {
     throwIfDenied(denial(this.#options.policy, caller, "drill"));

@@ -9,6 +9,7 @@ import type { MesosReport } from "../reporting/mesos-report.ts";
 import type { TaskContainer } from "../nested/nested-containers.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
 import { agentReadiness } from "../reporting/readiness.ts";
+import type { Images } from "../../core/interfaces/images.ts";
 
 /** Until the agent has recovered its state, every run counts as alive, so that nothing is removed or reported as complete. */
 export class AgentReference {
@@ -17,6 +18,9 @@ export class AgentReference {
   forwarder: Forwarder | undefined;
   /** Undefined if this host cannot run containers. */
   networkProbe: NetworkProbe | undefined;
+  images: Images | undefined;
+  /** The host:port of the agent's gRPC server. */
+  address: string | undefined;
 
   readonly agentId = (): string => this.agent?.state.identity.agentId ?? "";
   readonly clusterId = (): string => this.agent?.state.identity.clusterId ?? "";

@@ -18,6 +18,8 @@ import type { HostFirewall } from "./open-firewall.ts";
 import { openGroupTables } from "./open-group-tables.ts";
 import type { TaskHost } from "./open-task-host.ts";
 import type { ClusterNetwork } from "./open-cluster-network.ts";
+import { peerBlobReader } from "../../api/grpc/image-client.ts";
+import { identityCredentials } from "../../security/channel-credentials.ts";
 
 export interface Provisioning {
   readonly provisioner: Provisioner;
@@ -37,6 +39,7 @@ export async function openProvisioning(
   { forwarding }: HostFirewall,
 ): Promise<Provisioning> {
   const { options, paths, scope, clock, log, agent, services } = assembly;
+  const material = options.security?.material;
   const images =
     runtime &&
     (await scope.start(async () =>
@@ -45,11 +48,13 @@ export async function openProvisioning(
         directory: paths.images,
         services,
         freeShare: options.diskFreeShare,
+        readPeer: peerBlobReader(material && identityCredentials({ log, material, server: "agent" })),
         onProgress: (image, line) => log.info(`container image ${line}`, { image }),
         onPulled: (durationMs) => activity.pullTimes.add(durationMs),
         onPruneError: (error) => log.warn("cannot remove unused images", { error }),
       }),
     ));
+  agent.images = images;
   const networks = openNetworks({ ...options.networks, directory: paths.networks, cluster: cluster.configuration, forwarding });
   const nameFiles = openNameFiles({
     defaults: options.dnsDefaults,
@@ -73,6 +78,7 @@ export async function openProvisioning(
   const provisioner = new Provisioner({
     isolation: options.isolation,
     findUser: findHostUser,
+    address: agent.address,
     groupIpc: runtime && new MountedGroupIpc(paths.ipc),
     images,
     networks: runtime && networks,

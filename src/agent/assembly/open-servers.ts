@@ -12,6 +12,7 @@ import { prepareSocketPath } from "../checkpoint/socket-path.ts";
 import { GrpcMasterDialer } from "../../api/grpc/agent-link.ts";
 import { openAgentDoor } from "../../api/grpc/agent-operator-door.ts";
 import type { CopyServiceOptions } from "../../api/grpc/copy-service.ts";
+import type { ImageServiceOptions } from "../../api/grpc/image-service.ts";
 import { openAgentHttp, openExecutorSocket } from "../../api/http/agent-server.ts";
 import { openOnPort } from "../../api/http/open-on-port.ts";
 import type { HttpServer } from "../../api/http/server.ts";
@@ -33,8 +34,13 @@ export async function openGrpcServer(assembly: Assembly, access: AgentAccess, ta
   const drills = options.allowDrills ? new OwnProcess(log) : undefined;
   const security = audited(options.security?.server, options.audit);
   const copies: CopyServiceOptions = { source: () => agent.agent?.copies, authorize: (caller) => access.authorizeCopies(caller) };
+  const images: ImageServiceOptions = {
+    images: () => agent.images,
+    authorizeResolve: (caller) => access.authorizeResolve(caller),
+    authorizeRead: (caller) => access.authorizeImageRead(caller),
+  };
   const server = await scope.start(() =>
-    openAgentDoor({ host: options.listen, port: options.port, logs, tasks, drills, copies, access, security, readiness: agent.readiness }),
+    openAgentDoor({ host: options.listen, port: options.port, logs, tasks, drills, copies, images, access, security, readiness: agent.readiness }),
   );
   return server.port;
 }

@@ -112,6 +112,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const network = await openClusterNetwork(assembly, host, firewall);
   const access = new AgentAccess({ policy: options.policy, facts: reference.report, runOf: reference.runOf });
   const address = hostPort(options.advertiseHost, await openGrpcServer(assembly, access, taskOperations(assembly, host.processes?.streams)));
+  reference.address = address;
   const { collector, owners, mesosPaths, files } = await openSandboxes(assembly, host);
   const executorTokens = await ExecutorTokens.open(paths.executorKey, security !== undefined);
   const httpPort = await openHttpServers(assembly, access, executorTokens, network);

@@ -133,8 +133,9 @@ export class Containerd implements Disposable {
     return responses.toArray();
   }
 
-  async read(digest: string): Promise<Uint8Array> {
-    const parts = await this.callStreaming(ContentService.read, { digest });
+  /** Without a size, reads to the end of the blob. */
+  async read(digest: string, offset: number = 0, size: number = 0): Promise<Uint8Array> {
+    const parts = await this.callStreaming(ContentService.read, { digest, offset, size });
     return Buffer.concat(parts.map(({ data }) => data));
   }
 

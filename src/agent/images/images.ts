@@ -7,13 +7,16 @@ import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import { trustHostAuthorities } from "../../util/net/host-trust.ts";
 import { checkFreeSpace, freeFraction } from "../util/free-space.ts";
-import type { ImageConfig, Images, RootFileSystem, ImageRequest } from "../../core/interfaces/images.ts";
-import { ImagesService } from "../../wire/gen/containerd/images.ts";
+import type { BlobRequest, ImageConfig, Images, ReadPeerBlob, RootFileSystem, ImageRequest } from "../../core/interfaces/images.ts";
+import { digestIn, withoutDigest } from "../../core/model/image-pins.ts";
+import { type Image, ImagesService } from "../../wire/gen/containerd/images.ts";
 import { type Info, SnapshotsService } from "../../wire/gen/containerd/snapshots.ts";
 import type { Mount } from "../../wire/gen/containerd/types.ts";
 import { accessProof, privateScope, provesAccess } from "./access.ts";
 import { type Containerd, hasStatus, translateContainerdError, isContainerdDisconnect, isSnapshotConflict } from "./containerd.ts";
 import { ContainerdHost } from "./containerd-host.ts";
+import { keptBlobs } from "./kept-blobs.ts";
+import { PeerSource } from "./peer-source.ts";
 import { readConfigFile } from "./manifest.ts";
 import { hasRevision, imageLabels, type KnownImage, knownImage, pull, type PullOptions } from "./pull.ts";
 import { nameOf, type Reference } from "../../core/model/image-reference.ts";
@@ -30,6 +33,8 @@ export interface ImagesOptions extends SourcesOptions {
   /** While less than this share of the disk is free, unused images are removed, except for those in `kept`. */
   readonly freeShare: number;
   readonly kept?: readonly string[];
+  /** If absent, no image is fetched from other agents. */
+  readonly readPeer?: ReadPeerBlob;
   /** Called periodically during a slow pull. */
   readonly onProgress?: (image: string, line: string) => void;
   /** Called after each successful pull. */
@@ -47,6 +52,7 @@ const [ROOT, RUN, AGENT] = ["containerd.io/gc.root", "mesarch/run", "mesarch/age
 const MAX_ATTEMPTS = 5;
 const DISK_CHECK_INTERVAL_MS = 1_000;
 const COLLECT_MS = 60_000;
+const BLOB_CHUNK_BYTES = 1024 * 1024;
 
 /** Starts no process until the first image is needed. Throws `invalid` if `kept` has an invalid reference. */
 export function openImages(options: ImagesOptions): Images {
@@ -90,7 +96,10 @@ class ContainerdImages implements Images {
   }
 
   async rootFor(runId: string, request: ImageRequest, signal: AbortSignal): Promise<RootFileSystem> {
-    const reference = this.#sources.parse(request.reference);
+    const given = this.#sources.parse(request.reference);
+    const isFromTag = request.pin?.isFromTag === true;
+    // A directory of archives has no digests.
+    const reference = given.kind === "archive" && isFromTag ? this.#sources.parse(withoutDigest(request.reference)) : given;
     this.#runs.add(runOf(runId));
     const { sandbox, user } = request;
     const usesSandbox = sandbox !== undefined && reference.kind === "registry" && request.credentials === undefined;
@@ -101,7 +110,10 @@ class ContainerdImages implements Images {
       signal.throwIfAborted();
       const { code, message, remedy } = toMesarchError(error);
       const note = warning !== undefined && (code === "refused" || code === "not_found") ? `; ${warning}` : "";
-      throw new MesarchError(code, `image ${printable(request.reference)}: ${message}${note}`, { remedy, cause: error });
+      const isGone = isFromTag && code === "not_found";
+      const cause = isGone ? `the registry no longer has the image that the tag had when this version was deployed (${message})` : message;
+      const advice = isGone ? "Push that image again, or run mesarch service apply to deploy the tag's current image." : remedy;
+      throw new MesarchError(code, `image ${printable(request.reference)}: ${cause}${note}`, { remedy: advice, cause: error });
     }
   }
 
@@ -112,6 +124,37 @@ class ContainerdImages implements Images {
       const image = root?.info && knownImage(snapshotter, root.info.labels);
       return image && readConfigFile(await containerd.read(image.config)).image;
     });
+  }
+
+  digestOf(runId: string, text: string): Promise<string | undefined> {
+    return this.#withContainerd(async (containerd) => {
+      const { snapshotter } = containerd;
+      const reference = this.#sources.parse(text);
+      const root = await containerd.call(SnapshotsService.stat, { snapshotter, key: `run-${runId}` }).catch(ignoreNotFound);
+      const image = root?.info && knownImage(snapshotter, root.info.labels);
+      if (image === undefined || repositoryOf(reference) === undefined) return undefined;
+      if (image.revision !== undefined) return image.revision;
+      // An earlier release started the run. Its tag still shows the digest, unless it has been pulled again since.
+      const tagged = await findImage(containerd, nameOf(reference));
+      const current = tagged && knownImage(snapshotter, tagged.labels);
+      return current?.config === image.config ? current.revision : undefined;
+    });
+  }
+
+  async resolve({ reference: text, credentials }: Parameters<Images["resolve"]>[0], signal: AbortSignal): Promise<string | undefined> {
+    const reference = this.#sources.parse(text);
+    return reference.kind === "registry" && !isUpload(reference) ? this.#sources.resolve(reference, credentials, signal) : undefined;
+  }
+
+  async *readBlob({ image: name, proof, digest, offset }: BlobRequest, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
+    const image = (await this.#host.isUsed()) ? await this.#withContainerd((containerd) => findImage(containerd, name), signal) : undefined;
+    if (image === undefined || !provesAccess(image.labels, proof) || !keptBlobs(image.labels).includes(digest))
+      throw new MesarchError("not_found", "this agent does not have that blob");
+    for (let at = offset; ; at += BLOB_CHUNK_BYTES) {
+      const chunk = await this.#withContainerd((containerd) => containerd.read(digest, at, BLOB_CHUNK_BYTES), signal);
+      if (chunk.length > 0) yield chunk;
+      if (chunk.length < BLOB_CHUNK_BYTES) return;
+    }
   }
 
   async release(runId: string): Promise<void> {
@@ -134,7 +177,7 @@ class ContainerdImages implements Images {
     const kept = new Set([...this.#kept, ...excluded.map((reference) => nameOf(this.#sources.parse(reference)))]);
     if (!(await this.#host.isUsed())) return;
     await this.#withContainerd(async (containerd) => {
-      const { images } = await containerd.call(ImagesService.list, {});
+      const { images } = await containerd.call(ImagesService.list, { filters: [] });
       const used = new Set((await this.#roots(containerd, `labels."${RUN}"`)).map(({ parent }) => parent));
       const unused = images.filter(({ name, labels }) => !kept.has(name) && !used.has(knownImage(containerd.snapshotter, labels)?.chainId ?? ""));
       for (const { name } of unused) await containerd.call(ImagesService.delete, { name }).catch(ignoreNotFound);
@@ -167,37 +210,53 @@ class ContainerdImages implements Images {
   async #rootFor(containerd: Containerd, runId: string, reference: Reference, request: ImageRequest, signal: AbortSignal): Promise<RootFileSystem> {
     const { snapshotter } = containerd;
     const key = `run-${runId}`;
+    const repository = request.pin && repositoryOf(reference);
+    const describe = async (image: KnownImage, mounts: readonly Mount[]): Promise<RootFileSystem> => ({
+      ...(await this.#describe(containerd, image, mounts)),
+      ...(repository !== undefined && { digest: digestIn(request.reference) ?? image.revision }),
+    });
     const existing = await containerd.call(SnapshotsService.stat, { snapshotter, key }, { signal }).catch(ignoreNotFound);
     const existingImage = existing?.info && knownImage(snapshotter, existing.info.labels);
     if (existingImage !== undefined) {
       const { mounts } = await containerd.call(SnapshotsService.mounts, { snapshotter, key }, { signal });
-      return this.#describe(containerd, existingImage, mounts);
+      return describe(existingImage, mounts);
     }
     const name = nameOf(reference);
     const { isCached, credentials, user } = request;
     const proof = await accessProof(reference, request);
     // Checking an archive costs only a stat, so it is done for every run.
     const revision = isCached && reference.kind === "registry" ? undefined : await this.#revisionOf(reference, credentials, signal);
-    const labelled = { proof, revision: reference.kind === "archive" ? revision : undefined };
-    const pullKey = JSON.stringify([name, credentials, proof, revision]);
+    const labelled = { proof, repository, revision: reference.kind === "archive" ? revision : undefined };
+    const pullKey = JSON.stringify([name, credentials, proof, revision, repository]);
     const pullImage = (): Promise<KnownImage> =>
       this.#pulls.join(pullKey, (shared) => this.#pull(containerd, reference, request, labelled, shared), signal);
-    const found = (await containerd.call(ImagesService.get, { name }, { signal }).catch(ignoreNotFound))?.image;
+    const mayUse = ({ labels }: Image): boolean => (user === undefined && !isUpload(reference)) || provesAccess(labels, proof);
+    const named = await findImage(containerd, name, signal);
+    const found = named !== undefined && mayUse(named) ? named : await this.#findUnderTag(containerd, request, signal);
     const prepare = async (known?: KnownImage): Promise<RootFileSystem> => {
       const image = known ?? (await pullImage());
       const labels = { ...imageLabels(snapshotter, image), [ROOT]: "mesarch", [RUN]: runOf(runId), [AGENT]: this.#options.directory };
       const { mounts } = await containerd.call(SnapshotsService.prepare, { snapshotter, key, parent: image.chainId ?? "", labels }, { signal });
       // A containerd that this agent did not start may have a umask that keeps all users but root out of the root directory.
       if (containerd.directory !== undefined) await chmod(layersOf(mounts)[0]!, 0o755).catch(() => {});
-      return this.#describe(containerd, image, mounts);
+      return describe(image, mounts);
     };
     const isCurrent = found !== undefined && (revision === undefined ? isCached : hasRevision(found, revision));
-    const isUsable = isCurrent && ((user === undefined && !isUpload(reference)) || provesAccess(found.labels, proof));
+    const isUsable = isCurrent && mayUse(found);
+    if (isUsable && repository !== undefined) await keepUnderDigest(containerd, found, repository, signal);
     return prepare(isUsable ? knownImage(snapshotter, found.labels) : undefined).catch((error: unknown) => {
       if (!hasStatus(error, status.NOT_FOUND)) throw error;
       // The image or one of its layers was just removed, or an image that shared its lower layers was removed during the pull.
       return prepare();
     });
+  }
+
+  /** For a reference with a digest: the image that is cached under its tag, if that has this digest. */
+  async #findUnderTag(containerd: Containerd, { reference }: ImageRequest, signal: AbortSignal): Promise<Image | undefined> {
+    const digest = digestIn(reference);
+    if (digest === undefined) return undefined;
+    const image = await findImage(containerd, nameOf(this.#sources.parse(withoutDigest(reference))), signal);
+    return image !== undefined && hasRevision(image, digest) ? image : undefined;
   }
 
   /** Runs that are launched together share one request to the registry. */
@@ -218,7 +277,7 @@ class ContainerdImages implements Images {
     containerd: Containerd,
     reference: Reference,
     request: ImageRequest,
-    labels: Pick<PullOptions, "proof" | "revision">,
+    labels: Pick<PullOptions, "proof" | "revision" | "repository">,
     signal: AbortSignal,
   ): Promise<KnownImage> {
     const { directory } = containerd;
@@ -227,6 +286,12 @@ class ContainerdImages implements Images {
     const reportProgress = (line: string): void => this.#options.onProgress?.(name, line);
     const startedAt = this.#clock.now();
     await using source = await this.#sources.open(reference, request.credentials, request.user, request.owner);
+    const { readPeer } = this.#options;
+    const [digest, peers] = [digestIn(request.reference), request.pin?.peers ?? []];
+    const fromPeers =
+      readPeer !== undefined && labels.repository !== undefined && digest !== undefined && peers.length > 0
+        ? new PeerSource({ image: name, proof: labels.proof!, digest, peers, readPeer, registry: source, clock: this.#clock })
+        : undefined;
     const scope = await privateScope(reference, request);
     const pullImage = (combined: AbortSignal): Promise<KnownImage> =>
       this.#withLease(containerd, (lease) =>
@@ -234,7 +299,7 @@ class ContainerdImages implements Images {
           {
             containerd,
             lease,
-            source,
+            source: fromPeers ?? source,
             name,
             ...labels,
             scope,
@@ -301,6 +366,25 @@ class ContainerdImages implements Images {
     const { directory } = await this.#host.getClient(this.#end.signal);
     if (directory !== undefined && freeFraction(await statfs(directory)) < this.#options.freeShare) await this.prune([]);
   }
+}
+
+async function findImage(containerd: Containerd, name: string, signal?: AbortSignal): Promise<Image | undefined> {
+  return (await containerd.call(ImagesService.get, { name }, { signal }).catch(ignoreNotFound))?.image;
+}
+
+/** Returns undefined for an archive, and for an uploaded image, which the cluster keeps on several hosts anyway. */
+function repositoryOf(reference: Reference): string | undefined {
+  return reference.kind === "registry" && !isUpload(reference) ? `${reference.registry}/${reference.repository}` : undefined;
+}
+
+/** A later pull of the tag then does not remove the image. */
+async function keepUnderDigest(containerd: Containerd, image: Image, repository: string, signal: AbortSignal): Promise<void> {
+  const digest = knownImage(containerd.snapshotter, image.labels)?.revision;
+  const name = `${repository}@${digest}`;
+  if (digest === undefined || image.name === name) return;
+  await containerd.call(ImagesService.create, { image: { ...image, name } }, { signal }).catch((error: unknown) => {
+    if (!hasStatus(error, status.ALREADY_EXISTS)) throw error;
+  });
 }
 
 /** A run can have several root file systems, whose ids have the form `<run id>/<suffix>`. */

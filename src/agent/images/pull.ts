@@ -9,6 +9,7 @@ import { type Image, ImagesService } from "../../wire/gen/containerd/images.ts";
 import { SnapshotsService } from "../../wire/gen/containerd/snapshots.ts";
 import { accessLabels } from "./access.ts";
 import { type Containerd, hasStatus } from "./containerd.ts";
+import { blobLabels, blobLabelsIn, privateBlobs, verifyBlob } from "./kept-blobs.ts";
 import { chainIds, chooseManifest, type Descriptor, digestOf, type Document, hostPlatform, readConfigFile, readDocument } from "./manifest.ts";
 import type { SharedWork } from "../util/shared-work.ts";
 import { readSmallBlob, type Source } from "./source.ts";
@@ -26,6 +27,8 @@ export interface PullOptions {
   readonly proof?: string | undefined;
   /** For a private image. Its layers are shared only within this scope, so another image cannot obtain them by naming their digests. */
   readonly scope?: string | undefined;
+  /** If set, the image is also stored under this repository and its digest, together with all its blobs. */
+  readonly repository?: string | undefined;
   /** Distinguishes the writes of agents that share a containerd. */
   readonly agent: string;
   /** Deduplicates the downloading and unpacking of layers that concurrent pulls share. */
@@ -41,6 +44,8 @@ export interface KnownImage {
   readonly config: string;
   /** The chain ID of the top layer. Undefined for an image without layers. */
   readonly chainId: string | undefined;
+  /** See `PullOptions.revision`. Release 0.1.0 did not record it, and no earlier release did so for the root of a run. */
+  readonly revision?: string | undefined;
 }
 
 const CONFIG = "containerd.io/gc.ref.content.config";
@@ -57,15 +62,15 @@ const PROGRESS_INTERVAL_MS = 10_000;
 const LAYER = "application/vnd.docker.image.rootfs.diff.tar";
 const MANIFEST = "application/vnd.oci.image.manifest.v1+json";
 
-export function imageLabels(snapshotter: string, { config, chainId }: KnownImage): Record<string, string> {
-  return { [CONFIG]: config, ...(chainId !== undefined && { [SNAPSHOT + snapshotter]: chainId }) };
+export function imageLabels(snapshotter: string, { config, chainId, revision }: KnownImage): Record<string, string> {
+  return { [CONFIG]: config, ...(revision !== undefined && { [REVISION]: revision }), ...(chainId !== undefined && { [SNAPSHOT + snapshotter]: chainId }) };
 }
 
 /** Returns undefined for an image that another client stored, or that was unpacked by a different snapshotter. */
 export function knownImage(snapshotter: string, labels: Readonly<Record<string, string>>): KnownImage | undefined {
   const [config, chainId] = [labels[CONFIG], labels[SNAPSHOT + snapshotter]];
   const isElsewhere = chainId === undefined && Object.keys(labels).some((name) => name.startsWith(SNAPSHOT));
-  return config === undefined || isElsewhere ? undefined : { config, chainId };
+  return config === undefined || isElsewhere ? undefined : { config, chainId, revision: labels[REVISION] };
 }
 
 /** Images of earlier releases have no revision. They are recognized if the revision is the digest of their manifest. */
@@ -74,8 +79,8 @@ export function hasRevision({ labels, target }: Image, revision: string): boolea
 }
 
 export async function pull(options: PullOptions, signal: AbortSignal): Promise<KnownImage> {
-  const { containerd, source, name, reportProgress } = options;
-  const { bytes, manifest, rootDigest } = await findManifest(source, signal);
+  const { containerd, source, name, repository, reportProgress } = options;
+  const { bytes, manifest, indexes } = await findManifest(source, signal);
   const configBytes = await readConfiguration(source, manifest.config, signal);
   const { architecture, diffIds } = readConfigFile(configBytes);
   if (diffIds.length !== manifest.layers.length)
@@ -85,24 +90,36 @@ export async function pull(options: PullOptions, signal: AbortSignal): Promise<K
   await pullLayers(options, manifest.layers, diffIds, signal);
 
   const target = { mediaType: MANIFEST, digest: digestOf(bytes), size: bytes.length };
-  for (const [blob, content] of [
-    [manifest.config, configBytes],
-    [target, bytes],
-  ] as const) {
+  const documents = [
+    ...(repository === undefined ? [] : indexes).map((index) => [{ ...target, digest: digestOf(index), size: index.length }, index] as const),
+    [target, bytes] as const,
+    [manifest.config, configBytes] as const,
+  ];
+  for (const [blob, content] of documents) {
     await storeBlob(options, "documents", blob, signal, async function* (offset) {
       yield content.subarray(offset);
     });
   }
-  const known = { config: manifest.config.digest, chainId: scopedChain(options, diffIds).at(-1) };
-  const labels = { ...imageLabels(containerd.snapshotter, known), [REVISION]: options.revision ?? rootDigest };
-  const image = { name, target, labels: { ...labels, ...accessLabels(options.proof) } };
+  const revision = options.revision ?? digestOf(indexes[0] ?? bytes);
+  const known = { config: manifest.config.digest, chainId: scopedChain(options, diffIds).at(-1), revision };
+  const labels = { ...imageLabels(containerd.snapshotter, known), ...accessLabels(options.proof) };
+  await storeImage(containerd, { name, target, labels }, options.proof, signal);
+  if (repository === undefined) return known;
+  const blobs = [...documents.map(([blob]) => blob), ...manifest.layers].map(({ digest }) => digest);
+  const pinned = { name: `${repository}@${revision}`, target, labels: { ...labels, ...blobLabels(blobs, options.scope) } };
+  await storeImage(containerd, pinned, options.proof, signal);
+  return known;
+}
+
+/** If the name has the same image already, that keeps its proofs and its blobs. */
+async function storeImage(containerd: Containerd, image: Image, proof: string | undefined, signal: AbortSignal): Promise<void> {
   await containerd.call(ImagesService.create, { image }, { signal }).catch(async (error: unknown) => {
     if (!hasStatus(error, status.ALREADY_EXISTS)) throw error;
-    const earlier = (await containerd.call(ImagesService.get, { name }, { signal })).image?.labels;
-    const access = accessLabels(options.proof, earlier?.[CONFIG] === known.config ? earlier : {});
-    return containerd.call(ImagesService.update, { image: { ...image, labels: { ...labels, ...access } } }, { signal });
+    const stored = (await containerd.call(ImagesService.get, { name: image.name }, { signal })).image?.labels;
+    const earlier = stored?.[CONFIG] === image.labels[CONFIG] ? stored : undefined;
+    const labels = { ...blobLabelsIn(earlier ?? {}), ...image.labels, ...accessLabels(proof, earlier) };
+    return containerd.call(ImagesService.update, { image: { ...image, labels } }, { signal });
   });
-  return known;
 }
 
 async function readConfiguration(source: Source, blob: Descriptor, signal: AbortSignal, isRetry = false): Promise<Uint8Array> {
@@ -125,14 +142,14 @@ function scopedChain({ scope }: PullOptions, diffIds: readonly string[]): string
 async function findManifest(
   source: Source,
   signal: AbortSignal,
-): Promise<{ readonly bytes: Uint8Array; readonly manifest: Extract<Document, { kind: "manifest" }>; readonly rootDigest: string }> {
+): Promise<{ readonly bytes: Uint8Array; readonly manifest: Extract<Document, { kind: "manifest" }>; readonly indexes: readonly Uint8Array[] }> {
   let digest: string | undefined;
-  let rootDigest: string | undefined;
+  const indexes: Uint8Array[] = [];
   for (let depth = 0; depth <= MAX_INDEXES; depth += 1) {
     const bytes = await source.document(digest, signal);
     const document = readDocument(bytes);
-    rootDigest ??= digestOf(bytes);
-    if (document.kind === "manifest") return { bytes, manifest: document, rootDigest };
+    if (document.kind === "manifest") return { bytes, manifest: document, indexes };
+    indexes.push(bytes);
     digest = chooseManifest(document, hostPlatform()).digest;
   }
   throw new MesarchError("invalid", "invalid image metadata: its indexes are nested too deeply");
@@ -142,8 +159,11 @@ async function pullLayers(options: PullOptions, layers: readonly Descriptor[], d
   const { containerd, parts, clock = systemClock, reportProgress } = options;
   const chain = scopedChain(options, diffIds);
   const present = await countPresent(containerd, chain, signal);
-  const missing = layers.slice(present);
+  // Other agents may lack the layers that are unpacked here already.
+  const first = options.repository === undefined ? present : 0;
+  const missing = layers.slice(first);
   if (missing.length === 0) return;
+  const guarded = await privateBlobs(containerd, options.scope, signal);
   const progress = new Progress(
     missing.reduce((sum, { size }) => sum + size, 0),
     reportProgress,
@@ -155,7 +175,7 @@ async function pullLayers(options: PullOptions, layers: readonly Descriptor[], d
   const downloads = missing.map(async (layer) => {
     await semaphore.acquire();
     try {
-      await download(options, layer, progress, combined.signal);
+      await download(options, layer, guarded.has(layer.digest), progress, combined.signal);
     } catch (error) {
       failed.abort(error);
       throw error;
@@ -167,7 +187,8 @@ async function pullLayers(options: PullOptions, layers: readonly Descriptor[], d
   try {
     for (const [at, layer] of missing.entries()) {
       await downloads[at];
-      const [id, parent, diffId] = [chain[present + at]!, chain[present + at - 1], diffIds[present + at]!];
+      if (first + at < present) continue;
+      const [id, parent, diffId] = [chain[first + at]!, chain[first + at - 1], diffIds[first + at]!];
       await parts.join(id, (shared) => unpack(options, { layer, id, parent: parent ?? "", diffId }, shared), signal);
     }
   } finally {
@@ -193,9 +214,11 @@ async function hasSnapshot(containerd: Containerd, key: string, signal: AbortSig
   }
 }
 
-async function download(options: PullOptions, layer: Descriptor, progress: Progress, signal: AbortSignal, isRetry = false): Promise<void> {
+/** `isGuarded`: the private image of another scope has this blob. */
+async function download(options: PullOptions, layer: Descriptor, isGuarded: boolean, progress: Progress, signal: AbortSignal, isRetry = false): Promise<void> {
   const { source } = options;
   try {
+    if (isGuarded) await verifyBlob(layer, source.read(layer, 0, signal));
     await storeBlob(options, source.name, layer, signal, async function* (offset, shared) {
       progress.add(offset);
       for await (const chunk of source.read(layer, offset, shared)) {
@@ -207,7 +230,7 @@ async function download(options: PullOptions, layer: Descriptor, progress: Progr
     if (!(error instanceof MesarchError) || error.code !== "invalid") throw error;
     if (isRetry || source.reportCorrupt === undefined) throw new MesarchError("unavailable", `${source.name}: ${error.message}`, { cause: error });
     source.reportCorrupt(layer);
-    await download(options, layer, progress, signal, true);
+    await download(options, layer, isGuarded, progress, signal, true);
   }
 }
 

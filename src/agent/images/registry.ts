@@ -13,6 +13,8 @@ export interface RegistryOptions extends ClientOptions {
   readonly reference: RegistryReference;
   /** In the order in which they are tried. */
   readonly endpoints: readonly Endpoint[];
+  /** If false, each endpoint is asked once. Default true. */
+  readonly retries?: boolean | undefined;
 }
 
 const DOCUMENT_HEADERS = {
@@ -149,7 +151,7 @@ export class RegistrySource implements Source {
 
   async #pauseOrThrow(failures: readonly Failure[], budget: RetryBudget, signal: AbortSignal): Promise<void> {
     const requestedMs = failures.flatMap(({ error }) => (error instanceof TemporaryError ? [error.retryAfterMs] : []));
-    const pauseMs = requestedMs.length > 0 ? budget.nextPauseMs(Math.max(...requestedMs)) : undefined;
+    const pauseMs = requestedMs.length > 0 && this.#options.retries !== false ? budget.nextPauseMs(Math.max(...requestedMs)) : undefined;
     if (pauseMs === undefined) throw summarize(failures);
     await delay(pauseMs, signal, this.#options.clock);
   }

@@ -7,8 +7,9 @@ import { archiveRevision } from "./archive-file.ts";
 import { runCredentialHelper } from "./credential-helper.ts";
 import { type Credentials, findEntry, findHelper, type HelperCall } from "./docker-config.ts";
 import type { Timeouts } from "./exchange.ts";
-import { DOCKER_HUB, parseReference, type Reference, type RegistryReference } from "../../core/model/image-reference.ts";
-import { RegistrySource } from "./registry.ts";
+import { DOCKER_HUB, isDigest, parseReference, type Reference, type RegistryReference } from "../../core/model/image-reference.ts";
+import { digestOf } from "./manifest.ts";
+import { type RegistryOptions, RegistrySource } from "./registry.ts";
 import type { Logins } from "./registry-client.ts";
 import { type Endpoint, endpointsOf, type HostOptions, hostSettings } from "./registry-hosts.ts";
 import { SharedWork } from "../util/shared-work.ts";
@@ -29,6 +30,7 @@ export interface SourcesOptions extends HostOptions, Timeouts {
 
 /** Tasks can name any number of registries, and each may need its own helper call. */
 const MAX_HELPER_PROCESSES = 4;
+const RESOLVE_STALL_MS = 4_000;
 
 export class Sources {
   readonly #options: SourcesOptions;
@@ -64,13 +66,20 @@ export class Sources {
     return (await this.#openRegistry(reference, taskConfig)).currentDigest(signal);
   }
 
+  /** Returns the digest behind a tag. A user is waiting, so nothing is retried. */
+  async resolve(reference: RegistryReference, taskConfig: string | undefined, signal: AbortSignal): Promise<string> {
+    const source = await this.#openRegistry(reference, taskConfig, { retries: false, stallMs: Math.min(this.#options.stallMs, RESOLVE_STALL_MS) });
+    const digest = await source.currentDigest(signal);
+    return digest !== undefined && isDigest(digest) ? digest : digestOf(await source.document(undefined, signal));
+  }
+
   async #openUpload(reference: Reference, owner: string): Promise<UploadedSource> {
     const { services, clock } = this.#options;
     if (services === undefined) throw new MesarchError("refused", "this agent cannot read uploaded images");
     return new UploadedSource({ services, owner, digest: uploadDigest(reference), clock });
   }
 
-  async #openRegistry(reference: RegistryReference, taskConfig: string | undefined): Promise<RegistrySource> {
+  async #openRegistry(reference: RegistryReference, taskConfig: string | undefined, overrides?: Partial<RegistryOptions>): Promise<RegistrySource> {
     const { stallMs, clock } = this.#options;
     return new RegistrySource({
       reference,
@@ -79,6 +88,7 @@ export class Sources {
       settingsOf: (host) => hostSettings(host, this.#options),
       stallMs,
       clock,
+      ...overrides,
     });
   }
 

@@ -16,6 +16,7 @@ import { imageFactsOf } from "./image-facts.ts";
 import { nameRequestOf, withNames } from "./container-names.ts";
 import type { Preparation } from "./preparation/pipeline.ts";
 import { asContainer, imageOf, imageVolumesOf, isContainer, type Isolation } from "./run-container.ts";
+import { imagePinOf } from "../../core/model/image-pins.ts";
 
 const IMAGES = "container images, for which it must run as root on Linux, with runc and containerd";
 
@@ -28,6 +29,8 @@ export interface ProvisionerOptions {
   readonly groupTables?: GroupTables | undefined;
   readonly groupIpc?: GroupIpc | undefined;
   readonly isolation: Isolation;
+  /** Where other agents can fetch this agent's images. */
+  readonly address?: string | undefined;
   /** Looks up a user of this host. Without it, restricted runs get no images. */
   readonly findUser?: (name: string) => Promise<UserIds>;
 }
@@ -36,7 +39,7 @@ export interface ProvisionerOptions {
 export interface ContainerRequest {
   readonly command: CommandInfo;
   readonly container: ContainerInfo | undefined;
-  /** The task, if it is an instance of a service. The facts of its image are then reported. */
+  /** The task, if it belongs to a service. The facts of its image are then reported. */
   readonly instance?: TaskInfo | undefined;
   /** Set if the task has stable addresses: the names that lead to its own address. They have not been validated. */
   readonly ownNames?: readonly string[] | undefined;
@@ -75,7 +78,8 @@ export class Provisioner {
       ...(spec.owner && { owner: spec.owner }),
       ...(containerRequest.command.uris.length > 0 && { sandbox: spec.sandbox }),
     };
-    const root = image && (await images.rootFor(spec.runId, { ...image, ...access }, signal));
+    const pin = containerRequest.instance && { pin: imagePinOf(containerRequest.instance) };
+    const root = image && (await images.rootFor(spec.runId, { ...image, ...access, ...pin }, signal));
     const imageVolumes = [];
     const paths = mountArguments(containerRequest.container?.docker?.parameters, IMAGE_PATH_PARAMETER);
     for (const [at, { target, isReadOnly, image: wanted }] of volumes.entries()) {
@@ -156,8 +160,14 @@ export class Provisioner {
 
   /** For a run that got its image before an agent restart. Propagates the errors of `Images`. */
   async imageFactsOf(runId: string, task: TaskInfo): Promise<ImageFacts | undefined> {
-    const config = task.container && imageOf(task.container) && (await this.#options.images?.configOf(runId));
-    return config && imageFactsOf(task, config);
+    const { images } = this.#options;
+    const image = task.container && imageOf(task.container);
+    const config = image && (await images?.configOf(runId));
+    return config && this.factsOf(task, { config, digest: await images!.digestOf(runId, image.reference) });
+  }
+
+  factsOf(task: TaskInfo, { config, digest }: Pick<RootFileSystem, "config" | "digest">): ImageFacts {
+    return { ...imageFactsOf(task, config), ...(digest !== undefined && { digest, address: this.#options.address }) };
   }
 
   async #restriction({ grant, user = "" }: RunSpec): Promise<{ readonly user?: UserIds }> {

@@ -18,6 +18,7 @@ import type { Readiness } from "../../core/model/readiness.ts";
 import type { TaskOperations } from "../../core/interfaces/task-operations.ts";
 import { type CopyServiceOptions, serveCopies } from "./copy-service.ts";
 import { serveHealth } from "./health-service.ts";
+import { type ImageServiceOptions, serveImages } from "./image-service.ts";
 
 export interface AgentDoorOptions {
   /** Address to bind; default all. */
@@ -29,6 +30,8 @@ export interface AgentDoorOptions {
   readonly tasks?: TaskOperations;
   /** If absent, other agents get no snapshots. */
   readonly copies?: CopyServiceOptions;
+  /** If absent, no tags are resolved, and other agents get no images. */
+  readonly images?: ImageServiceOptions;
   /** If absent, the server has no probes. */
   readonly readiness?: () => Readiness;
   /** Absent: everybody may do everything. */
@@ -77,6 +80,7 @@ export async function openAgentDoor(options: AgentDoorOptions): Promise<AgentDoo
   const { port, close } = await openServer(address, options.security, (server) => {
     server.addService(AgentOperatorServiceService, implementation as AgentOperatorServiceServer);
     if (options.copies !== undefined) serveCopies(server, options.copies, clock);
+    if (options.images !== undefined) serveImages(server, options.images, clock);
     if (readiness !== undefined) serveHealth(server, readiness, clock);
   });
   return { port, [Symbol.asyncDispose]: async () => close() };

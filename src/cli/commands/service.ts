@@ -72,7 +72,7 @@ export const define: Define = (command, io) => {
   const apply = change(
     "apply <file...>",
     "create or update the services in Compose files or in a file of definitions (- for standard input), and follow the rollout",
-    async (paths, { prune, fromBackup, ...flags }, client) => {
+    async (paths, { prune, fromBackup, keepImages, ...flags }, client) => {
       const from = fromBackup === undefined ? undefined : parseBackupChoice(fromBackup === true ? "latest" : String(fromBackup), "--from-backup");
       const files = await (await loadFileReader()).prepareFiles(client, paths, flags);
       const mayRemove = prune === true;
@@ -81,7 +81,8 @@ export const define: Define = (command, io) => {
         ...files,
         method: "PUT",
         path,
-        query: { prune: String(mayRemove), ...(from !== undefined && { from }) },
+        keptImages: keepImages === true ? ["*"] : files.keptImages,
+        query: { prune: String(mayRemove), resolveImages: "true", ...(from !== undefined && { from }) },
         source: paths[0]!,
         mayRemove,
       };
@@ -91,6 +92,7 @@ export const define: Define = (command, io) => {
     .option("--prune", "remove the services in the file's groups that the file does not list")
     .option("--build", "Compose: also build the services that have both build and image")
     .addOption(new Option("--builder <program>", "Compose: the program for build; default: the first that works").choices(["docker", "podman", "buildah"]))
+    .option("--keep-images", "keep the deployed image of each unchanged tag, even if the tag was pushed again")
     .option("--from-backup [time or id]", "start new services with the data of their backups; default: the latest")
     .option("-y, --yes", YES_HELP);
 
@@ -210,11 +212,12 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
         io,
         async (client, { wait: waitMs }) => {
           const flags = command.opts<{ dryRun?: boolean; detach?: boolean; yes?: boolean }>();
-          const { path, query, source, mayRemove, dryRunBody, storeSecrets, printedWarnings, httpPorts, isCompose, needsDurability, ...rest } =
+          const { path, query, source, mayRemove, dryRunBody, storeSecrets, printedWarnings, httpPorts, isCompose, needsDurability, keptImages, ...rest } =
             await request(command.args, flags, client);
           const api = frameworkApi(client, "services");
           const send = async (dryRun: boolean): Promise<ChangeReport> => {
             const parameters = new URLSearchParams({ ...query, force: "true", dryRun: String(dryRun), requestId: randomUUID() });
+            for (const id of keptImages ?? []) parameters.append("keepImage", id);
             const body = dryRun ? (dryRunBody ?? rest.body) : rest.body;
             const reply = await api.call({ ...rest, body, path: `${path}?${parameters}` }).catch((error: unknown) => {
               if (isCompose === true) requireSharedVolumes(error);

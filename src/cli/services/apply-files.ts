@@ -27,6 +27,8 @@ export interface PreparedFiles {
   readonly isCompose?: boolean;
   /** A framework that does not know `durability` must not get this request. */
   readonly needsDurability?: boolean;
+  /** The services whose tags are not resolved again. */
+  readonly keptImages?: readonly string[] | undefined;
   readonly httpPorts?: Translation["httpPorts"];
   /** This many of the framework's first warnings have been printed already, with positions in the file instead of the generated body. */
   readonly printedWarnings?: number | undefined;

@@ -1,4 +1,5 @@
 /** How services, their instances and their changes are shown to people. */
+import { shortDigest } from "../../core/model/image-pins.ts";
 import { isUnhealthy } from "../../core/model/workload-health.ts";
 import { printable } from "../../util/base/printable.ts";
 import { SECRETS_DIGEST } from "../compose/secrets-digest.ts";
@@ -42,13 +43,17 @@ const instanceColumns: readonly Column<InstanceView>[] = [
 
 export function statusText(service: ServiceDetails, output: readonly string[] = []): string {
   const { id, status, health, owner, versions, instances, routes = [] } = service;
+  const { app, imageDigests = {} } = service;
+  const withDigest = (text: string, digest: string | undefined): string => (digest === undefined ? text : `${text} (${shortDigest(digest)})`);
+  const newest = versions.slice(0, 5).map((version) => withDigest(version, imageDigests[version]));
   const lines = [
     `${id}: ${health?.state ?? status}, ${progressOf(service)}`,
     ...(health !== undefined && isUnhealthy(health.state) ? [`reason: ${health.reason}`] : []),
     ...(owner.principal === "" ? [] : [`owner: ${owner.principal}`]),
     ...(service.stableAddress === undefined ? [] : [`stable address: ${service.stableAddress}`]),
     ...routes.map(({ url }) => `url: ${url}`),
-    `versions: ${versions.slice(0, 5).join(", ")}${versions.length > 5 ? ", …" : ""}`,
+    ...(app.imageDigest === undefined ? [] : [`image: ${withDigest(app.container!.docker!.image, app.imageDigest)}`]),
+    `versions: ${newest.join(", ")}${versions.length > 5 ? ", …" : ""}`,
     ...releaseLines(service),
     ...problemsOf(service),
     ...transferLines(service),
@@ -135,10 +140,15 @@ export function changesText({ changes, steps = [] }: ChangeReport): string {
   const lines = changes.flatMap(({ id, action, differences }) => [
     `${id}: ${steps.includes(id) ? `${action === "start" ? "create" : "new release"}, with a release step` : actions[action]}`,
     ...differences.map(({ field, from, to }) =>
-      field === `env.${SECRETS_DIGEST}` ? "  its secrets have changed" : `  ${field}: ${show(from)} -> ${show(to)}`,
+      field === "imageDigest" ? imageChangeLine(from, to) : field === `env.${SECRETS_DIGEST}` ? "  its secrets have changed" : `  ${field}: ${show(from)} -> ${show(to)}`,
     ),
   ]);
   return lines.map((line) => `${printable(line)}\n`).join("");
+}
+
+function imageChangeLine(from: unknown, to: unknown): string {
+  if (typeof to !== "string") return "  its image is chosen at the first launch";
+  return typeof from === "string" ? `  its image has changed: ${shortDigest(from)} -> ${shortDigest(to)}` : `  its image is ${shortDigest(to)}`;
 }
 
 function stateOf({ phase, stopReason, isReady, isPrimary, healthy, hostState, hold }: InstanceView): string {

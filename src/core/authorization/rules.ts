@@ -89,6 +89,7 @@ export const rules = {
   deactivateAgent: { what: "deactivate agents", acl: "deactivate_agents", may: operators },
   reactivateAgent: { what: "reactivate agents", acl: "reactivate_agents", may: operators },
   setLogLevel: { what: "change the level of the log", acl: "set_log_level", may: operators },
+  resolveImage: { what: "ask this agent for the digest of an image", may: { framework: "any", admin: "any" } },
   pruneImages: { what: "remove container images", acl: "prune_images", may: operators },
   stepDown: { what: "hand leadership over", may: { admin: "any" } },
   convertRegistry: { what: "convert the registry to a newer format", may: { admin: "any" } },

@@ -1,6 +1,7 @@
 /** Root file systems from container images. An image is pulled and unpacked once, and each run gets its own root on top of it. */
 import type { CheckCommand, DockerCheckSettings } from "../model/docker-health.ts";
 import type { UserIds } from "../model/run-user.ts";
+import type { ImagePin } from "../model/image-pins.ts";
 
 export interface ImageRequest {
   /** For example `nginx`, `user/app:1.2`, `registry:5000/app@sha256:…`, or `file:` with the path of an archive. */
@@ -15,7 +16,21 @@ export interface ImageRequest {
   readonly user?: UserIds | undefined;
   /** The principal that the run belongs to. It gets only the uploaded images of that owner. Default: the owner of an open cluster. */
   readonly owner?: string | undefined;
+  /** Set for the tasks of services. Their images are also stored under their digests, and are served to other agents. */
+  readonly pin?: ImagePin | undefined;
 }
+
+export interface BlobRequest {
+  /** The canonical name of an image, with its digest. */
+  readonly image: string;
+  /** The digest of the task's credentials, which must give access to the image. */
+  readonly proof: string;
+  readonly digest: string;
+  readonly offset: number;
+}
+
+/** Reads a blob from the agent at an address. It may end early or throw anything, and the caller verifies the bytes. */
+export type ReadPeerBlob = (address: string, request: BlobRequest, signal: AbortSignal) => AsyncIterable<Uint8Array>;
 
 export interface RootFileSystem {
   /** The runtime mounts these at the root, in this order. */
@@ -23,6 +38,8 @@ export interface RootFileSystem {
   /** The layer directories, topmost first. They are used to look up users before the root is mounted. */
   readonly layers: readonly string[];
   readonly config: ImageConfig;
+  /** Only for a request with `pin`, and an image from a registry: the digest of its index, or of its manifest if it has no index. */
+  readonly digest?: string | undefined;
 }
 
 /** The image's runtime configuration. */
@@ -58,6 +75,12 @@ export interface Images extends AsyncDisposable {
   rootFor(runId: string, request: ImageRequest, signal: AbortSignal): Promise<RootFileSystem>;
   /** Returns the configuration of the image that a run already has, or undefined if it has none. Never pulls. */
   configOf(runId: string): Promise<ImageConfig | undefined>;
+  /** Like `RootFileSystem.digest`, for a run that already has the image of this reference. Returns undefined if it is not known. */
+  digestOf(runId: string, reference: string): Promise<string | undefined>;
+  /** Asks the image registry for the digest of a tag, without retries. Returns undefined for an archive. */
+  resolve(request: { readonly reference: string; readonly credentials?: string | undefined }, signal: AbortSignal): Promise<string | undefined>;
+  /** Serves another agent. Throws `not_found` if the blob is not kept, or if the proof does not give access to it. */
+  readBlob(request: BlobRequest, signal: AbortSignal): AsyncIterable<Uint8Array>;
   /** Releases all root file systems of the run. Does nothing for an unknown run. */
   release(runId: string): Promise<void>;
   /** Called when the agent starts. Releases all runs of earlier processes except `runIds`. */

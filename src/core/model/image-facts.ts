@@ -3,6 +3,7 @@
  * and it knows which image a tag names on its host. It reports these facts as JSON in the status label `IMAGE_LABEL`.
  */
 import type { CheckCommand, CheckTiming } from "./docker-health.ts";
+import { isDigest } from "./image-reference.ts";
 import { IMAGE_LABEL, type Labelled, labelOf } from "./labels.ts";
 
 export interface ImageFacts {
@@ -12,6 +13,9 @@ export interface ImageFacts {
   readonly ports: readonly number[];
   /** The `HEALTHCHECK` with the task's overrides, if the task has `IMAGE_HEALTH_CHECK_LABEL`. The agent runs it. */
   readonly healthCheck?: (CheckTiming & { readonly command: CheckCommand }) | undefined;
+  /** For an image from a registry: the digest of its index or manifest, and the address at which this agent serves its blobs. */
+  readonly digest?: string | undefined;
+  readonly address?: string | undefined;
 }
 
 /** An image chooses these sizes, and every status of its task repeats the facts. */
@@ -19,8 +23,9 @@ export const FACT_LIMITS = { entries: 16, pathLength: 200, commandLength: 4_096 
 
 /** Only for the status of a command task, which its agent has written. Returns undefined if it has no facts. */
 export function imageFactsIn(status: Labelled | undefined): ImageFacts | undefined {
-  const { volumes, ports, healthCheck } = jsonLabelOf(status, IMAGE_LABEL) ?? {};
-  return Array.isArray(volumes) && Array.isArray(ports) ? ({ volumes, ports, healthCheck } as ImageFacts) : undefined;
+  const { volumes, ports, healthCheck, digest, address } = jsonLabelOf(status, IMAGE_LABEL) ?? {};
+  const identity = typeof digest === "string" && isDigest(digest) && { digest, ...(typeof address === "string" && { address }) };
+  return Array.isArray(volumes) && Array.isArray(ports) ? ({ volumes, ports, healthCheck, ...identity } as ImageFacts) : undefined;
 }
 
 /** Returns undefined unless the label holds a JSON object. */

@@ -10,6 +10,7 @@ import { hostFramework, type HostOptions } from "../common/host.ts";
 import { startIssuer } from "./acme/issuer.ts";
 import { handleRequest } from "./api/api.ts";
 import { groupTables } from "./api/group-tables.ts";
+import { TagResolver } from "./api/tag-resolver.ts";
 import { AllowedClients } from "./dns/allowed-clients.ts";
 import type { AnswerPage } from "./dns/answer-log.ts";
 import { resolve, type Zones } from "./dns/answers.ts";
@@ -115,6 +116,7 @@ function servicesFramework(
         names,
         uploads: images.lead(url, services, signal),
         cluster,
+        tags: new TagResolver(operator, systemClock),
         url,
         principal,
         signal,

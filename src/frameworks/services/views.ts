@@ -386,7 +386,14 @@ export interface ChangeResult {
   readonly unresolved?: readonly string[] | undefined;
 }
 
+/** Without a digest, the service keeps the image that it has under the same reference. */
+export interface ResolvedImage {
+  readonly digest?: string | undefined;
+}
+
 export interface ChangeOptions {
+  /** For `apply` and `restart`: what the tags of the definitions point to, by service id. */
+  readonly images?: ReadonlyMap<string, ResolvedImage> | undefined;
   /** Identifies an `apply`, so that repeating it after a lost response does not begin another attempt. */
   readonly requestId?: string | undefined;
   /** Receives the check that a definition can be launched, which builds a task, so that the caller can run it later. Default: it runs now. */

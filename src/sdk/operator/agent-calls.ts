@@ -10,6 +10,7 @@ import type { OperatorConnection } from "./connection.ts";
 import { CODE_KEY } from "../../core/model/metadata-keys.ts";
 import { callTimeout } from "../../wire/call-timeout.ts";
 import { startTimeout } from "../../util/async/timeout.ts";
+import { ImageServiceClient, type ResolveImageRequest, type ResolveImageResponse } from "../../wire/gen/mesarch/v1/images.ts";
 
 /** Matches gRPC's error for a call that cannot have been sent. */
 export const NEVER_CONNECTED = /No connection established|Name resolution failed/;
@@ -94,6 +95,17 @@ export async function sendSignal(connection: Connection, task: TaskView, number:
     cause: error,
     remedy: "The signal may have been delivered: check before you send it again.",
   });
+}
+
+/** @internal */
+export async function resolveOnAgent(connection: Connection, address: string, request: ResolveImageRequest, options: CallOptions): Promise<ResolveImageResponse> {
+  options.signal?.throwIfAborted();
+  using agent = connection.agents.borrow(ImageServiceClient, address);
+  const { promise, resolve, reject } = Promise.withResolvers<ResolveImageResponse>();
+  const call = agent.client.resolveImage(request, new Metadata(), callTimeout(options.timeoutMs ?? connection.timeoutMs), (error, response) =>
+    error === null ? resolve(response) : reject(agentError(error, `agent ${address}`)),
+  );
+  return await promise.finally(onAbort(options.signal, () => call.cancel()));
 }
 
 function launchIdOf({ record, agentAddress }: TaskView): string {

@@ -25,13 +25,14 @@ import type { ReadOptions, Request, Succession } from "./options.ts";
 import { countOf } from "./connection.ts";
 import { type DaemonPage, readDaemonPage } from "./daemon-page.ts";
 import { OperatorQueries } from "./queries.ts";
-import { NEVER_CONNECTED, sendSignal } from "./agent-calls.ts";
+import { NEVER_CONNECTED, resolveOnAgent, sendSignal } from "./agent-calls.ts";
 import { parseSignal } from "../../core/model/signals.ts";
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { callTimeout } from "../../wire/call-timeout.ts";
 import { DEFAULT_VXLAN_PORT } from "../../core/model/cluster-network.ts";
 import type { NetworkSettings } from "../../wire/gen/mesarch/v1/network.ts";
 import type { Priority } from "../../core/model/priority.ts";
+import type { ResolveImageRequest, ResolveImageResponse } from "../../wire/gen/mesarch/v1/images.ts";
 
 export type { OperationFilter, OperatorOptions, ReadOptions, Request, Succession, TaskFilter } from "./options.ts";
 
@@ -86,6 +87,11 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     if (task.finished) throw new MesarchError("conflict", `task "${id}" has ended`);
     await sendSignal(this.connection, task, number, options.group === true, options);
     return task;
+  }
+
+  /** @internal Asks the agent at this address for the digest of an image's tag. */
+  async resolveImage(address: string, request: ResolveImageRequest, options: CallOptions = {}): Promise<ResolveImageResponse> {
+    return resolveOnAgent(this.connection, address, request, options);
   }
 
   /** Hands leadership to a standby; resolves with the new leader. Never asked twice: that would hand over twice. */

@@ -5,7 +5,6 @@ import type { TaskVolumes } from "../../../core/interfaces/task-volumes.ts";
 import { labelOf, REQUIRES_VOLUMES_LABEL } from "../../../core/model/labels.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { printable } from "../../../util/base/printable.ts";
-import { imageFactsOf } from "../image-facts.ts";
 import type { Provisioner } from "../provisioner.ts";
 import { imageOf } from "../run-container.ts";
 import type { Preparation, PreparationStep } from "./pipeline.ts";
@@ -35,7 +34,7 @@ export function preparationSteps(dependencies: StepDependencies): readonly Prepa
     ...(protectPorts === undefined ? [] : [closePrivatePorts(protectPorts)]),
     fetchUris(fetcher),
     forContainers((preparation, signal) => provisioner.pullImages(preparation, signal)),
-    reportImage(deliver),
+    reportImage(provisioner, deliver),
     forContainers((preparation) => provisioner.joinNetworks(preparation)),
     forContainers((preparation, signal) => provisioner.joinGroupTable(preparation, signal)),
     forContainers((preparation) => provisioner.joinGroupIpc(preparation)),
@@ -47,13 +46,13 @@ export function preparationSteps(dependencies: StepDependencies): readonly Prepa
 }
 
 /** A task that requires volumes is refused before its program can write anything that would be lost. */
-function reportImage(deliver: (input: Input) => void): PreparationStep {
+function reportImage(provisioner: Provisioner, deliver: (input: Input) => void): PreparationStep {
   return {
     run: (preparation) => {
       const { spec, containerRequest, provided } = preparation;
       const { instance } = containerRequest;
       if (instance === undefined || provided?.root === undefined) return preparation;
-      const facts = imageFactsOf(instance, provided.root.config);
+      const facts = provisioner.factsOf(instance, provided.root);
       deliver({ kind: "imageRead", runId: spec.runId, facts });
       if (facts.volumes.length === 0 || labelOf(instance, REQUIRES_VOLUMES_LABEL) === undefined) return preparation;
       throw new MesarchError("refused", `its image needs a volume at ${printable(facts.volumes.join(", "))}`);

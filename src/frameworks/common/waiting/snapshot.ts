@@ -6,6 +6,8 @@ import { scaled } from "../../../util/async/timeout.ts";
 
 export interface AgentSnapshot {
   readonly id: string;
+  /** The host:port of its gRPC server. */
+  readonly address?: string | undefined;
   /** Set if the masters assign nothing to it. */
   readonly outage: "maintenance" | "deactivated" | "disconnected" | undefined;
   readonly total: Resources;
@@ -69,7 +71,7 @@ export function agentSnapshot(view: AgentView, unavailability?: Offer["unavailab
     resources: [],
   };
   const preemptible = new Map(view.preemptible?.shares.map(({ role, resources }) => [role, resourcesOf(resources)]));
-  return { id: view.id, outage: outageOf(view), total: resourcesOf(view.total), used: resourcesOf(view.used), preemptible, offer };
+  return { id: view.id, address: view.record?.address, outage: outageOf(view), total: resourcesOf(view.total), used: resourcesOf(view.used), preemptible, offer };
 }
 
 export function resourcesOf(resources: readonly Resource[]): Resources {

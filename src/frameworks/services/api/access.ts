@@ -18,6 +18,7 @@ import type { ChangeOptions, ChangeResult, ServiceChange } from "../views.ts";
 import { admitChanges, confineDefinitions, type NamedTarget, requireProject } from "./deploy-scope.ts";
 import { servicesWithin, withoutHiddenNames } from "./hidden-names.ts";
 import { ownersAffectedBy } from "./id-owners.ts";
+import type { TagResolver } from "./tag-resolver.ts";
 
 export interface ApiContext {
   readonly services: Services;
@@ -25,6 +26,8 @@ export interface ApiContext {
   /** Without it, waiting instances have only the task tracker's reason. */
   readonly cluster?: SnapshotCache;
   readonly uploads?: Uploads | undefined;
+  /** Without it, no tag is resolved before a launch. */
+  readonly tags?: TagResolver;
   /** The URL of this instance, which is the active one. */
   readonly url: string;
   readonly frameworkId: string;

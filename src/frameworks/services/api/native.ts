@@ -20,6 +20,7 @@ import { servicesWithin } from "./hidden-names.ts";
 import { readBody } from "./read-body.ts";
 import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
 import { changeOptions, flag } from "./requests.ts";
+import { applyWithImages, restartWithImages } from "./resolve-images.ts";
 import { volumeRoutes } from "./volumes.ts";
 
 export interface ServiceDetails extends ServiceView {
@@ -27,6 +28,8 @@ export interface ServiceDetails extends ServiceView {
   readonly instances: readonly InstanceView[];
   /** Newest first, without earlier scalings. */
   readonly versions: readonly string[];
+  /** The digest of each version that has one. Absent if there is none. */
+  readonly imageDigests?: Readonly<Record<string, string>>;
   /** Absent in the responses of releases up to 0.3.0. */
   readonly protection?: readonly VolumeProtection[];
 }
@@ -63,7 +66,7 @@ export const nativeRoutes: Routes<ApiContext> = {
   "PUT /mesarch/v1/services-from-backup": (context, request) => applyBody(context, request, choiceIn(request)),
   "DELETE /mesarch/v1/services/*": command((services, id, options) => services.remove(id, options)),
   "PUT /mesarch/v1/scale/*": command((services, id, options, query) => services.scale(id, Number(query.get("instances") || NaN), options)),
-  "POST /mesarch/v1/restart/*": command((services, id, options) => services.restart(id, options)),
+  "POST /mesarch/v1/restart/*": async (context, request, name) => report(context, request, await restartWithImages(context, request, resolveId(name))),
   "POST /mesarch/v1/rollback/*": command((services, id, options, query) => services.rollback(id, query.get("version") ?? undefined, options)),
   "GET /mesarch/v1/drain-impact": drainImpactResponse,
   "GET /mesarch/v1/removed": async (context, { user }) => {
@@ -105,7 +108,8 @@ export const nativeRoutes: Routes<ApiContext> = {
 
 async function applyBody(context: ApiContext, request: ApiRequest, fromBackup?: BackupChoice): Promise<ApiResponse> {
   const definitions = await readBody(context, request, { keepsCounts: true });
-  const result = await applyAs(context, request.user, definitions, { ...changeOptions(request), prune: flag(request, "prune") }, fromBackup);
+  const options = { ...changeOptions(request), prune: flag(request, "prune") };
+  const result = await applyWithImages(context, request, definitions.apps, (added) => applyAs(context, request.user, definitions, { ...options, ...added }, fromBackup));
   return report(context, request, result, [
     ...definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
     ...lateReplacementWarnings(result.changes),
@@ -126,7 +130,9 @@ export async function serviceDetails(context: ApiContext, user: User, name: stri
   // An owner waits for the checks of a held instance before restoring a backup into it, so here it is ready when it passes them.
   const live = queries.instances(view.id).map((each) => (each.hold === "ready" ? { ...each, isReady: true } : each));
   const instances = [...live, ...queries.endedInstances(view.id)].sort((a, b) => a.index - b.index);
-  const details = { ...view, instances, versions: queries.definitionVersions(view.id), protection: protectionOf(view) };
+  const versions = queries.definitionVersions(view.id);
+  const digests = versions.map((version) => [version, queries.definition(view.id, version)?.app.imageDigest]).filter(([, digest]) => digest);
+  const details = { ...view, instances, versions, ...(digests.length > 0 && { imageDigests: Object.fromEntries(digests) }), protection: protectionOf(view) };
   return (await explainServices(context, user, [details]))[0]!;
 }
 

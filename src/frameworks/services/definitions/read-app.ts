@@ -23,7 +23,7 @@ import { readTemplates } from "./templates.ts";
 /** Marathon adds these to its responses, which people save and post again. */
 const READ_ONLY = [
   ...["version", "versionInfo", "deployments", "tasks", "taskStats", "lastTaskFailure", "readinessCheckResults"],
-  ...["tasksStaged", "tasksRunning", "tasksHealthy", "tasksUnhealthy", "owner", "labelRoutes"],
+  ...["tasksStaged", "tasksRunning", "tasksHealthy", "tasksUnhealthy", "owner", "labelRoutes", "imageDigest"],
 ];
 const AMOUNT = { max: 1e12 } as const;
 const FRACTION = { max: 1 } as const;

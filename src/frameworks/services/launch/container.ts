@@ -7,6 +7,7 @@ import { Image_Type, type TaskInfo, Volume_Mode, Volume_Source_Type } from "../.
 import { type ContainerInfo, containerInfoOf, type NetworkInfo } from "../../common/task-parts.ts";
 import { type Image, type Labels, type MountedFile, usesHostNetwork, type Volume } from "../definitions/app.ts";
 import { secretOf, secretValue } from "./environment.ts";
+import { pinnedImageOf } from "./image.ts";
 import { containerPortOf, type Launch } from "./launch.ts";
 
 const DOCKER_NETWORKS = { host: "HOST", "container/bridge": "BRIDGE", container: "USER" } as const;
@@ -14,7 +15,7 @@ const DOCKER_NETWORKS = { host: "HOST", "container/bridge": "BRIDGE", container:
 /** Returns undefined for a plain process, which also runs on agents that cannot start containers. */
 export function containerOf(launch: Launch): ContainerInfo | undefined {
   const { app } = launch;
-  const image = app.container?.docker;
+  const image = pinnedImageOf(app);
   const volumes = (app.container?.volumes ?? []).flatMap((volume) => volumeOf(launch, volume));
   const parameters = [...(image?.parameters ?? []), ...volumeParameters(app.container?.volumes ?? [])];
   for (const file of app.files ?? []) {

@@ -27,6 +27,8 @@ export interface Launch {
   readonly holderTaskId?: string | undefined;
   /** It gets no traffic until its owner accepts the replacement of its volumes. */
   readonly isHeld?: boolean | undefined;
+  /** Returns the addresses of agents that have run the image with this digest. */
+  readonly imagePeers?: ((digest: string) => readonly string[]) | undefined;
   /** Returns the value of a stored secret, or throws. */
   readonly readSecret: (source: string) => Uint8Array;
   /** Returns the value of a template's placeholder, or throws. */

@@ -33,7 +33,8 @@ export function restart(state: State, id: string, options: ChangeOptions): Chang
   const below = id !== ROOT && state.tree.has(id) ? [...state.tree.subtree(id)] : [];
   const ids = below.filter((each) => state.services.has(each) && !isRemoving(state.services.get(each)!));
   if (ids.length === 0) throw notFound("service", id);
-  return change(state, { edits: ids.map((each): Edit => ({ id: each, app: appOf(state, each), runVersion: "new" })) }, options);
+  const edits = ids.map((each): Edit => ({ id: each, app: appOf(state, each), runVersion: "new", image: options.images?.get(each) }));
+  return change(state, { edits }, options);
 }
 
 export interface RollbackOptions extends ChangeOptions {

@@ -6,7 +6,7 @@ import type { BackupRecord } from "./backups/backup-state.ts";
 import { loadBackups } from "./backups/backup-tasks.ts";
 import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./changes/catalog.ts";
 import { rememberSecret } from "./changes/secrets.ts";
-import { readVersion } from "./changes/stored-versions.ts";
+import { readVersion, type StoredVersion } from "./changes/stored-versions.ts";
 import { finishLoadingSets } from "./copies/loading.ts";
 import { rememberSlot } from "./every-host/slots.ts";
 import { loadEnded } from "./instances/ended.ts";
@@ -27,7 +27,6 @@ import type {
   RestoreRecord,
   ServiceRecord,
   SilenceRecord,
-  VersionRecord,
   VolumeRecord,
 } from "./records.ts";
 import { awaitDependencies, joinDeployment } from "./rollout/deployments.ts";
@@ -67,8 +66,9 @@ const loaders = {
     return record.owner.principal;
   },
   "version/": (state, value): Loaded => {
-    const record = readVersion(parse<VersionRecord>(value));
-    const service = state.services.get(record.app.id);
+    const stored = parse<StoredVersion>(value);
+    const service = state.services.get(stored.app.id);
+    const record = readVersion(stored, service);
     if (service === undefined || record.version > service.record.version) return undefined;
     addVersion(state, service, record, storedBytes(record.app));
     if (record.version === service.record.version) {

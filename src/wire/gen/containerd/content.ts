@@ -43,6 +43,9 @@ export namespace WriteAction {
 
 export interface ReadContentRequest {
   digest: string;
+  offset: number;
+  /** 0 means all. */
+  size: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -73,13 +76,19 @@ export interface AbortRequest {
 }
 
 function createBaseReadContentRequest(): ReadContentRequest {
-  return { digest: "" };
+  return { digest: "", offset: 0, size: 0 };
 }
 
 export const ReadContentRequest: MessageFns<ReadContentRequest> = {
   encode(message: ReadContentRequest, writer: Writer = new Writer()): Writer {
     if (message.digest !== "") {
       writer.uint32(10).string(message.digest);
+    }
+    if (message.offset !== 0) {
+      writer.uint32(16).int64(message.offset);
+    }
+    if (message.size !== 0) {
+      writer.uint32(24).int64(message.size);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -98,6 +107,16 @@ export const ReadContentRequest: MessageFns<ReadContentRequest> = {
             message.digest = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 16) break;
+            message.offset = reader.int64Number();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.size = reader.int64Number();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -114,6 +133,8 @@ export const ReadContentRequest: MessageFns<ReadContentRequest> = {
   fromPartial(object: DeepPartial<ReadContentRequest>): ReadContentRequest {
     const message = createBaseReadContentRequest();
     message.digest = object.digest ?? "";
+    message.offset = object.offset ?? 0;
+    message.size = object.size ?? 0;
     return message;
   },
 };

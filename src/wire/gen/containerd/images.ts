@@ -68,6 +68,7 @@ export interface UpdateImageResponse {
 }
 
 export interface ListImagesRequest {
+  filters: string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -473,11 +474,14 @@ export const UpdateImageResponse: MessageFns<UpdateImageResponse> = {
 };
 
 function createBaseListImagesRequest(): ListImagesRequest {
-  return {};
+  return { filters: [] };
 }
 
 export const ListImagesRequest: MessageFns<ListImagesRequest> = {
   encode(message: ListImagesRequest, writer: Writer = new Writer()): Writer {
+    for (const v of message.filters) {
+      writer.uint32(10).string(v!);
+    }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
   },
@@ -490,6 +494,11 @@ export const ListImagesRequest: MessageFns<ListImagesRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.filters = appended(message.filters, reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -503,8 +512,9 @@ export const ListImagesRequest: MessageFns<ListImagesRequest> = {
   create(base?: DeepPartial<ListImagesRequest>): ListImagesRequest {
     return ListImagesRequest.fromPartial(base ?? {});
   },
-  fromPartial(_: DeepPartial<ListImagesRequest>): ListImagesRequest {
+  fromPartial(object: DeepPartial<ListImagesRequest>): ListImagesRequest {
     const message = createBaseListImagesRequest();
+    message.filters = object.filters?.map((e) => e) || [];
     return message;
   },
 };

@@ -32,6 +32,7 @@ export function apply(state: State, { apps, groups, rollbacks, scalings, uncount
     repeatedEdit(state, app.id, options) ?? {
       id: app.id,
       app: uncounted?.has(app.id) === true ? withCurrentCount(state, app) : app,
+      image: options.images?.get(app.id),
       resumes: scalings?.has(app.id) !== true,
       isRollback: rollbacks?.has(app.id) === true,
     };

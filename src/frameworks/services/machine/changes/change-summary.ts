@@ -7,7 +7,7 @@ export function summarizeChange({ action, before, after, differences, edit }: Pr
   if (after === undefined) return "removed";
   if (edit.restores !== undefined) return "restored";
   if (before === undefined) return "created";
-  const fields = [...new Set(differences.map(({ field }) => field.split(/[.[]/)[0]!))];
+  const fields = [...new Set(differences.map(({ field }) => (field === "imageDigest" ? "image" : field.split(/[.[]/)[0]!)))];
   const listed = `${fields.slice(0, MAX_FIELDS).join(", ")}${fields.length > MAX_FIELDS ? " and more" : ""}`;
   if (edit.isRollback === true) return fields.length === 0 ? "rolled back" : `rolled back ${listed}`;
   if (listed === "instances") return `scaled from ${before.instances} to ${after.instances}`;

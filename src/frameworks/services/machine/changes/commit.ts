@@ -21,6 +21,7 @@ import { transferVolumes } from "../volumes/removals.ts";
 import { skipFutileRestarts } from "../volumes/volume-constraints.ts";
 import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
 import { summarizeChange } from "./change-summary.ts";
+import { pinVersion } from "./image-digests.ts";
 import { renewOwner } from "./owners.ts";
 import { onlyScalesDown, type Proposed, propose, type Request } from "./proposal.ts";
 import { indexesFor, onlyScales } from "./scaling.ts";
@@ -43,6 +44,9 @@ export function change(state: State, request: Request, options: ChangeOptions): 
   // A large change takes several writes. With dependencies first, no prefix of them starts a service too early.
   for (const proposed of proposal.changes)
     commit(state, proposed, { id: deploymentId, version: proposal.version, requestId: options.requestId }, request.owner, options.author);
+  for (const { id, edit, runVersion } of proposal.changes) {
+    if (edit.image?.digest !== undefined) pinVersion(state, state.services.get(id)!, runVersion, edit.image.digest);
+  }
   for (const proposed of proposal.changes.filter(({ action }) => action !== "none")) {
     recordEvent(state, state.services.get(proposed.id)!, { kind: "rollout", message: summarizeChange(proposed), author: options.author });
   }

@@ -5,7 +5,7 @@ import { differences, needsRestart } from "../../definitions/difference.ts";
 import { ancestorsOf } from "../../definitions/ids.ts";
 import { checkLaunchable } from "../../launch/launchable.ts";
 import { stepAppOf } from "../../launch/release-step.ts";
-import type { ChangeOptions, ChangeResult, RolloutFailure, ServiceChange } from "../../views.ts";
+import type { ChangeOptions, ChangeResult, ResolvedImage, RolloutFailure, ServiceChange } from "../../views.ts";
 import type { SeedRecord } from "../copies/set-records.ts";
 import { checkGuests } from "../guests/guest-checks.ts";
 import { isHalted } from "../rollout/rollout-rules.ts";
@@ -19,6 +19,7 @@ import { checkStorageChange, keptVolumeWarnings, volumesOf } from "../volumes/st
 import { constraintWarnings } from "../volumes/volume-constraints.ts";
 import { groupBytes, storedBytes } from "./catalog.ts";
 import { dependenciesAfter, dependencyOrder, type Overlay } from "./dependency-order.ts";
+import { pullsAgain, withImageDigest } from "./image-digests.ts";
 import { withInheritedMounts } from "./image-edits.ts";
 import { checkRoles } from "./owners.ts";
 import { readSecret } from "./secrets.ts";
@@ -31,6 +32,8 @@ export interface Edit {
   readonly app: App | undefined;
   /** `new` replaces the instances even if the definition is the same. By default, the definition decides. */
   readonly runVersion?: string | undefined;
+  /** Absent unless the tag of `app` was resolved for this change. */
+  readonly image?: ResolvedImage | undefined;
   /** The version that the service leaves is not started again. */
   readonly isRollback?: boolean | undefined;
   /** The failure that causes this automatic rollback. */
@@ -91,7 +94,8 @@ export function propose(state: State, request: Request, options: ChangeOptions):
   const routes = new RouteAdmission(state, edits, options);
   const changes = edits.map((edit) => {
     const service = state.services.get(edit.id);
-    return effectOf(service, { ...edit, app: edit.app && routes.admit(edit.app, (service?.record.owner ?? request.owner!).principal) }, version);
+    const app = edit.app && routes.admit(edit.app, (service?.record.owner ?? request.owner!).principal);
+    return effectOf(service, withImageDigest(service, { ...edit, app }), version);
   });
   const overlay: Overlay = { apps: new Map(changes.map(({ id, after }) => [id, after])), groups };
   checkNames(state, overlay);
@@ -168,7 +172,10 @@ function repeatSteps(state: State, changes: Proposed[], overlay: Overlay, versio
     const service = state.services.get(id);
     const hasRun = runVersion !== version && service?.record.pendingSteps?.includes(runVersion) !== true;
     const repeats = isStep(after) && hasRun && awaited.has(id);
-    if (repeats) changes[position] = { ...change, action: "restart", runVersion: version };
+    if (repeats) {
+      const repeated = pullsAgain(edit) ? { ...after, imageDigest: undefined } : after;
+      changes[position] = { ...change, after: repeated, action: "restart", runVersion: version };
+    }
     const isUnproven = (action === "start" || action === "restart") && runVersion !== service?.record.proven[0];
     if (repeats || isUnproven) for (const dependency of dependenciesAfter(state, overlay, after)) awaited.add(dependency);
   }

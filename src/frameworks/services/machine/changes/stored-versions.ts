@@ -5,13 +5,19 @@
 import { keys, type VersionRecord } from "../records.ts";
 import type { Service, State } from "../state.ts";
 
+/** The digest is stored outside the definition. Earlier releases would show it to Marathon's clients, and restart when a PUT lacks it. */
+export type StoredVersion = VersionRecord & { readonly imageDigest?: string | undefined };
+
 export function writeVersion(state: State, service: Service, record: VersionRecord, isStepPending: boolean): void {
-  const { version, app } = record;
+  const { imageDigest, ...app } = record.app;
   const stored = isStepPending ? { ...app, dependencies: [...app.dependencies, app.id] } : app;
-  state.put(service.record.owner.principal, keys.version(app.id, version), { ...record, app: stored }, { secret: true });
+  state.put(service.record.owner.principal, keys.version(app.id, record.version), { ...record, app: stored, imageDigest }, { secret: true });
 }
 
-export function readVersion(stored: VersionRecord): VersionRecord {
+/** `service` has the earlier versions. The digest is that of the run version, because an earlier release scales without it. */
+export function readVersion({ imageDigest: own, ...stored }: StoredVersion, service: Service | undefined): VersionRecord {
   const { app } = stored;
-  return { ...stored, app: { ...app, dependencies: app.dependencies.filter((id) => id !== app.id) } };
+  const imageDigest = service?.versions.get(stored.runVersion)?.app.imageDigest ?? own;
+  const dependencies = app.dependencies.filter((id) => id !== app.id);
+  return { ...stored, app: { ...app, dependencies, ...(imageDigest !== undefined && { imageDigest }) } };
 }

@@ -8,16 +8,17 @@ import { MesarchError, sameContent, type TaskStatus } from "../../../../sdk/inde
 import { type App, persistentVolumes } from "../../definitions/app.ts";
 import { holderVolumeOf, keptImagePaths, wantsImageVolumes, withImageVolumes } from "../../definitions/image-volumes.ts";
 import { limits } from "../../definitions/limits.ts";
-import { instanceImageOf, openPortsOf, withImageCheck } from "../../launch/image.ts";
+import { type InstanceImage, instanceImageOf, openPortsOf, withImageCheck } from "../../launch/image.ts";
 import { checkLaunchable } from "../../launch/launchable.ts";
 import { addVersion, storedBytes } from "../changes/catalog.ts";
+import { pinVersion } from "../changes/image-digests.ts";
 import { writeVersion } from "../changes/stored-versions.ts";
 import { holderOf } from "../guests/holders.ts";
-import { currentVersion, type State, updateInstance } from "../state.ts";
-import { recordEvent } from "../views/history.ts";
+import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
+import { recordEvent, recordInstanceEvent } from "../views/history.ts";
 import { hasSameStorage } from "../volumes/storage-changes.ts";
 import type { Instance } from "./instance-state.ts";
-import { forgetInstance } from "./instances.ts";
+import { forgetInstance, stopInstance } from "./instances.ts";
 
 /** NAME_MAX of Linux. */
 const MAX_NAME_LENGTH = 255;
@@ -25,11 +26,29 @@ const MAX_NAME_LENGTH = 255;
 /** The facts are stored, because masters of release 0.3.0 do not repeat them in a reconciliation. */
 export function recordImage(state: State, instance: Instance, status: TaskStatus): void {
   const { record } = instance;
-  const image = record.image ?? instanceImageOf(status);
+  const image = record.image ?? learnImage(state, instance.service, record.runVersion, status);
   const openPorts = openPortsOf(status) ?? record.openPorts;
   if (image === record.image && sameContent(openPorts, record.openPorts)) return;
   updateInstance(state, instance, { image, openPorts });
   instance.app = withImageCheck(instance.app, image);
+}
+
+/** Pins an open version to the image that one of its tasks reports, and remembers that the task's agent has that image. */
+export function learnImage(state: State, service: Service, runVersion: string, status: TaskStatus | undefined): InstanceImage | undefined {
+  const image = status && instanceImageOf(status);
+  if (image?.digest === undefined) return image;
+  const { address, ...facts } = image;
+  pinVersion(state, service, runVersion, image.digest);
+  return { ...facts, hosts: state.instances.imageHosts.add(service.record.owner.principal, image.digest, address === undefined ? [] : [address]) };
+}
+
+/** Call this when an instance has started. The first launches of an open version can find different images under its tag. */
+export function replaceIfOtherImage(state: State, instance: Instance): void {
+  const { app, record } = instance;
+  const digest = record.image?.digest;
+  if (digest === undefined || (app.imageDigest ?? digest) === digest || record.stopReason !== undefined) return;
+  recordInstanceEvent(state, instance, "restart", "found another image under the tag than the first task of its version");
+  stopInstance(state, instance, "updated");
 }
 
 /** Whether the instance is the only one of a version that may still get mounts. */

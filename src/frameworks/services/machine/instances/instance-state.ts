@@ -8,6 +8,7 @@ import type { InstanceRecord, VersionRecord } from "../records.ts";
 import type { Drain } from "../routing/ingresses.ts";
 import type { Service } from "../state.ts";
 import type { VolumeWait } from "../volumes/volume-state.ts";
+import { ImageHosts } from "./image-hosts.ts";
 import { ReplacementQueue } from "./replacement-queue.ts";
 
 export interface Instance {
@@ -84,6 +85,8 @@ export class InstanceState {
   readonly orphanSteps = new MultiMap<string, string>();
   /** By task id. */
   readonly oneOffs = new Map<string, OneOff>();
+
+  readonly imageHosts: ImageHosts = new ImageHosts();
 
   readonly silentHosts: SilentHosts = new SilentHosts();
   /** The agents whose entry in `silentHosts` has not been applied to their instances yet. */

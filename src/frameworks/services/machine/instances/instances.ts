@@ -53,6 +53,8 @@ export function addInstance(state: State, service: Service, record: InstanceReco
     isLost: false,
     killAt: undefined,
   };
+  const { digest, hosts = [] } = record.image ?? {};
+  if (digest !== undefined) state.instances.imageHosts.add(service.record.owner.principal, digest, hosts);
   service.instances.set(record.taskId, instance);
   state.instances.byTaskId.set(record.taskId, instance);
   if (record.holderTaskId !== undefined) state.guests.instances.add(record.holderTaskId, instance);

@@ -10,6 +10,7 @@ import type { OneOffView } from "../../views.ts";
 import { holderWait } from "../guests/guest-views.ts";
 import { servingVersion } from "../rollout/rollout-view.ts";
 import { isRemoving, type Service, type State } from "../state.ts";
+import { learnImage } from "./images.ts";
 import { newOneOffTaskId, parseOneOffTaskId } from "./task-ids.ts";
 import { requestSingleTask } from "./task-requests.ts";
 
@@ -70,6 +71,8 @@ export function applyOneOffChange(state: State, change: TaskChange): boolean {
   if (change.type === "orphan") return adopt(state, change.status.taskId?.value ?? "");
   const { key: taskId, hostname: host } = change.task;
   const oneOff = state.instances.oneOffs.get(taskId);
+  const version = oneOff?.launched && oneOff.service.versions.get(oneOff.launched.version);
+  if (version !== undefined) learnImage(state, oneOff!.service, version.runVersion, change.task.status);
   if (oneOff === undefined || change.type !== "ended") return oneOff !== undefined;
   const { status, error } = change;
   const message = error instanceof Error ? error.message : status && (status.message ?? taskStateName(status.state));

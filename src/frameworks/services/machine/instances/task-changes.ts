@@ -23,7 +23,7 @@ import { healthOf, stateName } from "../views/instance-view.ts";
 import { isCreated } from "../volumes/lifecycle.ts";
 import { confirmVolume, saveVolume } from "../volumes/volumes.ts";
 import { acceptExit } from "./ended.ts";
-import { addImageVolumes, recordImage } from "./images.ts";
+import { addImageVolumes, recordImage, replaceIfOtherImage } from "./images.ts";
 import type { Instance } from "./instance-state.ts";
 import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
 import { applyOneOffChange } from "./one-offs.ts";
@@ -80,8 +80,8 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   const checksBefore = checkResultsOf(instance);
   const isReconciled = state.instances.unconfirmed.delete(instance);
   const isUnreachable = status.state === TaskState.TASK_UNREACHABLE;
-  if (status.state === TaskState.TASK_RUNNING && instance.record.startedAt === undefined)
-    updateInstance(state, instance, { startedAt: state.now, origin: undefined });
+  const hasStarted = status.state === TaskState.TASK_RUNNING && instance.record.startedAt === undefined;
+  if (hasStarted) updateInstance(state, instance, { startedAt: state.now, origin: undefined });
   // A host that has rebooted reports its tasks as running just before it reports them as gone, so surplus.ts decides which instance stays.
   if (instance.phase === "unreachable" && instance.isLost && !isUnreachable && !runsOnEveryHost(instance.service))
     updateInstance(state, instance, { isReplaced: true });
@@ -119,6 +119,7 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   }
   if (!isReconciled) recordFailedChecks(state, instance, checksBefore);
   if (wasHealthy !== healthOf(instance)) emitInstance(state, instance, "health");
+  if (hasStarted) replaceIfOtherImage(state, instance);
   reviewInstance(state, instance);
 }
 

@@ -80,7 +80,7 @@ export function launchContextOf(
   state: State,
   service: Service,
   { host, hostAddress }: Location,
-): Pick<Launch, "host" | "hostAddress" | "dnsServer" | "searchDomain" | "hasShortTcpTimeouts" | "readSecret"> {
+): Pick<Launch, "host" | "hostAddress" | "dnsServer" | "searchDomain" | "hasShortTcpTimeouts" | "readSecret" | "imagePeers"> {
   const { id, owner } = service.record;
   return {
     host,
@@ -89,6 +89,7 @@ export function launchContextOf(
     searchDomain: searchDomainOf(id, owner, (group) => state.groups.get(group)?.owner, state.settings.dnsDomain),
     hasShortTcpTimeouts: mayUsePrimary(state, service),
     readSecret: (source) => readSecret(state, owner, source),
+    imagePeers: (digest) => state.instances.imageHosts.get(owner.principal, digest),
   };
 }
 

@@ -10,6 +10,7 @@ import { wasDroppedByAgent } from "../../../../core/model/task-state.ts";
 import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason as Reason, taskStateName } from "../../../../sdk/index.ts";
 import { isStep } from "../../definitions/app.ts";
 import { writeVersion } from "../changes/stored-versions.ts";
+import { learnImage } from "../instances/images.ts";
 import { parseStepTaskId, predatesRestore } from "../instances/task-ids.ts";
 import type { StepRecord } from "../records.ts";
 import { currentVersion, type Service, type State, updateService } from "../state.ts";
@@ -89,6 +90,7 @@ function addOrphanStep(state: State, taskId: string, { serviceId, uuid }: { serv
 
 function followStep(state: State, service: Service, change: Exclude<TaskChange, { type: "orphan" }>): void {
   const step = service.record.step!;
+  learnImage(state, service, step.runVersion, change.task.status);
   if (change.type === "ended") {
     const isDropped = change.outcome === "never_started" && change.status?.state === TaskState.TASK_DROPPED;
     if (!isDropped) return endStep(state, service, step, resultOf(change));

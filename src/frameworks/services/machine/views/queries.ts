@@ -55,6 +55,8 @@ import { instanceView, shownHealthOf } from "./instance-view.ts";
 import { noticesOf } from "./notices.ts";
 import { orphanNotices, orphanViews } from "./orphan-views.ts";
 import { silenceNotices } from "./silence-notices.ts";
+import type { AgentSnapshot } from "../../../common/waiting/snapshot.ts";
+import { type TagRequest, tagRequestOf } from "./image-requests.ts";
 
 /** Bounds the search for unhealthy dependencies. */
 const MAX_GROUP_MEMBERS = 500;
@@ -322,6 +324,10 @@ export class Queries {
 
   surveyImages(jobs: readonly JobImage[]): Steps<Survey> {
     return surveyUses(this.#state, jobs);
+  }
+
+  tagRequest(app: App, principal: string, agents: readonly AgentSnapshot[]): TagRequest | undefined {
+    return tagRequestOf(this.#state, app, principal, agents);
   }
 
   secretNames(principal: string): string[] {
