@@ -15,10 +15,10 @@ import type { Mount } from "../../wire/gen/containerd/types.ts";
 import { accessProof, privateScope, provesAccess } from "./access.ts";
 import { type Containerd, hasStatus, translateContainerdError, isContainerdDisconnect, isSnapshotConflict } from "./containerd.ts";
 import { ContainerdHost } from "./containerd-host.ts";
-import { keptBlobs } from "./kept-blobs.ts";
+import { keptBlobs, withoutBlobLabels } from "./kept-blobs.ts";
 import { PeerSource } from "./peer-source.ts";
 import { readConfigFile } from "./manifest.ts";
-import { hasRevision, imageLabels, type KnownImage, knownImage, pull, type PullOptions } from "./pull.ts";
+import { hasRevision, imageLabels, type KnownImage, knownImage, pull, type PullOptions, storeImage } from "./pull.ts";
 import { nameOf, type Reference } from "../../core/model/image-reference.ts";
 import { readSandboxCredentials } from "./sandbox-credentials.ts";
 import { SharedWork } from "../util/shared-work.ts";
@@ -313,7 +313,19 @@ class ContainerdImages implements Images {
       );
     const image = await runWithPeriodicCheck(checkDisk, DISK_CHECK_INTERVAL_MS, pullImage, signal, this.#clock);
     this.#options.onPulled?.(this.#clock.now() - startedAt);
+    // The task needs only the digest, and does not wait for a registry that may be down.
+    if (request.pin?.isFromTag === true && digest !== undefined) this.#cacheTag(containerd, name, request, labels.proof).catch(() => {});
     return image;
+  }
+
+  /** Other tasks then find the image under its tag, as after a pull by that tag. Only the registry can confirm that the tag is right. */
+  async #cacheTag(containerd: Containerd, name: string, { reference, credentials }: ImageRequest, proof: string | undefined): Promise<void> {
+    const { signal } = this.#end;
+    const tagged = withoutDigest(reference);
+    if ((await this.resolve({ reference: tagged, credentials }, signal)) !== digestIn(reference)) return;
+    const image = await findImage(containerd, name, signal);
+    if (image === undefined) return;
+    await storeImage(containerd, { ...image, name: nameOf(this.#sources.parse(tagged)), labels: withoutBlobLabels(image.labels) }, proof, signal);
   }
 
   async #withLease<T>(containerd: Containerd, work: (lease: string) => Promise<T>): Promise<T> {

@@ -20,6 +20,11 @@ export function blobLabelsIn(labels: Labels): Labels {
   return Object.fromEntries(Object.entries(labels).filter(([name]) => name.startsWith(BLOB) || name === SCOPE));
 }
 
+export function withoutBlobLabels(labels: Labels): Labels {
+  const omitted = blobLabelsIn(labels);
+  return Object.fromEntries(Object.entries(labels).filter(([name]) => !(name in omitted)));
+}
+
 export function keptBlobs(labels: Labels): string[] {
   return Object.entries(labels).flatMap(([name, digest]) => (name.startsWith(BLOB) ? [digest] : []));
 }

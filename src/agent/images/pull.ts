@@ -63,7 +63,11 @@ const LAYER = "application/vnd.docker.image.rootfs.diff.tar";
 const MANIFEST = "application/vnd.oci.image.manifest.v1+json";
 
 export function imageLabels(snapshotter: string, { config, chainId, revision }: KnownImage): Record<string, string> {
-  return { [CONFIG]: config, ...(revision !== undefined && { [REVISION]: revision }), ...(chainId !== undefined && { [SNAPSHOT + snapshotter]: chainId }) };
+  return {
+    [CONFIG]: config,
+    ...(revision !== undefined && { [REVISION]: revision }),
+    ...(chainId !== undefined && { [SNAPSHOT + snapshotter]: chainId }),
+  };
 }
 
 /** Returns undefined for an image that another client stored, or that was unpacked by a different snapshotter. */
@@ -112,7 +116,7 @@ export async function pull(options: PullOptions, signal: AbortSignal): Promise<K
 }
 
 /** If the name has the same image already, that keeps its proofs and its blobs. */
-async function storeImage(containerd: Containerd, image: Image, proof: string | undefined, signal: AbortSignal): Promise<void> {
+export async function storeImage(containerd: Containerd, image: Image, proof: string | undefined, signal: AbortSignal): Promise<void> {
   await containerd.call(ImagesService.create, { image }, { signal }).catch(async (error: unknown) => {
     if (!hasStatus(error, status.ALREADY_EXISTS)) throw error;
     const stored = (await containerd.call(ImagesService.get, { name: image.name }, { signal })).image?.labels;
@@ -215,7 +219,14 @@ async function hasSnapshot(containerd: Containerd, key: string, signal: AbortSig
 }
 
 /** `isGuarded`: the private image of another scope has this blob. */
-async function download(options: PullOptions, layer: Descriptor, isGuarded: boolean, progress: Progress, signal: AbortSignal, isRetry = false): Promise<void> {
+async function download(
+  options: PullOptions,
+  layer: Descriptor,
+  isGuarded: boolean,
+  progress: Progress,
+  signal: AbortSignal,
+  isRetry = false,
+): Promise<void> {
   const { source } = options;
   try {
     if (isGuarded) await verifyBlob(layer, source.read(layer, 0, signal));

@@ -212,8 +212,20 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
         io,
         async (client, { wait: waitMs }) => {
           const flags = command.opts<{ dryRun?: boolean; detach?: boolean; yes?: boolean }>();
-          const { path, query, source, mayRemove, dryRunBody, storeSecrets, printedWarnings, httpPorts, isCompose, needsDurability, keptImages, ...rest } =
-            await request(command.args, flags, client);
+          const {
+            path,
+            query,
+            source,
+            mayRemove,
+            dryRunBody,
+            storeSecrets,
+            printedWarnings,
+            httpPorts,
+            isCompose,
+            needsDurability,
+            keptImages,
+            ...rest
+          } = await request(command.args, flags, client);
           const api = frameworkApi(client, "services");
           const send = async (dryRun: boolean): Promise<ChangeReport> => {
             const parameters = new URLSearchParams({ ...query, force: "true", dryRun: String(dryRun), requestId: randomUUID() });

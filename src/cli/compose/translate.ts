@@ -17,6 +17,7 @@ import type { LocalFiles, SourceFile } from "./sources.ts";
 import { hasOldDefaults } from "./stable-addresses.ts";
 import { holderDefinition, planStorage } from "./storage.ts";
 import { idPartOf } from "./values.ts";
+import { keptImagesOf } from "./kept-images.ts";
 
 export interface ComposeInput extends Pick<Project, "publishes" | "isLocal">, Omit<LocalFiles, "directory"> {
   /** Later files override earlier ones. Relative paths begin at the directory of the first. */
@@ -37,6 +38,8 @@ export interface Translation extends Pick<Project, "httpPorts" | "localImages"> 
   readonly group: { readonly id: string; readonly apps: readonly Json[] };
   /** These must be stored before the group is applied. */
   readonly secrets: ReadonlyMap<string, Uint8Array>;
+  /** The ids of the services that keep their deployed images. */
+  readonly keptImages: readonly string[];
   /** Whether a service uses the network `cluster` without the file asking for it. */
   readonly needsClusterNetwork: boolean;
   /** The defaults that were chosen, and what is public and private. */
@@ -102,6 +105,7 @@ export function translateCompose(input: ComposeInput): Translation {
     secrets: project.secrets,
     httpPorts: project.httpPorts,
     localImages: project.localImages,
+    keptImages: keptImagesOf(`/${name}`, active, services),
     needsClusterNetwork: settings?.network === undefined && active.some((draft) => draft.network === "project"),
     notes: notesOf(all),
     warnings: describeProblems(report.warnings),

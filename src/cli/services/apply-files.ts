@@ -68,14 +68,14 @@ async function prepareCompose(client: Client, { groupId, translate }: ComposeFil
       remedy: "An admin can run: mesarch network enable. To use a CNI network of your own, add x-mesarch: { network: NAME } to the file.",
     });
   }
-  const { secrets, httpPorts, localImages } = translation;
+  const { secrets, httpPorts, keptImages, localImages } = translation;
   printNotes(client.io, translation);
   const stored = new Set(secrets.size === 0 ? [] : ((await call(client, { path: `${API}/secrets` })) as string[]));
   const missing = new Set(secrets.keys()).difference(stored);
   const draft = withSecretsDigests(translation);
   const findUnresolved = (): Promise<readonly string[]> => unresolvedServices(client, withoutSecrets(draft, missing));
   const group = await withProjectImages(client, draft, { localImages, deployed, findUnresolved }, flags);
-  const common = { body: encode(group), httpPorts, isCompose: true, needsDurability: hasDurability(group) };
+  const common = { body: encode(group), httpPorts, keptImages, isCompose: true, needsDurability: hasDurability(group) };
   if (secrets.size === 0) return common;
   const storeSecrets = async (): Promise<void> => {
     for (const [name, body] of secrets) {

@@ -140,7 +140,11 @@ export function changesText({ changes, steps = [] }: ChangeReport): string {
   const lines = changes.flatMap(({ id, action, differences }) => [
     `${id}: ${steps.includes(id) ? `${action === "start" ? "create" : "new release"}, with a release step` : actions[action]}`,
     ...differences.map(({ field, from, to }) =>
-      field === "imageDigest" ? imageChangeLine(from, to) : field === `env.${SECRETS_DIGEST}` ? "  its secrets have changed" : `  ${field}: ${show(from)} -> ${show(to)}`,
+      field === "imageDigest"
+        ? imageChangeLine(from, to)
+        : field === `env.${SECRETS_DIGEST}`
+          ? "  its secrets have changed"
+          : `  ${field}: ${show(from)} -> ${show(to)}`,
     ),
   ]);
   return lines.map((line) => `${printable(line)}\n`).join("");

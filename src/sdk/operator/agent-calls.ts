@@ -98,7 +98,12 @@ export async function sendSignal(connection: Connection, task: TaskView, number:
 }
 
 /** @internal */
-export async function resolveOnAgent(connection: Connection, address: string, request: ResolveImageRequest, options: CallOptions): Promise<ResolveImageResponse> {
+export async function resolveOnAgent(
+  connection: Connection,
+  address: string,
+  request: ResolveImageRequest,
+  options: CallOptions,
+): Promise<ResolveImageResponse> {
   options.signal?.throwIfAborted();
   using agent = connection.agents.borrow(ImageServiceClient, address);
   const { promise, resolve, reject } = Promise.withResolvers<ResolveImageResponse>();

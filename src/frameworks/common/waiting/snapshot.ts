@@ -71,7 +71,15 @@ export function agentSnapshot(view: AgentView, unavailability?: Offer["unavailab
     resources: [],
   };
   const preemptible = new Map(view.preemptible?.shares.map(({ role, resources }) => [role, resourcesOf(resources)]));
-  return { id: view.id, address: view.record?.address, outage: outageOf(view), total: resourcesOf(view.total), used: resourcesOf(view.used), preemptible, offer };
+  return {
+    id: view.id,
+    address: view.record?.address,
+    outage: outageOf(view),
+    total: resourcesOf(view.total),
+    used: resourcesOf(view.used),
+    preemptible,
+    offer,
+  };
 }
 
 export function resourcesOf(resources: readonly Resource[]): Resources {

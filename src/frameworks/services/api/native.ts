@@ -66,7 +66,8 @@ export const nativeRoutes: Routes<ApiContext> = {
   "PUT /mesarch/v1/services-from-backup": (context, request) => applyBody(context, request, choiceIn(request)),
   "DELETE /mesarch/v1/services/*": command((services, id, options) => services.remove(id, options)),
   "PUT /mesarch/v1/scale/*": command((services, id, options, query) => services.scale(id, Number(query.get("instances") || NaN), options)),
-  "POST /mesarch/v1/restart/*": async (context, request, name) => report(context, request, await restartWithImages(context, request, resolveId(name))),
+  "POST /mesarch/v1/restart/*": async (context, request, name) =>
+    report(context, request, await restartWithImages(context, request, resolveId(name))),
   "POST /mesarch/v1/rollback/*": command((services, id, options, query) => services.rollback(id, query.get("version") ?? undefined, options)),
   "GET /mesarch/v1/drain-impact": drainImpactResponse,
   "GET /mesarch/v1/removed": async (context, { user }) => {
@@ -109,7 +110,9 @@ export const nativeRoutes: Routes<ApiContext> = {
 async function applyBody(context: ApiContext, request: ApiRequest, fromBackup?: BackupChoice): Promise<ApiResponse> {
   const definitions = await readBody(context, request, { keepsCounts: true });
   const options = { ...changeOptions(request), prune: flag(request, "prune") };
-  const result = await applyWithImages(context, request, definitions.apps, (added) => applyAs(context, request.user, definitions, { ...options, ...added }, fromBackup));
+  const result = await applyWithImages(context, request, definitions.apps, (added) =>
+    applyAs(context, request.user, definitions, { ...options, ...added }, fromBackup),
+  );
   return report(context, request, result, [
     ...definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
     ...lateReplacementWarnings(result.changes),
@@ -132,7 +135,13 @@ export async function serviceDetails(context: ApiContext, user: User, name: stri
   const instances = [...live, ...queries.endedInstances(view.id)].sort((a, b) => a.index - b.index);
   const versions = queries.definitionVersions(view.id);
   const digests = versions.map((version) => [version, queries.definition(view.id, version)?.app.imageDigest]).filter(([, digest]) => digest);
-  const details = { ...view, instances, versions, ...(digests.length > 0 && { imageDigests: Object.fromEntries(digests) }), protection: protectionOf(view) };
+  const details = {
+    ...view,
+    instances,
+    versions,
+    ...(digests.length > 0 && { imageDigests: Object.fromEntries(digests) }),
+    protection: protectionOf(view),
+  };
   return (await explainServices(context, user, [details]))[0]!;
 }
 
