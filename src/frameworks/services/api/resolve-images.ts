@@ -76,9 +76,9 @@ async function withResolvedImages(
   };
   const queue = changes.values();
   const work = async (): Promise<void> => {
-    for (const { id, owner = user } of queue) {
+    for (const { id, owner } of queue) {
       const app = appOf(id);
-      if (app !== undefined && tagOf(app) !== undefined) await resolve(app, owner.principal);
+      if (app !== undefined && tagOf(app) !== undefined) await resolve(app, owner?.principal ?? user.project?.owner ?? user.principal);
     }
   };
   await Promise.all(Array.from({ length: CONCURRENCY }, work));
