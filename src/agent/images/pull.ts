@@ -44,7 +44,7 @@ export interface KnownImage {
   readonly config: string;
   /** The chain ID of the top layer. Undefined for an image without layers. */
   readonly chainId: string | undefined;
-  /** See `PullOptions.revision`. Release 0.1.0 did not record it, and no earlier release did so for the root of a run. */
+  /** See `PullOptions.revision`. Release 0.1.0 did not record it. Releases up to 0.3.0 did not copy it to the root of a run. */
   readonly revision?: string | undefined;
 }
 
@@ -74,7 +74,7 @@ export function imageLabels(snapshotter: string, { config, chainId, revision }: 
 export function knownImage(snapshotter: string, labels: Readonly<Record<string, string>>): KnownImage | undefined {
   const [config, chainId] = [labels[CONFIG], labels[SNAPSHOT + snapshotter]];
   const isElsewhere = chainId === undefined && Object.keys(labels).some((name) => name.startsWith(SNAPSHOT));
-  return config === undefined || isElsewhere ? undefined : { config, chainId, revision: labels[REVISION] };
+  return config === undefined || isElsewhere ? undefined : { config, chainId, ...(REVISION in labels && { revision: labels[REVISION] }) };
 }
 
 /** Images of earlier releases have no revision. They are recognized if the revision is the digest of their manifest. */

@@ -72,7 +72,7 @@ export const define: Define = (command, io) => {
   const apply = change(
     "apply <file...>",
     "create or update the services in Compose files or in a file of definitions (- for standard input), and follow the rollout",
-    async (paths, { prune, fromBackup, keepImages, ...flags }, client) => {
+    async (paths, { prune, fromBackup, pull, ...flags }, client) => {
       const from = fromBackup === undefined ? undefined : parseBackupChoice(fromBackup === true ? "latest" : String(fromBackup), "--from-backup");
       const files = await (await loadFileReader()).prepareFiles(client, paths, flags);
       const mayRemove = prune === true;
@@ -81,7 +81,7 @@ export const define: Define = (command, io) => {
         ...files,
         method: "PUT",
         path,
-        keptImages: keepImages === true ? ["*"] : files.keptImages,
+        keptImages: pull === undefined ? files.keptImages : pull === "missing" ? ["*"] : [],
         query: { prune: String(mayRemove), resolveImages: "true", ...(from !== undefined && { from }) },
         source: paths[0]!,
         mayRemove,
@@ -91,8 +91,15 @@ export const define: Define = (command, io) => {
   withFileOptions(apply)
     .option("--prune", "remove the services in the file's groups that the file does not list")
     .option("--build", "Compose: also build the services that have both build and image")
-    .addOption(new Option("--builder <program>", "Compose: the program for build; default: the first that works").choices(["docker", "podman", "buildah"]))
-    .option("--keep-images", "keep the deployed image of each unchanged tag, even if the tag was pushed again")
+    .addOption(
+      new Option("--builder <program>", "Compose: the program for build; default: the first that works").choices(["docker", "podman", "buildah"]),
+    )
+    .addOption(
+      new Option("--pull <policy>", "missing keeps the deployed image of a tag that was pushed again; default: pull_policy, or always").choices([
+        "always",
+        "missing",
+      ]),
+    )
     .option("--from-backup [time or id]", "start new services with the data of their backups; default: the latest")
     .option("-y, --yes", YES_HELP);
 

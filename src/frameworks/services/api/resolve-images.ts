@@ -10,7 +10,7 @@ import type { ChangeOptions, ChangeResult, ResolvedImage } from "../views.ts";
 import { type ApiContext, changeAs } from "./access.ts";
 import { servicesWithin } from "./hidden-names.ts";
 import { changeOptions, flag } from "./requests.ts";
-import type { Resolution } from "./tag-resolver.ts";
+import { type Resolution, unasked } from "./tag-resolver.ts";
 
 interface ImageChoice {
   /** Returns the definition that the change gives a service, unless its tag is not to be resolved. */
@@ -58,6 +58,7 @@ async function withResolvedImages(
   const agents = (await context.cluster?.read())?.agents ?? [];
   const images = new Map<string, ResolvedImage>();
   const errors = new Map<string, string>();
+  const unresolved: string[] = [];
   const resolutions = new Map<string, Promise<Resolution>>();
   using deadline = withDeadline(context.signal, TIMEOUT_MS, systemClock);
 
@@ -70,7 +71,11 @@ async function withResolvedImages(
     // Services with the same tag get the same image, even during a push.
     const key = JSON.stringify([request.reference, request.credentials]);
     if (!resolutions.has(key)) resolutions.set(key, context.tags.resolve(request, user.principal, deadline.signal));
-    const { digest, error, isUnreachable } = await resolutions.get(key)!;
+    const found = await resolutions.get(key)!;
+    // A service that has a digest must not be reported as unchanged without a warning.
+    const isUnanswered = (found.digest ?? found.error) === undefined && deployed?.imageDigest !== undefined;
+    const { digest, error, isUnreachable, isUnasked } = isUnanswered ? unasked("no agent that runs containers is connected") : found;
+    if (error !== undefined && isUnasked !== true) unresolved.push(app.id);
     if (digest !== undefined || isUnreachable === true) images.set(app.id, { digest });
     if (error !== undefined) errors.set(app.id, error);
   };
@@ -85,7 +90,7 @@ async function withResolvedImages(
 
   const result = await run({ images });
   const warnings = result.changes.flatMap(({ id, after }) => (after !== undefined && errors.has(id) ? [warningOf(after, errors.get(id)!)] : []));
-  return { ...result, warnings: [...result.warnings, ...warnings.slice(0, MAX_WARNINGS)] };
+  return { ...result, unresolved, warnings: [...result.warnings, ...warnings.slice(0, MAX_WARNINGS)] };
 }
 
 function warningOf(app: App, error: string): string {

@@ -11,6 +11,8 @@ export interface Resolution {
   readonly error?: string | undefined;
   /** The error is not an answer of the image registry. */
   readonly isUnreachable?: boolean | undefined;
+  /** No agent has tried to reach the image registry. */
+  readonly isUnasked?: boolean | undefined;
 }
 
 /** The next agent is asked too if the last one has not answered within this time. */
@@ -18,6 +20,10 @@ const HEDGE_MS = 1_500;
 /** Agents can differ in their credentials and routes, so a failure is confirmed by a second one. */
 const MAX_REGISTRY_ERRORS = 2;
 const MAX_OPEN = { total: 32, perCaller: 16 } as const;
+
+export function unasked(error: string): Resolution {
+  return { error, isUnreachable: true, isUnasked: true };
+}
 
 export class TagResolver {
   readonly #operator: Pick<OperatorClient, "resolveImage">;
@@ -32,8 +38,7 @@ export class TagResolver {
   /** Never rejects. `deadline` fires when the time is up. */
   async resolve(request: TagRequest, caller: string, deadline: AbortSignal): Promise<Resolution> {
     const own = [...this.#open].filter((other) => other.caller === caller);
-    if (this.#open.size >= MAX_OPEN.total || own.length >= MAX_OPEN.perCaller)
-      return { error: "too many tags are being resolved", isUnreachable: true };
+    if (this.#open.size >= MAX_OPEN.total || own.length >= MAX_OPEN.perCaller) return unasked("too many tags are being resolved");
     const entry = { caller };
     const done = new AbortController();
     using combined = anySignal([deadline, done.signal]);
@@ -68,6 +73,6 @@ export class TagResolver {
       await abortable(Promise.race([...pending, delay(HEDGE_MS, signal, this.#clock)]), signal).catch(() => {});
     }
     const error = signal.aborted ? "the image registry or the agents did not answer in time" : agentErrors[0];
-    return found() ?? errors()[0] ?? (error === undefined ? {} : { error, isUnreachable: true });
+    return found() ?? errors()[0] ?? (error === undefined ? {} : unasked(error));
   }
 }
