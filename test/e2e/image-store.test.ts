@@ -13,9 +13,10 @@ import { tenantCluster } from "../support/tenant-cluster.ts";
 import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
 import { startServices } from "../support/web-service.ts";
 
+const Host = { missing: Runc.missing ?? missingPrerequisite };
 const ROOT = "chmod 755 .; mkdir bin; cp $BUSYBOX bin/busybox; for name in sh cat sleep; do ln -s busybox bin/$name; done; echo private > text";
 
-test.skipIf(Runc.missing ?? missingPrerequisite)("23: an upload outlives its instance, and only its owner's tasks run it", async (t) => {
+test.skipIf(Host.missing)("23.6: an upload outlives its instance, and only its owner's tasks run it", async (t) => {
   await using secured = await tenantCluster();
   const { cluster, file } = secured;
   writeFileSync(file("token"), await secured.admin("token", "create", "framework", "services", "--role=%"));

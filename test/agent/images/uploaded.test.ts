@@ -41,7 +41,7 @@ test("23.6: a read continues at its offset on another instance when one stalls",
 });
 
 test("23.6: without an instance, a read fails with a remedy", async (t) => {
-  const clock: any = { after: (_ms, callback) => (setImmediate(callback), () => {}) };
+  const clock: any = { after: (_ms, callback) => (setImmediate(() => callback()), () => {}) };
   const source = new UploadedSource({ services: { instances: () => [] } as any, owner: "", digest: "", clock });
   await t.throwsAsync(source.document(undefined, never), { code: "unavailable", message: /lists no instance/ });
 });

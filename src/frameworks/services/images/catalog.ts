@@ -1,4 +1,4 @@
-/** What the active instance knows about the images on all hosts. It decides what is copied and removed, and does no I/O. */
+/** The active instance's list of the images on all hosts. It decides what is copied and removed, and does no I/O. */
 import type { StoredImage } from "../../../core/model/uploaded-images.ts";
 import { imageKey, type ImageUse, type Survey } from "./uses.ts";
 
@@ -11,7 +11,7 @@ export interface HeldImage extends ImageId {
   readonly storedAt: number;
 }
 
-/** What an instance has on its disk. */
+/** Lists the images on an instance's disk. */
 export interface Report {
   readonly url: string;
   readonly images: readonly HeldImage[];
@@ -19,7 +19,7 @@ export interface Report {
   readonly problem?: string | undefined;
 }
 
-/** What an instance must do. */
+/** Lists the images that an instance must copy or delete. */
 export interface Plan {
   /** Newest first. `from` are the URLs of the instances that have the image. */
   readonly copies: readonly (HeldImage & { readonly from: readonly string[] })[];

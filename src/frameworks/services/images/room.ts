@@ -3,9 +3,9 @@ import { type Blob, totalSize } from "./blobs.ts";
 import type { OwnerStore } from "./owner-store.ts";
 
 export interface Limits {
-  /** For the owner. */
+  /** The owner's limit. */
   readonly bytes: number;
-  /** What the disk still takes. */
+  /** The free space above the reserve. */
   readonly diskBytes: number;
 }
 

@@ -20,7 +20,7 @@ export interface SyncResponse extends Plan {
 
 export type SendSync = (request: SyncRequest, signal: AbortSignal) => Promise<SyncResponse>;
 
-/** Short enough for a new active instance to hear from all others within its first seconds. */
+/** A new active instance must get the reports of all others within its first seconds. */
 const RETRY_MS = 1_000;
 
 /** Runs until the signal fires. It never removes anything by itself, so it needs no knowledge of the definitions. */

@@ -114,7 +114,7 @@ export async function startInstances(t: ExecutionContext, hosts: readonly string
         .filter((path) => /\/(blobs|partial)\/./.test(path))
         .map((path) => join(root, host, path)),
     fileOf: (host: string, blob: Buffer): string => world.files(host).find((path) => path.endsWith(blobOf(blob).digest.slice(7)))!,
-    /** What an agent gets. */
+    /** An agent's `ServicesApi`. */
     services: {
       instances: () => hosts.map(urlOf),
       async *read(url, { path, signal }) {
