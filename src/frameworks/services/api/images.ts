@@ -48,7 +48,7 @@ export const imageRoutes: Routes<ApiContext> = {
     const { coordinator, bytesPerOwner } = uploadsOf(context);
     const survey = await coordinator.review();
     const withImages = new Set([...coordinator.catalog.entries.keys(), ...survey.uses.keys()].map((key) => imageOfKey(key).owner));
-    const candidates = withImages.size === 0 ? [user.principal] : [...withImages];
+    const candidates = [...withImages.add(user.principal)];
     const mayView = await user.may(
       "view",
       candidates.map((principal) => ({ owner: { principal } })),

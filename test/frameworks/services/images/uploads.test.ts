@@ -31,7 +31,7 @@ test("23.1: an image belongs to its service's owner, and a tenant cannot upload 
   const image = imageOf(10);
   await upload(world.as("admin"), "shop/web", image);
   t.deepEqual(await world.hostsOf(image, "bob"), ["a"]);
-  t.deepEqual(await world.as("eve")("GET", IMAGES_PATH), { images: [], usage: [] });
+  t.deepEqual(await world.as("eve")("GET", IMAGES_PATH), { images: [], usage: [{ owner: "eve", bytes: 0, limitBytes: 100 * MB }] });
   for (const id of ["shop/web", "shop/new"]) await t.throwsAsync(askMissing(world.as("eve"), id, image), { code: "refused" });
 });
 
