@@ -7,7 +7,7 @@ import { HOST_GATEWAY } from "../../core/model/docker-networking.ts";
 import { isDomainName } from "../../core/model/service-dns.ts";
 import type { JoinedNetworks, NameFiles, NameFilesRequest } from "../../core/interfaces/networks.ts";
 import { formatResolver, isReachable, mergeDns, parseResolver } from "./name-servers.ts";
-import { isStableAddress } from "./stable/tables.ts";
+import { permanentNames } from "./stable/tables.ts";
 
 export interface NameFilesOptions {
   readonly defaults: readonly DnsDefault[];
@@ -48,7 +48,8 @@ class NameFileComposer {
       return text === (await this.#read("etc/resolv.conf")) ? {} : { "resolv.conf": text };
     }
     const { text, usesForwarder } = await this.#resolver(request);
-    const hosts = `${await this.#hosts(request)}${usesForwarder ? "" : stableHosts(request)}`;
+    const resolvesGroup = usesForwarder && request.groupNames?.isInForwarder === true;
+    const hosts = `${await this.#hosts(request)}${resolvesGroup ? "" : stableHosts(request)}`;
     return { hostname: `${request.hostname ?? ownHostname()}\n`, hosts, "resolv.conf": text };
   }
 
@@ -129,8 +130,8 @@ function searchList({ search = [], domain }: DnsSettings, first: string | undefi
 /** The file is written once, so it lists only addresses that stay. The container's own names and its extra hosts take precedence. */
 function stableHosts(request: NameFilesRequest): string {
   const taken = new Set([...namesOf(request), ...request.extraHosts.map(({ name }) => name)]);
-  const names = request.groupNames?.filter(({ name }) => !taken.has(name)) ?? [];
-  return names.flatMap(({ name, addresses }) => addresses.filter(isStableAddress).map((address) => `${address} ${name}\n`)).join("");
+  const names = permanentNames(request.groupNames?.names ?? []).filter(({ name }) => !taken.has(name));
+  return names.flatMap(({ name, addresses }) => addresses.map((address) => `${address} ${name}\n`)).join("");
 }
 
 function addressesOf({ networks }: JoinedNetworks): string[] {

@@ -122,7 +122,7 @@ export class Provisioner {
     const domain = spec.environment[DNS_SEARCH_VARIABLE];
     const isRequested = containerRequest.ownNames !== undefined;
     if (!isRequested || domain === undefined || provided?.network === undefined || groupTables === undefined) return preparation;
-    return { ...preparation, groupTable: await groupTables.join(spec.runId, domain, provided.network, signal) };
+    return { ...preparation, groupNames: await groupTables.join(spec.runId, domain, provided.network, signal) };
   }
 
   /** Propagates the errors of `GroupIpc`. */
@@ -148,7 +148,7 @@ export class Provisioner {
     const { spec, containerRequest, provided } = preparation;
     const request = nameRequestOf(spec.runId, containerRequest, provided?.network);
     if (spec.container === undefined || nameFiles === undefined) return preparation;
-    return { ...preparation, spec: await withNames(spec, request && { ...request, groupNames: preparation.groupTable?.names }, nameFiles) };
+    return { ...preparation, spec: await withNames(spec, request && { ...request, groupNames: preparation.groupNames }, nameFiles) };
   }
 
   /** Returns the networks that a run joined before an agent restart, or undefined if it has none. Propagates the errors of `Networks`. */

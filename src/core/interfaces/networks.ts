@@ -38,6 +38,12 @@ export interface JoinedNetworks {
   readonly hostAddress?: string;
 }
 
+/** The names of the services in a container's group. */
+export interface GroupNames extends Pick<GroupTable, "names"> {
+  /** Whether the host's DNS forwarder has them for this container. */
+  readonly isInForwarder: boolean;
+}
+
 export interface NameFilesRequest extends NameSettings {
   /** If absent, the container uses the host's name. */
   readonly hostname?: string | undefined;
@@ -48,8 +54,8 @@ export interface NameFilesRequest extends NameSettings {
   readonly isDocker: boolean;
   /** The domain of the short names of services. It is used only with the host's DNS forwarder. */
   readonly searchDomain?: string | undefined;
-  /** The names of its group's services. If it does not use the forwarder, its `hosts` lists those with a stable address. */
-  readonly groupNames?: GroupTable["names"] | undefined;
+  /** Unless the container gets them from the forwarder, its `hosts` lists those with a stable address. */
+  readonly groupNames?: GroupNames | undefined;
   /** The container shares the host's files. It gets only a `resolv.conf`, and only if it can use the forwarder. */
   readonly sharesHostFiles?: boolean;
 }

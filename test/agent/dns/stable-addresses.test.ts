@@ -163,8 +163,8 @@ onHost("without the framework, a container starts with the stored table, or gets
   await host.setFrameworkDown(true);
   await host.stopAgent();
   await host.startAgent();
-  const tables = await Promise.all([host.startContainer("second", TWO, SHOP), host.startContainer("blog", CLIENT, BLOG)]);
-  t.deepEqual(tables, [shop([ONE, TWO]), { names: [], targets: [] }]);
+  const names = await Promise.all([host.startContainer("second", TWO, SHOP), host.startContainer("blog", CLIENT, BLOG)]);
+  t.deepEqual(names, [shop([ONE, TWO]).names, []]);
   t.deepEqual(await peer("second", "query", "app"), [APP]);
   await host.setFrameworkDown(false);
   await host.untilReported(BLOG);

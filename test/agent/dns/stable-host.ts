@@ -83,7 +83,7 @@ export async function createBridge(): Promise<void> {
 const namespaceOf = (name: string): string => `${paths.networks}/${name}/namespace`;
 
 /** Without a domain, the container has no stable addresses. Its MAC address follows from its IP address, which may be reused. */
-export async function startContainer(name: string, address: string, domain?: string): Promise<GroupTable | undefined> {
+export async function startContainer(name: string, address: string, domain?: string): Promise<GroupTable["names"] | undefined> {
   const namespace = namespaceOf(name);
   const mac = `02:00:${address
     .split(".")
@@ -94,9 +94,9 @@ export async function startContainer(name: string, address: string, domain?: str
     ip link add ${name} type veth peer name eth0 address ${mac} netns ${namespace}; ip link set ${name} master br0 up
     nsenter --net=${namespace} sh -ec 'ip address add ${address}/16 dev eth0; ip link set eth0 up; ip route add default via ${GATEWAY}'`);
   const joined = { namespace, networks: [{ name: "test", addresses: [address] }], hostAddress: GATEWAY };
-  const table = domain === undefined ? undefined : await tables.join(name, domain, joined, stop.signal);
+  const group = domain === undefined ? undefined : await tables.join(name, domain, joined, stop.signal);
   await sh(`printf 'search ${domain ?? ""} corp.test\nnameserver ${await forwarder.addressFor(joined)}\n' > /run/${name}.resolv`);
-  return table;
+  return group?.names;
 }
 
 export async function endContainer(name: string): Promise<void> {

@@ -108,11 +108,11 @@ test("on the host's network a container resolves its own name without a name ser
 
 test("a container that does not use the forwarder finds its group's stable addresses in its hosts file", async (t) => {
   const { filesOf } = await hostWith(t, {}, [], "169.254.53.53");
-  const groupNames = Object.entries({ app: "198.18.0.1", db: "198.18.0.2", "tasks.db": "172.30.0.9" }).map(([name, address]) => ({
-    name,
-    addresses: [address],
-  }));
+  const addresses = { app: "198.18.0.1", db: "198.18.0.2", "tasks.app": "172.30.0.2", "tasks.db": "198.18.0.2", "shop-db-1": "198.18.0.2" };
+  const names = Object.entries(addresses).map(([name, address]) => ({ name, addresses: [address] }));
+  const request = { aliases: ["app"], groupNames: { names, isInForwarder: true } };
   const own = `${LOOPBACK}172.30.0.2 web app\n`;
-  t.like(await filesOf({ aliases: ["app"], groupNames }), { hosts: own });
-  t.like(await filesOf({ aliases: ["app"], groupNames, dns: { nameservers: ["10.0.0.53"] } }), { hosts: `${own}198.18.0.2 db\n` });
+  t.like(await filesOf(request), { hosts: own });
+  t.like(await filesOf({ ...request, dns: { nameservers: ["10.0.0.53"] } }), { hosts: `${own}198.18.0.2 db\n` });
+  t.like(await filesOf({ ...request, groupNames: { names, isInForwarder: false } }), { hosts: `${own}198.18.0.2 db\n` });
 });

@@ -2,8 +2,7 @@
 import { isIPv4 } from "node:net";
 import { isDeepStrictEqual } from "node:util";
 import type { GroupTables } from "../../../core/interfaces/group-tables.ts";
-import type { JoinedNetworks } from "../../../core/interfaces/networks.ts";
-import type { GroupTable } from "../../../core/model/group-table.ts";
+import type { GroupNames, JoinedNetworks } from "../../../core/interfaces/networks.ts";
 import { isDomainName } from "../../../core/model/service-dns.ts";
 import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
 import { Semaphore } from "../../../util/async/semaphore.ts";
@@ -71,15 +70,15 @@ export class HostGroupTables implements GroupTables {
     }
   }
 
-  async join(runId: string, domain: string, joined: JoinedNetworks, signal: AbortSignal): Promise<GroupTable> {
+  async join(runId: string, domain: string, joined: JoinedNetworks, signal: AbortSignal): Promise<GroupNames> {
     const addresses = joined.networks.flatMap((network) => network.addresses).filter((address) => isIPv4(address));
-    if (addresses.length === 0 || !isDomainName(domain)) return EMPTY_TABLE;
+    if (addresses.length === 0 || !isDomainName(domain)) return { names: [], isInForwarder: false };
     const forwarder = await this.#options.forwarder.addressFor(joined);
     await this.#queue.run(runId, () => this.#members.set(runId, { runId, domain, namespace: joined.namespace, addresses, forwarder }));
     if (!this.#tables.has(domain)) this.#tables.set(domain, NO_TABLE);
     await this.#feed.refresh(domain, signal);
     await this.#queue.run(runId, () => this.#update(runId));
-    return this.#members.get(runId)?.applied?.table ?? EMPTY_TABLE;
+    return { names: this.#members.get(runId)?.applied?.table.names ?? [], isInForwarder: forwarder !== undefined };
   }
 
   async leave(runId: string): Promise<void> {

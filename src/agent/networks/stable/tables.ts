@@ -16,7 +16,17 @@ const MAX_ADDRESSES_OF_NAME = 4_000;
 /** Each backend costs two rules in every container of its group. */
 const MAX_ENTRIES = 20_000;
 
-export function isStableAddress(address: string): boolean {
+/** Leaves out the names of instances, such as `tasks.app` and `shop-app-2`. Those have a stable address only while there is no instance. */
+export function permanentNames(names: GroupTable["names"]): GroupTable["names"] {
+  const all = new Set(names.map(({ name }) => name));
+  const isOfInstance = (name: string): boolean => {
+    const stem = name.replace(/[-_]\d{1,6}$/, "");
+    return stem !== name && stem.matchAll(/[-_]/g).some(({ index }) => all.has(`tasks.${stem.slice(index + 1)}`));
+  };
+  return names.filter(({ name, addresses }) => addresses.every(isStableAddress) && !name.startsWith("tasks.") && !isOfInstance(name));
+}
+
+function isStableAddress(address: string): boolean {
   return contains(RANGE, parseAddress(address) ?? 0);
 }
 
@@ -27,7 +37,7 @@ export function parseTables(response: unknown): ReceivedTable[] {
   return tables.map(parseTable);
 }
 
-export function parseTable(value: unknown): ReceivedTable {
+function parseTable(value: unknown): ReceivedTable {
   const { domain, revision, table } = fieldsOf(value);
   const { names, targets } = fieldsOf(table);
   const hasRevision = typeof revision === "string" && revision.length <= MAX_REVISION_LENGTH;

@@ -2,7 +2,7 @@
 import { type ErrorCode, toMesarchError } from "../../../util/base/errors.ts";
 import type { Input } from "../../../core/agent/input.ts";
 import type { RunSpec } from "../../../core/interfaces/containers.ts";
-import type { GroupTable } from "../../../core/model/group-table.ts";
+import type { GroupNames } from "../../../core/interfaces/networks.ts";
 import type { ImageRequest } from "../../../core/interfaces/images.ts";
 import type { NetworkInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { ContainerRequest } from "../provisioner.ts";
@@ -19,7 +19,7 @@ export interface Preparation {
   /** For the task's status. Absent if the run uses the host's network. */
   readonly networks?: readonly NetworkInfo[];
   /** Set if the run has stable addresses. */
-  readonly groupTable?: GroupTable;
+  readonly groupNames?: GroupNames;
 }
 
 export interface PreparationStep {
