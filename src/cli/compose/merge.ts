@@ -9,7 +9,18 @@ import { isNull } from "./report.ts";
 export const MERGE_TAGS: readonly string[] = ["!reset", "!override"];
 
 /** These keys of a service may be a mapping, or a list of `NAME=value` or `NAME`. */
-const MAPPINGS: readonly string[] = ["environment", "labels", "annotations", "sysctls", "depends_on", "networks", "deploy/labels", "build/args", "build/labels", "build/additional_contexts"];
+const MAPPINGS: readonly string[] = [
+  "environment",
+  "labels",
+  "annotations",
+  "sysctls",
+  "depends_on",
+  "networks",
+  "deploy/labels",
+  "build/args",
+  "build/labels",
+  "build/additional_contexts",
+];
 /** These may be a list or a single string. */
 const LISTS: readonly string[] = ["env_file", "label_file", "dns", "dns_search", "tmpfs"];
 /** These are replaced as a whole, even by null. */
@@ -41,7 +52,8 @@ function inLongForm(node: DocumentNode, key: string): DocumentNode {
     return { kind: "object", position, entries: new Map([["context", { keyPosition: position, value: node }]]) };
   }
   if (node.kind === "scalar") return LISTS.includes(key) && node.value !== null ? { kind: "list", position, items: [node] } : node;
-  if (node.kind === "object") return /^(?:build\/)?extra_hosts$/.test(key) ? { kind: "list", position, items: [...node.entries].flatMap(hostLines) } : node;
+  if (node.kind === "object")
+    return /^(?:build\/)?extra_hosts$/.test(key) ? { kind: "list", position, items: [...node.entries].flatMap(hostLines) } : node;
   if (!MAPPINGS.includes(key) || !node.items.every((item) => item.kind === "scalar")) return node;
   const entries = node.items.map((item): [string, Entry] => {
     const [name, value = null] = splitAssignment(String(item.value ?? ""));

@@ -62,7 +62,9 @@ async function imagesToPull(client: Client, group: unknown, project: ProjectImag
   // An image that is deployed came from a registry, which may only be down.
   const known = new Set(imageUses(deployed).map(({ reference }) => reference));
   const unresolved = new Set(names.every((name) => known.has(name)) ? [] : await project.findUnresolved());
-  const missing = new Set(imageUses(group).flatMap(({ service, reference }) => (unresolved.has(service) && !known.has(reference) ? [reference] : [])));
+  const missing = new Set(
+    imageUses(group).flatMap(({ service, reference }) => (unresolved.has(service) && !known.has(reference) ? [reference] : [])),
+  );
   const pulled = names.filter((name) => !missing.has(name));
   for (const name of pulled) client.note(`${name} is pulled from its registry. To build it here instead, add --build.`);
   if (pulled.length === names.length) return pulled;

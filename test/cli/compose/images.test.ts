@@ -17,7 +17,13 @@ secrets: { npm: { environment: NPM_TOKEN } }`,
   t.deepEqual(imagesOf(result), ["uploads.mesarch/web", "uploads.mesarch/web", "uploads.mesarch/proxy"]);
   t.like(result.localImages.get("uploads.mesarch/web").build, {
     context: resolve("app"),
-    options: [`--file=${resolve("app/prod.Dockerfile")}`, "--target=run", "--build-arg=A=1", "--build-arg=FROM_ENV=a b", "--secret=id=npm,env=NPM_TOKEN"],
+    options: [
+      `--file=${resolve("app/prod.Dockerfile")}`,
+      "--target=run",
+      "--build-arg=A=1",
+      "--build-arg=FROM_ENV=a b",
+      "--secret=id=npm,env=NPM_TOKEN",
+    ],
   });
   t.like(result.localImages.get("uploads.mesarch/proxy").build, { context: resolve("proxy"), platform: "linux/arm64" });
   t.deepEqual(result.warnings, []);
@@ -43,7 +49,9 @@ test("a build beside an image is optional unless the pull policy asks for it, an
 });
 
 test("an archive with a relative path is local, and one with an absolute path is on the agents", (t) => {
-  const result = translate(`services: { a: { image: ./a.tar }, b: { image: "file:out/b.tgz#web:1" }, c: { image: "file:/c.tar" }, d: { image: "file:5" } }`);
+  const result = translate(
+    `services: { a: { image: ./a.tar }, b: { image: "file:out/b.tgz#web:1" }, c: { image: "file:/c.tar" }, d: { image: "file:5" } }`,
+  );
   t.deepEqual(imagesOf(result), ["uploads.mesarch/a", "uploads.mesarch/b", "file:/c.tar", "file:5"]);
   t.deepEqual(
     [...result.localImages.values()],

@@ -128,7 +128,7 @@ test("all problems of all files are reported together, each with its position", 
   );
   t.deepEqual(message.match(/(?<=\n {2})\S+/g), [
     "a.env:2:1:",
-    "compose.yaml:3:5:",
+    "compose.yaml:2:3:",
     "compose.yaml:5:13:",
     "compose.yaml:5:20:",
     "compose2.yaml:3:5:",
