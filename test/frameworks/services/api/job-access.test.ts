@@ -1,9 +1,13 @@
 import test from "ava";
+import { STABLE_ADDRESSES_LABEL } from "../../../../src/core/model/group-table.ts";
+import { labelOf } from "../../../../src/core/model/labels.ts";
 import { SERVICE_ACCESS_PATH } from "../../../../src/frameworks/common/service-access.ts";
+import type { JobSpec } from "../../../../src/frameworks/cron/jobs/job.ts";
+import { taskInfoOf } from "../../../../src/frameworks/cron/jobs/task-info.ts";
 import { accessReader } from "../../../../src/frameworks/cron/services-client.ts";
 import { handleRequest } from "../../../../src/frameworks/services/api/api.ts";
 import { serveApi } from "../../../../src/sdk/index.ts";
-import { startApi, userOf } from "./in-process.ts";
+import { idle, startApi, userOf } from "./in-process.ts";
 
 const REQUEST = { owner: "", secrets: ["key"] };
 const readAt = (url: string) => accessReader({ findFramework: async () => ({ url, principal: "" }) } as never, undefined)(REQUEST);
@@ -32,4 +36,16 @@ test("with authentication, only the principal that is bound to cron reads a secr
   const readAs = async (principal: string) => readAt((await serve(t, principal))[0]);
   t.deepEqual(await readAs("scheduler"), { secrets: { key: btoa("s3") } });
   for (const principal of ["admin", "cron", "eve"]) t.like(await readAs(principal), { code: "refused" });
+});
+
+test("a job gets stable addresses only in a group whose services have them", async (t) => {
+  const { succeed, queries } = await startApi(t, { settings: { dnsDomain: "services.mesarch" } });
+  await succeed("PUT /mesarch/v1/services", idle("/shop/db", { stableAddresses: true }));
+  await succeed("PUT /mesarch/v1/services", idle("/blog/db"));
+  const spec = { name: "dump", command: "true", cpus: 0.1, mem: 32, disk: 0, gpus: 0 } as JobSpec;
+  const labelIn = (group: string): string | undefined => {
+    const access = queries.jobAccess({ owner: "admin", secrets: [], group });
+    return labelOf(taskInfoOf(spec, { taskId: "t", host: "h", dueAt: 0, attempt: 1, hostPorts: [], access }), STABLE_ADDRESSES_LABEL);
+  };
+  t.deepEqual([labelIn("/shop"), labelIn("/blog")], ["", undefined]);
 });
