@@ -168,3 +168,59 @@ test("apply recommends a copy with the line for its kind of file", async (t) => 
   const compose = await run("apply", "--dry-run", fileWith(t, "compose.yaml", { name: "shop", services: { db: { image: "postgres" } } }));
   t.regex(compose.err, /service: x-mesarch: \{ durability: \{ copies: 1 \} \}\n/);
 });
+
+const SHARING = { holder: "/db", host: "h1", guests: ["/web", "/worker"] };
+
+function guestView(id: string, ready: number = 1) {
+  const container = { docker: { image: "app" }, volumes: [{ containerPath: "/files", sharedPath: "data/files" }] };
+  const counts = { ready, updated: ready };
+  const health = ready === 0 ? { state: "down", reason: "no room" } : { state: "healthy" };
+  const waiting = ready === 0 ? [{ code: "offers", causes: [] }] : [];
+  const definition = app({ id, volumesFrom: "/db", container });
+  const common = { status: "running", owner: { principal: "" }, versions: [], instances: [], desired: 1, sharing: SHARING };
+  return { id, app: definition, counts, health, waiting, protection: service().protection, ...common };
+}
+
+test("a guest's status names its holder and host, and shows their copy", async (t) => {
+  const { run } = await start(t, [], () => guestView("/web"));
+  t.regex((await run("status", "web")).out, /\/web, \/worker share volumes on h1, which belong to \/db\nvolumes \(instance 0\): .*h2/);
+});
+
+test("a move of a guest moves its holder, and reports the guests that are not ready afterwards", async (t) => {
+  const views = [service(), service({ transfer: { ...MOVE, stage: "done" } })].map((view) => ({ ...view, sharing: SHARING }));
+  const guests = { "/mesarch/v1/services/web": guestView("/web"), "/mesarch/v1/services/worker": guestView("/worker", 0) };
+  const { run, changes } = await start(t, views, ({ pathname }) => guests[pathname] ?? MOVE);
+  const { code, out, err } = await run("move", "web");
+  t.is(code, 0, err);
+  t.like(changes, [{ pathname: "/mesarch/v1/move/db" }]);
+  t.regex(out, /instance 0 of \/db is on h2/);
+  t.deepEqual(err.match(/warning: .*/g), ["warning: /worker is not ready: no room"]);
+});
+
+test("a command that discards writes must name the holder", async (t) => {
+  const { run, changes } = await start(t, [service()], () => guestView("/web"));
+  for (const args of [["restore-backup"], ["recover", "--from", "latest"]]) {
+    const { code, err } = await run(...args, "web", "--yes");
+    t.is(code, 1);
+    t.regex(err, /All of them would return to earlier data[^]*with \/db in place of \/web/);
+  }
+  t.deepEqual(changes, []);
+});
+
+test("apply names the host of shared volumes once", async (t) => {
+  const views = [guestView("/web"), guestView("/worker")];
+  const report = { changes: views.map(({ id }) => ({ id, action: "start", differences: [] })), warnings: [], uncopied: [] };
+  const { run } = await start(t, [], ({ searchParams }) => (searchParams.has("id") ? views : report));
+  const { code, err } = await run("apply", fileWith(t, "web.json", { id: "web", cmd: "serve" }));
+  t.is(code, 0, err);
+  t.deepEqual(err.match(/.*share volumes.*/g), ["/web, /worker share volumes on h1, which belong to /db"]);
+});
+
+test("a framework of release 0.3.0 that refuses a shared volume is reported as too old", async (t) => {
+  const message = "container.volumes[0]: a volume needs exactly one of hostPath, persistent and secret";
+  const { run } = await start(t, [], () => ({ code: "invalid", message }));
+  const definition = { id: "web", volumesFrom: "db", container: guestView("/web").app.container };
+  const { code, err } = await run("apply", fileWith(t, "web.json", definition));
+  t.is(code, 4);
+  t.regex(err, /earlier release[^]*Upgrade all hosts/);
+});

@@ -35,6 +35,7 @@ import { API, call, details, outputSource, pathOf } from "../services/requests.t
 import { followRollout } from "../services/rollout.ts";
 import { defineRouteCommands, noteRoutes } from "../services/routes.ts";
 import { defineRun } from "../services/run.ts";
+import { noteSharing } from "../services/sharing.ts";
 import { changesText, services, statusText } from "../services/views.ts";
 import { defineRecoveryCommands } from "../services/volume-recovery.ts";
 import { confirmRemoval, defineVolumeCommands, removalNotes } from "../services/volumes.ts";
@@ -239,7 +240,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             for (const id of keptImages ?? []) parameters.append("keepImage", id);
             const body = dryRun ? (dryRunBody ?? rest.body) : rest.body;
             const reply = await api.call({ ...rest, body, path: `${path}?${parameters}` }).catch((error: unknown) => {
-              if (isCompose === true) requireSharedVolumes(error);
+              requireSharedVolumes(error);
               const isInFile = source !== undefined && error instanceof MesarchError && error.code === "invalid";
               throw isInFile ? new MesarchError("invalid", `${source}: ${error.message}`, { remedy: error.remedy }) : explainOldFramework(error);
             });
@@ -261,6 +262,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           const done: ServiceView[] = [];
           const onDone = (view: ServiceView): void => void done.push(view);
           await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note, operator: outputSource(client), isScaling, onDone });
+          if (source !== undefined) noteSharing(client, done);
           if (source !== undefined) await noteCopies(client, report, done, { isCompose: isCompose === true, signal: stop.signal });
           await noteRoutes(client, report, httpPorts);
           if (source !== undefined && query?.["from"] === undefined) await checkRepositories(client, report, stop.signal);

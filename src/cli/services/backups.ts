@@ -98,7 +98,7 @@ async function backUp(client: Client, name: string, given: string | undefined, o
 async function restore(client: Client, name: string, given: string | undefined, options: Options): Promise<void> {
   if (options.cancel === true && options.from !== undefined) throw new UsageError("--cancel cannot be combined with --from");
   const from = parseBackupChoice(options.from ?? "latest", "--from");
-  const service = await copiesDetails(client, name);
+  const service = await copiesDetails(client, name, true);
   const { id } = service;
   const [index = 0, ...others] = indexesOf(service, given);
   if (others.length > 0) throw new UsageError(`${id} has ${others.length + 1} instances; add the index of one, such as ${index}`);

@@ -64,7 +64,7 @@ export function defineCopyCommands(command: Command, io: Io): void {
 
 async function listCopies(client: Client, name: string): Promise<void> {
   const service = await copiesDetails(client, name);
-  const indexes = (await call(client, { path: pathOf("copies", name) })) as IndexCopiesView[];
+  const indexes = (await call(client, { path: pathOf("copies", service.id) })) as IndexCopiesView[];
   await client.list(rows, indexes.flatMap(rowsOf));
   if (indexes.length === 0) client.note(`${service.id} has no volumes`);
   else if (service.app.durability === undefined) client.note("To get a copy, add durability: { copies: 1 } to its definition. See docs/copies.md.");

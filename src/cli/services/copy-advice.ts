@@ -26,9 +26,11 @@ export function requireCopySupport({ uncopied }: ChangeReport): void {
 
 export function noteUncopied({ note }: Client, uncopied: readonly CopyRecommendation[], isCompose: boolean): void {
   if (uncopied.length === 0) return;
-  for (const { id, size } of uncopied) {
+  for (const { id, size, guests } of uncopied) {
     const disk = sizeText(size + headroomFor(size));
     note(printable(`${id}: its volumes have no copy, so their data is lost with their host. A copy reserves ${disk} there and on a second host.`));
+    // A Compose file may not have the holder, and its guests pass the line on to it.
+    if (isCompose && guests !== undefined) note(printable(`${id} has the volumes of ${guests.join(", ")}. One of them can ask for the copy.`));
   }
   const line = isCompose ? "x-mesarch: { durability: { copies: 1 } }" : "durability: { copies: 1 }";
   note(`To get a copy, add this line to the ${isCompose ? "service" : "definition"}: ${line}`);

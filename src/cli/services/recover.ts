@@ -41,7 +41,7 @@ const SILENCE_MS = 10_000;
 const REPEAT_MS = 15 * 60_000;
 
 export async function recover(client: Client, name: string, given: string | undefined, options: Options): Promise<void> {
-  const service = await copiesDetails(client, name);
+  const service = await copiesDetails(client, name, options.from !== undefined && options.as === undefined && options.dryRun !== true);
   const { id } = service;
   const { index } = chooseVolumes(service, given);
   if (options.as !== undefined) return recoverAs(client, id, index, options.as, options);

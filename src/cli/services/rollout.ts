@@ -149,7 +149,7 @@ class Watch {
 
   /** Prints each wait once. A backoff only repeats the failure, and most waits without a known cause end within moments. */
   #showWaits({ waiting }: ServiceView): void {
-    const isUnexplained = ({ code, causes }: Waiting): boolean => code === "offers" && causes === undefined;
+    const isUnexplained = ({ code, causes }: Waiting): boolean => (code === "offers" || code === "holder") && causes === undefined;
     this.#pendingSince = waiting.some(isUnexplained) ? (this.#pendingSince ?? performance.now()) : undefined;
     const isOverdue = performance.now() - (this.#pendingSince ?? Infinity) > PENDING_MS;
     for (const wait of waiting) {

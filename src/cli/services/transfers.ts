@@ -11,6 +11,7 @@ import { frameworkApi } from "../framework-api.ts";
 import { stopSignal } from "../io.ts";
 import { age, measuredSize } from "../output/render.ts";
 import { call, details, pathOf } from "./requests.ts";
+import { awaitGuests, holderDetails } from "./sharing.ts";
 import { failureLine, stageText, waitLine } from "./views.ts";
 import { parseIndex } from "./volumes.ts";
 
@@ -33,9 +34,10 @@ const PROGRESS_MS = 5_000;
 /** The instance is reported as failing when this many of its launches have failed. */
 const MAX_FAILURES = 3;
 
-export async function copiesDetails(client: Client, name: string): Promise<ServiceDetails> {
+/** For a guest, returns its holder; see `holderDetails`. */
+export async function copiesDetails(client: Client, name: string, setsBack: boolean = false): Promise<ServiceDetails> {
   const service = await details(client, name);
-  if (service.protection !== undefined) return service;
+  if (service.protection !== undefined) return holderDetails(client, service, setsBack);
   throw new MesarchError("refused", "the services framework is of an earlier release, which has no copies", {
     remedy: "Upgrade all hosts first; see docs/upgrade.md.",
   });
@@ -84,7 +86,11 @@ export async function followTransfer(client: Client, followed: Followed, { waitM
     });
     if (reply === undefined || !watch.isDone(reply.body as ServiceDetails, sentAt)) continue;
     const result = { ...followed, transfer: watch.transfer };
-    const downtimeMs = transfer.kind === "move" ? watch.downtimeMs : undefined;
+    const { sharing } = reply.body as ServiceDetails;
+    const doneAt = performance.now();
+    if (sharing !== undefined) await awaitGuests(client, sharing, deadline - doneAt, stop.signal);
+    const guestsMs = sharing === undefined ? 0 : Math.ceil(performance.now() - doneAt);
+    const downtimeMs = transfer.kind === "move" && watch.downtimeMs !== undefined ? watch.downtimeMs + guestsMs : undefined;
     return printResult(client, result, outcomeText(result, downtimeMs), downtimeMs);
   }
   throw new MesarchError("timed_out", printable(`${subject} is not complete after ${age(waitMs)}, and continues: ${stageText(watch.transfer)}`), {

@@ -10,6 +10,7 @@ import type { Failure, InstanceView, Notice, ServiceView, Waiting } from "../../
 import { describeSaves } from "../output/protection.ts";
 import { age, type Column, type Kind, table } from "../output/render.ts";
 import { releaseLines } from "./release.ts";
+import { sharingLines } from "./sharing.ts";
 
 const MAX_VOLUME_LINES = 10;
 /** A failed move or recovery is shown for this long. The events keep it. */
@@ -57,6 +58,7 @@ export function statusText(service: ServiceDetails, output: readonly string[] = 
     ...releaseLines(service),
     ...problemsOf(service),
     ...transferLines(service),
+    ...sharingLines(service),
     ...protectionLines(service),
     ...output,
     ...routes.flatMap(({ url, problem }) => (problem === undefined ? [] : [`warning (${url}): ${problem.message}`])),
@@ -157,6 +159,7 @@ function imageChangeLine(from: unknown, to: unknown): string {
 
 function stateOf({ phase, stopReason, isReady, isPrimary, healthy, hostState, hold }: InstanceView): string {
   if (stopReason === "reserving") return "creating its volumes";
+  if (stopReason === "holder") return "stopping with its volumes";
   if (stopReason !== undefined) return `stopping (${stopReason})`;
   if (hostState !== undefined) return hostState === "silent" ? "host silent" : "agent overdue";
   if (hold !== undefined && phase === "running") return `${hold}, held without traffic`;

@@ -1,8 +1,17 @@
 /** Warns about the effects of a change on copies: conversions, and copies that cannot be made. */
 import { type App, isStateful } from "../definitions/app.ts";
-import { needsSnapshots, wantsCopy } from "../definitions/durability.ts";
+import { type CopyRecommendation, copyRecommendation, needsSnapshots, wantsCopy } from "../definitions/durability.ts";
 import type { ServiceChange } from "../views.ts";
 import type { ApiContext } from "./access.ts";
+
+export function recommendedCopies(changes: readonly ServiceChange[]): CopyRecommendation[] {
+  const byHolder = Map.groupBy(changes, ({ after }) => after?.volumesFrom);
+  return changes.flatMap(({ id, after }) => {
+    const recommendation = after && copyRecommendation(after);
+    const guests = byHolder.get(id)?.map((guest) => guest.id);
+    return recommendation === undefined ? [] : [{ ...recommendation, ...(guests && { guests }) }];
+  });
+}
 
 export function conversionWarnings(changes: readonly ServiceChange[]): string[] {
   return changes.flatMap(({ id, before, after }) => {

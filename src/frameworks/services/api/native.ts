@@ -5,7 +5,7 @@ import { describeProblem } from "../../common/documents/document.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
 import type { Steps } from "../../common/steps.ts";
 import { inTurns } from "../../common/turns.ts";
-import { type CopyRecommendation, copyRecommendation } from "../definitions/durability.ts";
+import type { CopyRecommendation } from "../definitions/durability.ts";
 import type { BackupChoice } from "../definitions/backup.ts";
 import { resolveId } from "../definitions/ids.ts";
 import { protectionOf } from "../protection.ts";
@@ -13,7 +13,7 @@ import type { Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, RouteView, ServiceChange, ServiceView } from "../views.ts";
 import { type ApiContext, applyAs, changeAs, notFound, type Visible, visibleService, visibleServices } from "./access.ts";
 import { backupRoutes, choiceIn } from "./backups.ts";
-import { conversionWarnings, droppedCopyWarnings, singleHostWarnings } from "./copy-advice.ts";
+import { conversionWarnings, droppedCopyWarnings, recommendedCopies, singleHostWarnings } from "./copy-advice.ts";
 import { drainImpactResponse } from "./drain-impact.ts";
 import { explainServices, forecast, lateReplacementWarnings, unopenedPortWarnings } from "./explain.ts";
 import { servicesWithin } from "./hidden-names.ts";
@@ -30,7 +30,7 @@ export interface ServiceDetails extends ServiceView {
   readonly versions: readonly string[];
   /** The digest of each version that has one. Absent if there is none. */
   readonly imageDigests?: Readonly<Record<string, string>>;
-  /** Absent in the responses of releases up to 0.3.0. */
+  /** For a guest, that of its holder. Absent in the responses of releases up to 0.3.0. */
   readonly protection?: readonly VolumeProtection[];
 }
 
@@ -135,12 +135,14 @@ export async function serviceDetails(context: ApiContext, user: User, name: stri
   const instances = [...live, ...queries.endedInstances(view.id)].sort((a, b) => a.index - b.index);
   const versions = queries.definitionVersions(view.id);
   const digests = versions.map((version) => [version, queries.definition(view.id, version)?.app.imageDigest]).filter(([, digest]) => digest);
+  // A guest and its holder have the same owner.
+  const holder = view.sharing?.host === undefined ? undefined : queries.service(view.sharing.holder);
   const details = {
     ...view,
     instances,
     versions,
     ...(digests.length > 0 && { imageDigests: Object.fromEntries(digests) }),
-    protection: protectionOf(view),
+    protection: protectionOf(holder ?? view),
   };
   return (await explainServices(context, user, [details]))[0]!;
 }
@@ -192,7 +194,7 @@ async function report(context: ApiContext, request: ApiRequest, result: ChangeRe
     ...(backups.length > 0 && { backups }),
     volumeRetentionMs,
     warnings: [...earlier, ...warnings, ...unopenedPortWarnings(changes), ...copyWarnings, ...waits],
-    uncopied: changes.flatMap(({ after }) => (after && copyRecommendation(after)) ?? []),
+    uncopied: recommendedCopies(changes),
     ...(routes.length > 0 && { routes }),
   } satisfies ChangeReport);
 }

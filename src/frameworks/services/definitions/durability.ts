@@ -33,6 +33,8 @@ export function leaseSecondsOf(app: App): number | undefined {
 }
 
 export interface CopyRecommendation {
+  /** The services of the same change that share its volumes. Absent if there are none. */
+  readonly guests?: readonly string[];
   readonly id: string;
   /** The MiB of one instance's volumes. */
   readonly size: number;

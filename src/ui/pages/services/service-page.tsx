@@ -184,6 +184,7 @@ function Definition({ service: { app } }: Props): JSX.Element {
           ],
           ["Release step", step && <pre>{step}</pre>],
           ["Secrets", tags(Object.values(app.secrets).map(({ source }) => source))],
+          ["Volumes from", app.volumesFrom],
           ["Dependencies", tags(app.dependencies)],
           ["Labels", tags(Object.entries(app.labels).map(([name, value]) => `${name}=${value}`))],
         ]}

@@ -153,8 +153,10 @@ function transferWithId({ set: { transfer, earlierTransfers = [] } }: Writer, id
   return [transfer, ...earlierTransfers].find((each) => each?.id === id);
 }
 
-function writerAt({ volumes, record: { id } }: Service, index: number): Writer {
-  const volume = volumes.get(index);
+function writerAt(service: Service, index: number): Writer {
+  const { id, volumesFrom } = currentVersion(service).app;
+  if (volumesFrom !== undefined) throw conflict(`${id} shares the volumes of ${volumesFrom}`, `Repeat the request for ${volumesFrom}.`);
+  const volume = service.volumes.get(index);
   if (volume === undefined) throw new MesarchError("not_found", `${id} has no volume for instance ${index}`);
   if (!isWriter(volume)) throw noCopy(id);
   return volume;
