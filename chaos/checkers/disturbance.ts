@@ -1,5 +1,6 @@
 /** I9, I10 and I35: what fails beside a task, or above it, does not touch it, and nothing ends but by an order or by itself. */
 import type { HistoryEvent } from "../history/event.ts";
+import { holderEndsAt } from "./copies/guests.ts";
 import type { Evidence } from "./evidence.ts";
 import { type CheckOptions, Tally, type Verdict } from "./verdict.ts";
 import { type Life, lastSeen } from "./witnesses.ts";
@@ -92,14 +93,14 @@ function machineStood(evidence: Evidence, from: number, to: number): boolean {
   return evidence.of("hostStall").some(({ t, value }) => t - value.ms < to && t > from);
 }
 
-/** From when on the task may be killed: by a kill, by eviction, for its health, at the end of its lease (I73), with its executor, by its framework's end, or with its agent. */
+/** From when on the task may be killed: by a kill, by eviction, for its health, at the end of its lease (I73), with its executor or holder, by its framework's end, or with its agent. */
 function endAskedAt(evidence: Evidence, { task, launch, agent: host }: Life): number {
   const { framework = evidence.attempts(task)[0]?.value.framework, agent = host, executor } = evidence.registry.launches.get(launch) ?? {};
   const killed = evidence.kills(task).map(({ invokedAt }) => invokedAt);
   const evictedAt = Math.min(evidence.evictedAt(launch), evidence.evictedAt(executor)) - evidence.watchLagMs;
   const unfitAt = Math.min(evidence.illAt(task), evidence.overdueAt(task));
   const expiredAt = evidence.of("leaseExpired").find(({ value }) => value.task === task)?.t ?? Infinity;
-  return Math.min(evictedAt, expiredAt, evidence.groupFailedAt(task), unfitAt, evidence.shutdownAt(executor), abandonedAt(evidence, framework, agent), ...killed);
+  return Math.min(evictedAt, expiredAt, holderEndsAt(evidence, task), evidence.groupFailedAt(task), unfitAt, evidence.shutdownAt(executor), abandonedAt(evidence, framework, agent), ...killed);
 }
 
 function abandonedAt(evidence: Evidence, framework: string | undefined, agent: string): number {

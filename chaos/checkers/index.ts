@@ -6,6 +6,7 @@ import { bounds } from "./bounds.ts";
 import { core } from "./core.ts";
 import { convergence } from "./convergence.ts";
 import { copyAvailability } from "./copies/availability.ts";
+import { guests } from "./copies/guests.ts";
 import { copyKeeping } from "./copies/keeping.ts";
 import { copySuccession } from "./copies/succession.ts";
 import { coverage } from "./coverage.ts";
@@ -87,6 +88,7 @@ const CHECKERS: readonly Checker[] = [
   copySuccession,
   copyKeeping,
   copyAvailability,
+  guests,
   releaseSteps,
   everyHost,
   routes,
@@ -149,7 +151,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I60",
   "I61",
   "I66",
-  ...Array.from({ length: 8 }, (_, index) => `I${index + 67}`),
+  ...Array.from({ length: 9 }, (_, index) => `I${index + 67}`),
 ]);
 
 /** Violated, or not put to the test though it was expected to be. */

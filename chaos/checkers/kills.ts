@@ -1,6 +1,7 @@
 /** I11: who is to be killed is, and nobody else. */
 import type { Call } from "../history/calls.ts";
 import type { HistoryEvent } from "../history/event.ts";
+import { holderEndsAt } from "./copies/guests.ts";
 import type { Evidence } from "./evidence.ts";
 import { resubscribeAllowanceMs } from "./executors.ts";
 import type { Launch } from "./registry-log.ts";
@@ -82,9 +83,10 @@ export function mayBeOrdered(evidence: Evidence, launch: Launch, before: number)
   return mayBeKilled(evidence, launch, before) || (evidence.registry.firstEnd(launch)?.commit.t ?? Infinity) <= lag;
 }
 
-/** A kill is justified by a request, the end of its group or executor, a failed check, its time limit, an eviction, or the removal of its framework or agent. */
+/** A kill is justified by a request, the end of its group, executor or holder, a failed check, its time limit, an eviction, or the removal of its framework or agent. */
 export function mayBeKilled(evidence: Evidence, launch: Launch, before: number): boolean {
   const { task } = launch;
+  if (holderEndsAt(evidence, task) <= before) return true;
   if (wasAskedFor(evidence, task, before) || isNobodys(evidence, launch, before + evidence.watchLagMs)) return true;
   if (Math.min(evidence.evictedAt(launch.launch), evidence.evictedAt(launch.executor)) <= before + evidence.watchLagMs) return true;
   return Math.min(evidence.groupFailedAt(task), evidence.illAt(task), evidence.overdueAt(task), evidence.shutdownAt(launch.executor)) <= before;

@@ -37,6 +37,10 @@ export interface CopyObservations {
     readonly snapshots: number;
     readonly holds: Data;
   };
+  /** An agent has journaled a task that shares the volumes of `holder`. */
+  readonly guestTask: { readonly task: string; readonly holder: string };
+  readonly guestStart: { readonly task: string; readonly holder: string; readonly host: string };
+  readonly guestEnd: { readonly task: string };
   /** The watchdog has killed a task. */
   readonly leaseExpired: { readonly task: string; readonly host: string };
   /** A user has asked for a recovery. With `as`, another service gets the data of `snapshot`. */

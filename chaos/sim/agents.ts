@@ -1,8 +1,10 @@
 /** Agents: the product's own, over a simulated disk, host and network. A host's tasks and disk outlive its agents. */
 import { Agent } from "../../src/agent/agent.ts";
+import { Provisioner } from "../../src/agent/runs/provisioner.ts";
 import { type Epoch, epochText, NO_EPOCH } from "../../src/util/base/epoch.ts";
 import { defaultAgentTimings } from "../../src/core/agent/settings.ts";
 import { instructionOf } from "../../src/core/model/copy-labels.ts";
+import { guestInstructionOf } from "../../src/core/model/guest-label.ts";
 import { Resources } from "../../src/core/model/resources/resources.ts";
 import { stateName } from "../../src/core/model/task-state.ts";
 import type { TaskStateName } from "../../src/sdk/index.ts";
@@ -43,6 +45,13 @@ const RESTART_MS = 2_000;
 /** How often somebody has seen by then why it ended, and set the host up anew. */
 const SET_UP_ANEW = 0.7;
 
+/** A guest must have an image. A simulated host has none, and runs the command like any other. */
+class WithoutImages extends Provisioner {
+  override isNeededFor(): boolean {
+    return false;
+  }
+}
+
 export class AgentHost {
   readonly name: string;
   readonly disk: SimDisk;
@@ -53,6 +62,8 @@ export class AgentHost {
   readonly #tasks = new Map<string, string>();
   /** The last one of each task. */
   readonly #launches = new Map<string, string>();
+  /** By the task id of a guest. */
+  readonly #holders = new Map<string, string>();
   readonly #volumes: SimVolumes;
   readonly #leases: SimLeases;
   /** The uuids of the operations that its journal has held. */
@@ -91,8 +102,12 @@ export class AgentHost {
       onTaskStarted: (runId, task, environment) => {
         this.#volumes.taskStarted(runId, task, environment);
         this.#leases.runStarted(runId);
+        if (this.#holders.has(task)) this.#say("guestStart", { task, holder: this.#holders.get(task), host: name });
       },
-      onTaskEnded: (task) => this.data?.taskEnded(task),
+      onTaskEnded: (task) => {
+        this.data?.taskEnded(task);
+        if (this.#holders.has(task)) this.#say("guestEnd", { task });
+      },
     });
     this.#leases = new SimLeases(time, this.host, (runId) => this.#say("leaseExpired", { task: this.#tasks.get(runId), host: name }));
     this.#chance = new Chance(seed, `care/${name}`);
@@ -159,6 +174,7 @@ export class AgentHost {
         checkpoint,
         containers,
         ...this.#volumes.open(process),
+        provisioner: this.data && new WithoutImages({ isolation: new Set() }),
         copies: this.data && { store: this.data.open(process), transport, watchdog: this.#leases.open(process) },
         checks: new SimChecks({ time, process, host: this.host, chance: new Chance(seed, `checks/${this.name}/${this.#starts}`) }),
         fetcher: { fetch: async () => {} },
@@ -274,6 +290,11 @@ export class AgentHost {
     if (id === undefined) return;
     const instruction = this.#tasks.has(launchId) ? undefined : instructionOf(task);
     if (instruction?.ok === true) this.#say("copyTask", { task: id, host: this.name, instruction: instruction.value });
+    const holder = this.#tasks.has(launchId) ? undefined : guestInstructionOf(task)?.holder;
+    if (holder !== undefined) {
+      this.#holders.set(id, holder);
+      this.#say("guestTask", { task: id, holder });
+    }
     this.#tasks.set(launchId, id);
     this.#launches.set(id, launchId);
   }

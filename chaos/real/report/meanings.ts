@@ -75,6 +75,7 @@ export const meanings: Readonly<Record<string, string>> = {
   I72: "No write and no last copy is deleted without a request",
   I73: "A lease outlasts the loss of the masters or of the copy",
   I74: "Each instance has a current copy in the end",
+  I75: "A guest runs only beside its holder",
   I60: "A claim has one set of victims",
   I61: "Claims are met, and holds end",
 };

@@ -79,6 +79,22 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
     breaks: ["I74"],
     plan: "lease-outages",
   },
+  {
+    name: "a guest has no watchdog, and outlasts its holder's lease",
+    file: "src/agent/runs/run-spec.ts",
+    find: "accepted.holder !== undefined && { holder: accepted.holder }",
+    replace: "{}",
+    breaks: ["I75"],
+    plan: "guests",
+  },
+  {
+    name: "a stop-first guest starts beside its predecessor",
+    file: "src/frameworks/services/machine/guests/holders.ts",
+    find: "(maxSurge ?? maximumOverCapacity) === 0",
+    replace: "(maxSurge ?? maximumOverCapacity) < 0",
+    breaks: ["I44"],
+    plan: "guests",
+  },
 ];
 
 export const copyBugs: readonly PlantedBug[] = bugs.map((bug) => ({ ...bug, name: `copies: ${bug.name}`, seeds: 5 }));

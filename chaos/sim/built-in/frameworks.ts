@@ -1,7 +1,7 @@
 /** Services and cron in a simulated cluster, from their start to their teardown. */
 import { Evidence } from "../../checkers/evidence.ts";
 import type { SimCluster } from "../cluster.ts";
-import { COPY_SERVICES } from "../copies/services.ts";
+import { COPY_SERVICES, GUEST_SERVICES } from "../copies/services.ts";
 import { CopiesWorkload } from "../copies/workload.ts";
 import { HOST_SERVICES, HostServices } from "../hosts/services.ts";
 import { healAt } from "../plan.ts";
@@ -40,7 +40,8 @@ export class BuiltInFrameworks {
     this.#cluster = cluster;
     this.#plan = plan;
     const hasEpisodes = cluster.plan.zones !== undefined;
-    const definitions = hasEpisodes ? HOST_SERVICES : plan.copies === undefined ? SERVICES : COPY_SERVICES;
+    const copied = plan.hasGuests === true ? [...COPY_SERVICES, ...GUEST_SERVICES] : COPY_SERVICES;
+    const definitions = hasEpisodes ? HOST_SERVICES : plan.copies === undefined ? SERVICES : copied;
     this.#services = new ServicesWorkload(world, cluster, definitions, plan.volumeRetentionMs);
     this.#copies = plan.copies && new CopiesWorkload(cluster, this.#services);
     this.#hostServices = hasEpisodes ? new HostServices(cluster, this.#services) : undefined;

@@ -58,6 +58,8 @@ export interface BuiltInPlan {
   readonly releases?: readonly ReleaseCommand[];
   /** If this is set, services with standby copies take the place of the others. */
   readonly copies?: readonly CopyCommand[];
+  /** Further services share the volumes of two of those. */
+  readonly hasGuests?: boolean;
   readonly volumeRetentionMs: number;
   readonly commands: readonly UserCommand[];
 }

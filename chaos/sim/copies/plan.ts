@@ -29,7 +29,9 @@ export function withCopies(plan: Plan): Plan {
   const faults = [...kept, ...outages.flatMap((name) => drawFaults(plan, name)), ...drawRestore(plan, kept)];
   const commands = builtIn.commands.filter((command) => command.name === "update" || (isKept(command) && !command.name.endsWith("Job")));
   const frameworks = plan.frameworks.map((framework) => ({ ...framework, jobs: 0 }));
-  return { ...plan, frameworks, faults: byTime(faults), builtIn: { ...builtIn, commands, copies: byTime(drawCommands(plan)) } };
+  // Every second seed has guests, both of consecutive seeds and of every 32nd.
+  const hasGuests = (plan.seed + (plan.seed >> 5)) % 2 === 1;
+  return { ...plan, frameworks, faults: byTime(faults), builtIn: { ...builtIn, commands, hasGuests, copies: byTime(drawCommands(plan)) } };
 }
 
 function drawFaults(plan: Plan, name: FaultName): Fault[] {

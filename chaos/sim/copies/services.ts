@@ -24,3 +24,16 @@ export const COPY_SERVICES: readonly SimService[] = [
     hasVolume: true,
   },
 ];
+
+const SHARED = { docker: { image: "app" }, volumes: [{ containerPath: "/files", sharedPath: "data/files" }] };
+
+/** They follow the others, because their holders must be defined first. */
+export const GUEST_SERVICES: readonly SimService[] = [
+  { id: "/guests", instances: 2, fields: { volumesFrom: "/leased", container: SHARED } },
+  {
+    id: "/stop-first",
+    instances: 1,
+    fields: { volumesFrom: "/converted", container: SHARED, upgradeStrategy: { maximumOverCapacity: 0 } },
+    capacity: { minReady: 0, maxTotal: 1 },
+  },
+];

@@ -143,3 +143,14 @@ test("I65: an index may get traffic on another volume with the same lineage", (t
   exempt(t, history, "I65");
   rejected(t, history.observe("volumeServed", FRAMEWORK, { ...INDEX, volume: "empty" }), "I65", /on volume empty in place of h-s1/);
 });
+
+test("I75: a guest starts beside its holder, and has ended before the next writer starts", (t) => {
+  const withGuest = (host: string): Story =>
+    starts(calm().joins("s2"), "a", "h-s1", 1).observe("guestStart", `agent/${host}`, { task: "g", holder: "a", host }).after(1_000);
+  const holderEnds = (): Story => withGuest("h-s1").observe("writerEnd", "agent/h-s1", { task: "a" });
+  const guestEnds = (history: Story): Story => history.observe("guestEnd", "agent/h-s1", { task: "g" });
+  accepted(t, guestEnds(holderEnds().after(1_000)), "I75");
+  rejected(t, guestEnds(starts(holderEnds(), "b", "h-s2", 2).after(10)), "I75", /g still ran when b started/);
+  rejected(t, guestEnds(holderEnds().after(5_000)), "I75", /g has outlasted its holder a/);
+  rejected(t, withGuest("h-s2"), "I75", /its holder a had not started/);
+});
