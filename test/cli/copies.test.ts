@@ -35,7 +35,8 @@ async function start(t, views: readonly object[], respond: (url: URL) => unknown
   const server = createServer((request, response) => {
     const url = new URL(request.url, "http://localhost");
     if (request.method !== "GET" && url.searchParams.get("dryRun") !== "true") changes.push(url);
-    const body = url.pathname === "/mesarch/v1/services/db" ? views[Math.min(position++, views.length - 1)] : respond(url);
+    const body =
+      url.pathname === "/mesarch/v1/services/db" ? views[Math.min(position++, views.length - 1)] : url.searchParams.has("group") ? [] : respond(url);
     response.writeHead(body?.code === "unavailable" ? 503 : body?.code ? 409 : 200, { connection: "close" }).end(JSON.stringify(body));
   });
   await once(server.listen(0, "127.0.0.1"), "listening");

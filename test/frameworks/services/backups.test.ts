@@ -7,7 +7,9 @@ import { putSecret } from "../../../src/frameworks/services/machine/changes/secr
 import { remove } from "../../../src/frameworks/services/machine/commands.ts";
 import { restore, switchVolumes, wipe } from "../../../src/frameworks/services/machine/volumes/volume-commands.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
+import { ContainerInfo_Type } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { CopyCluster, instructionIn, MINUTE, SECOND, VOLUME } from "./copies/copy-cluster.ts";
+import { guest } from "./copies/guest-cluster.ts";
 import { definitions } from "./definitions.ts";
 
 const BACKUP = {
@@ -376,4 +378,16 @@ test("a restore of etcd does not repeat a restore of volumes that are in use by 
   cluster.act(cancelRestore, 0);
   cluster.runUntil(() => cluster.service().counts.ready === 1);
   t.deepEqual(cluster.tasksWith("write").map(volumeOf), [volume]);
+});
+
+test("the files of guests may have any owner, so restic restores and saves them as for an image, and guests wait for the restore", (t) => {
+  t.is(BackupCluster.backedUp().launches(BACKUP_SCRIPTS.backup)[0]!.info.container!.type, ContainerInfo_Type.MESOS);
+  const cluster = new BackupCluster();
+  cluster.applyFromBackup({ id: "/", apps: [definition(), guest("app")] });
+  cluster.run(15 * MINUTE);
+  t.like(cluster.service("/app"), { counts: { running: 0 }, rollout: { failure: undefined } });
+  t.regex(cluster.service("/app").health.reason, /being restored from a backup/);
+  t.is(cluster.finish("restore").info.container!.type, ContainerInfo_Type.DOCKER);
+  t.is(cluster.finish("backup").info.container!.type, ContainerInfo_Type.DOCKER);
+  t.is(cluster.service("/app").counts.running, 1);
 });

@@ -19,7 +19,7 @@ const ROOT = "/volumes";
 const NETWORK_PARAMETERS: ReadonlySet<string> = new Set(["dns", "dns-search", "dns-option", "add-host"]);
 
 /** `service` must have `durability.backup`. */
-export function backupAppOf(service: App, job: BackupJob): App {
+export function backupAppOf(service: App, job: BackupJob, hasGuests: boolean = false): App {
   const { image = DEFAULT_IMAGE, mem, secrets } = service.durability!.backup!;
   const { id, container, acceptedResourceRoles, networks, priority, upgradeStrategy, killSelection, unreachableStrategy } = service;
   const parameters = container?.docker?.parameters ?? [];
@@ -41,9 +41,9 @@ export function backupAppOf(service: App, job: BackupJob): App {
       AWS_SECRET_ACCESS_KEY: { secret: "secretAccessKey" },
     },
     container: {
-      // The files of a plain process belong to an account of the host, which the type MESOS uses. Those of an image may belong to any
-      // uid. The type DOCKER then runs as root, unless the owner is restricted, in which case all files belong to the task's user.
-      type: container?.docker === undefined ? "MESOS" : "DOCKER",
+      // The files of a plain process belong to an account of the host, which the type MESOS uses. Those of an image or a guest may
+      // belong to any uid. The type DOCKER then runs as root, unless the owner is restricted, in which case all files belong to the task's user.
+      type: container?.docker === undefined && !hasGuests ? "MESOS" : "DOCKER",
       docker: { image, forcePullImage: false, privileged: false, parameters: parameters.filter(({ key }) => NETWORK_PARAMETERS.has(key)) },
       volumes: job.action === "restore" ? writableVolumes(service) : [],
     },

@@ -6,6 +6,7 @@ import { exitStatus, type TaskChange, TaskState, TaskStatus_Reason as Reason, ta
 import { backupProblemOf, EXIT } from "../../launch/backup-script.ts";
 import { backupAppOf, type BackupJob, backupPaths, backupTaskOf } from "../../launch/backup-task.ts";
 import { raiseFormat } from "../copies/store-format.ts";
+import { guestsOf } from "../guests/holders.ts";
 import { resourcesOn } from "../instances/launches.ts";
 import { isBackupTaskId, newBackupTaskId } from "../instances/task-ids.ts";
 import { originOf, requestSingleTask } from "../instances/task-requests.ts";
@@ -80,7 +81,7 @@ export function requestBackupTask(state: State, entry: IndexBackups, volume: Vol
   const action = job.action === "backup" ? "backup" : "restore";
   const taskId = newBackupTaskId(state, definition.id);
   const task: BackupTask = { taskId, action, token, agentId, lineage: set?.lineage, repository, version, startedAt: state.now };
-  const base = backupAppOf(definition, job);
+  const base = backupAppOf(definition, job, guestsOf(state, definition.id, service.record.owner.principal).length > 0);
   // A restore runs in the reservation of the instance, so it always has room.
   const { cpus = base.cpus, mem = base.mem } = action === "restore" ? volume.amounts : {};
   const resourceLimits = { cpus: Math.max(cpus, Number(base.resourceLimits!.cpus)), mem: Math.max(mem, Number(base.resourceLimits!.mem)) };
