@@ -30,7 +30,7 @@ test.skipIf(Host.missing)("23.6: an upload outlives its instance, and only its o
   const reference = referenceOf(image);
   t.like(await upload(bob, "web", image), { hosts: 1, wantedHosts: 1 });
 
-  await startServices(cluster, `--identity=${file("services")}`, "--ip=127.0.0.2");
+  const standby = await startServices(cluster, `--identity=${file("services")}`, "--ip=127.0.0.2");
   await eventually("the standby has a copy", async () => (await putManifest(bob, "web", image)).hosts === 2);
   for (const path of [IMAGE_BLOBS_PATH, PEER_BLOBS_PATH]) {
     await t.throwsAsync(eve("GET", `${path}/${blobOf(image.manifest).digest}?owner=bob&offset=0`), { code: "refused" });
@@ -50,4 +50,5 @@ test.skipIf(Host.missing)("23.6: an upload outlives its instance, and only its o
   const run = (name) => cluster.command("run", `--identity=${file(name)}`, "--user=daemon", `--image=${reference}`, "--", "cat", "/text");
   t.like(await run("bob"), { code: 0, out: "private\n" });
   t.regex((await run("eve")).err, /it is not in the image store of 'eve'/);
+  await standby.process.end("SIGTERM");
 });
