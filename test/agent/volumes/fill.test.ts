@@ -7,7 +7,6 @@ import { VolumeFiller } from "../../../src/agent/volumes/fill.ts";
 import { Root } from "../../support/prerequisites.ts";
 import { run } from "../images/image-world.ts";
 
-const asRoot = test.skipIf(Root.missing);
 const FILES = "find d -type f | sort | xargs -r grep -H .";
 const COMPLETE = "d/a:one\nd/sub/b:two\n";
 
@@ -35,7 +34,7 @@ async function makeWorld(t: ExecutionContext): Promise<World> {
   return { fill, sh: async (script) => (await run("sh", ["-ec", script], { cwd: volume })).stdout };
 }
 
-asRoot("a fill that was interrupted while it unpacked starts again (24.5)", async (t) => {
+test.skipIf(Root.missing)("a fill that was interrupted while it unpacked starts again (24.5)", async (t) => {
   const { sh, fill } = await makeWorld(t);
   await fill("d");
   await sh("marker=$(echo .mesarch-fill/*); mv $marker $marker.draft; rm -r d/*; echo half > $marker.draft/partial");
@@ -43,7 +42,7 @@ asRoot("a fill that was interrupted while it unpacked starts again (24.5)", asyn
   t.is(await sh(FILES), COMPLETE);
 });
 
-asRoot("a fill that was interrupted while it moved the files continues without the image (24.5)", async (t) => {
+test.skipIf(Root.missing)("a fill that was interrupted while it moved the files continues without the image (24.5)", async (t) => {
   const { sh, fill } = await makeWorld(t);
   await fill("d");
   await sh("marker=$(echo .mesarch-fill/*); mv $marker $marker.ready; mv d/sub $marker.ready");
@@ -51,7 +50,7 @@ asRoot("a fill that was interrupted while it moved the files continues without t
   t.is(await sh(FILES), COMPLETE);
 });
 
-asRoot("a directory that has files is not filled, not even after it was emptied (24.5)", async (t) => {
+test.skipIf(Root.missing)("a directory that has files is not filled, not even after it was emptied (24.5)", async (t) => {
   const { sh, fill } = await makeWorld(t);
   await sh("mkdir -p d/deep; echo mine > d/deep/own");
   t.false(await fill("d"));
@@ -60,7 +59,7 @@ asRoot("a directory that has files is not filled, not even after it was emptied 
   t.is(await sh(FILES), "");
 });
 
-asRoot("a directory is still new after mounts below it were created or filled (24.5)", async (t) => {
+test.skipIf(Root.missing)("a directory is still new after mounts below it were created or filled (24.5)", async (t) => {
   const { sh, fill } = await makeWorld(t);
   await fill("d/inner");
   await sh("mkdir d/sub");
@@ -68,7 +67,7 @@ asRoot("a directory is still new after mounts below it were created or filled (2
   t.is(await sh(FILES), "d/a:one\nd/inner/a:one\nd/inner/sub/b:two\nd/sub/b:two\n");
 });
 
-asRoot("a fill follows no symbolic link in the volume (24.5)", async (t) => {
+test.skipIf(Root.missing)("a fill follows no symbolic link in the volume (24.5)", async (t) => {
   const { sh, fill } = await makeWorld(t);
   await sh("ln -s ../outside link");
   await t.throwsAsync(fill("link/d"), { code: "ELOOP" });

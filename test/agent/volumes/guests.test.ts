@@ -22,7 +22,7 @@ import type { LaunchedTask } from "../copies/copy-leader.ts";
 import { RealHost } from "../copies/real-host.ts";
 import { buildImage, makeLayer, missingPrerequisite, shellLayer, TestRegistry } from "../images/image-world.ts";
 
-const withContainers = test.serial.skipIf(missingPrerequisite ?? Btrfs.missing);
+const Containers = { missing: missingPrerequisite ?? Btrfs.missing };
 const WAIT = "exec sleep 600";
 const NOBODY = RunGrant.fromPartial({ users: ["nobody"] });
 
@@ -94,7 +94,7 @@ const pidOf = ({ statuses }: LaunchedTask): number => statuses.find((each) => ea
 const isHolderGone = ({ statuses }: LaunchedTask): boolean => labelOf(statuses.at(-1), HOLDER_GONE_LABEL) !== undefined;
 
 for (const kind of ["plain volume", "loop device", "set"]) {
-  withContainers(`guests share directories of a ${kind}, and stop in order before their holder (24.2, 24.3)`, async (t) => {
+  test.serial.skipIf(Containers.missing)(`guests share directories of a ${kind}, and stop in order before their holder (24.2, 24.3)`, async (t) => {
     await using host = await RealHost.open("a", { diskLimits: kind === "loop device" ? "loop" : "auto" });
     host.createVolumes();
     const action = kind === "set" ? ({ action: "write" } as const) : undefined;
@@ -117,7 +117,7 @@ for (const kind of ["plain volume", "loop device", "set"]) {
 }
 
 for (const cause of ["process", "lease"]) {
-  withContainers(`a guest is killed without the agent when its holder's ${cause} ends (24.4)`, async (t) => {
+  test.serial.skipIf(Containers.missing)(`a guest is killed without the agent when its holder's ${cause} ends (24.4)`, async (t) => {
     await using host = await RealHost.open("a");
     host.createVolumes();
     const action = cause === "lease" ? ({ action: "write", leaseSeconds: 12 } as const) : undefined;
@@ -133,21 +133,24 @@ for (const cause of ["process", "lease"]) {
   });
 }
 
-withContainers("guests that start together copy their image's files once, after one whose image has none (24.2)", async (t) => {
-  await using host = await RealHost.open("a");
-  host.createVolumes();
-  const holder = await host.until(host.launch(undefined, { command: WAIT }), "TASK_RUNNING");
-  const list = (target: string, source: string, more: Partial<Options> = {}): Promise<string> => {
-    const parameters = [{ key: "annotation", value: `${COPY_IMAGE_ANNOTATION}=${target}` }];
-    const command = `ls -A ${target} | wc -l; stat -c %u:%a ${target}; ! grep nosymfollow /proc/mounts`;
-    return outputOf(host, launchGuest(host, holder, command, { mounts: { [target]: source }, parameters, ...more }));
-  };
-  for (const source of ["data/a", "data/b"]) t.is(await list("/absent", source), "0\n0:755\n");
-  t.deepEqual(await Promise.all([1, 2, 3].map(() => list("/srv", "data/a"))), Array(3).fill("200\n70:750\n"));
-  t.is(await list("/srv", "data/b", { user: "nobody", grant: NOBODY }), "200\n65534:755\n");
-});
+test.serial.skipIf(Containers.missing)(
+  "guests that start together copy their image's files once, after one whose image has none (24.2)",
+  async (t) => {
+    await using host = await RealHost.open("a");
+    host.createVolumes();
+    const holder = await host.until(host.launch(undefined, { command: WAIT }), "TASK_RUNNING");
+    const list = (target: string, source: string, more: Partial<Options> = {}): Promise<string> => {
+      const parameters = [{ key: "annotation", value: `${COPY_IMAGE_ANNOTATION}=${target}` }];
+      const command = `ls -A ${target} | wc -l; stat -c %u:%a ${target}; ! grep nosymfollow /proc/mounts`;
+      return outputOf(host, launchGuest(host, holder, command, { mounts: { [target]: source }, parameters, ...more }));
+    };
+    for (const source of ["data/a", "data/b"]) t.is(await list("/absent", source), "0\n0:755\n");
+    t.deepEqual(await Promise.all([1, 2, 3].map(() => list("/srv", "data/a"))), Array(3).fill("200\n70:750\n"));
+    t.is(await list("/srv", "data/b", { user: "nobody", grant: NOBODY }), "200\n65534:755\n");
+  },
+);
 
-withContainers("a directory is filled once, for the container's user, and then needs no image (24.5)", async (t) => {
+test.serial.skipIf(Containers.missing)("a directory is filled once, for the container's user, and then needs no image (24.5)", async (t) => {
   await using host = await RealHost.open("a");
   host.createVolumes();
   const holder = await host.until(host.launch({ action: "write" }, { command: WAIT }), "TASK_RUNNING");
@@ -163,7 +166,7 @@ withContainers("a directory is filled once, for the container's user, and then n
   t.is(await run("ls -A", "data/a", {}, `${registry!.address}/missing`), "");
 });
 
-withContainers("a task fills its own volume, and shows parts of an image read-only (24.5)", async (t) => {
+test.serial.skipIf(Containers.missing)("a task fills its own volume, and shows parts of an image read-only (24.5)", async (t) => {
   await using host = await RealHost.open("a");
   host.createVolumes();
   const launch = (command: string, path: string): LaunchedTask => {

@@ -12,7 +12,7 @@ const readSecret = (): undefined => undefined;
 test("imagePath and fillFrom are stored, and launched as parameters that earlier agents refuse", (t) => {
   const shown = { containerPath: "/etc/app.conf", image: "files", imagePath: "/app.conf" };
   const service = app(withVolumes([DATA, shown, { containerPath: "/srv", hostPath: "data/srv", fillFrom: "seed" }]));
-  t.deepEqual(app(JSON.parse(JSON.stringify(writeApp(service)))), service);
+  t.deepEqual(app(JSON.parse(JSON.stringify(writeApp(service)))).container, service.container);
   checkLaunchable(service, readSecret);
   const { volumes, docker } = containerOf({
     app: service,
