@@ -155,6 +155,28 @@ test("a stop-first guest never overlaps its predecessor, even across a silent ho
   t.is(cluster.listedOn("/app").length, 1);
 });
 
+test("a stop-first guest does not overlap an instance whose record a restore of etcd has lost", (t) => {
+  const fields = { instances: 2, upgradeStrategy: { maximumOverCapacity: 0 } };
+  const cluster = GuestCluster.with([holder({ durability: undefined }), guest("app", fields)]);
+  const restoreBackup = cluster.backUp();
+  cluster.deploy([guest("app", { ...fields, cmd: "serve 2" })]);
+  cluster.onStep = () => t.true(cluster.liveTasks("/app").length <= 2);
+  restoreBackup();
+  cluster.run(MINUTE);
+  t.like(cluster.service("/app"), { counts: { ready: 2 } });
+  t.deepEqual(cluster.machine.queries.orphans("/app"), []);
+});
+
+test("guests return after a restore of etcd that has lost the record of their holder's instance", (t) => {
+  const cluster = GuestCluster.usual({ durability: undefined });
+  const restoreBackup = cluster.backUp();
+  cluster.act(restart);
+  restoreBackup();
+  cluster.run(2 * MINUTE);
+  t.is(hostsOfGuests(cluster).length, 3);
+  t.is(cluster.guests.length, 3);
+});
+
 test("guests follow a move, whichever write the framework crashes after", (t) => {
   const request = { requestId: "once" };
   const crashes = withEachCrash(

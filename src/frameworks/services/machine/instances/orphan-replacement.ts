@@ -1,6 +1,7 @@
 /** Decides when the orphans of a service give way to its instances. The backup may be out of date, so an orphan stays in case of doubt. */
 import { MAX_KEPT_BACKENDS } from "../../../routing/feed.ts";
 import { isStateful } from "../../definitions/app.ts";
+import { holdsUpGuest } from "../guests/guest-orphans.ts";
 import { siblingsOf } from "../placement/placement.ts";
 import { acceptsAgent } from "../placement/rules.ts";
 import { backendId, isAppliedEverywhere, liveIngresses } from "../routing/ingresses.ts";
@@ -103,7 +104,8 @@ function makeRoom(state: State, service: Service, orphans: readonly DescribedOrp
   if (last?.lineage === lineage && last.runVersion === runVersion && service.readyCount <= last.ready) return;
   const pinned = waiting.filter(({ pinnedTo, record }) => pinnedTo !== undefined || service.volumes.has(record.index));
   const candidates = orphans.filter(({ record }) => record.isStopping !== true).sort((a, b) => Number(mayServe(a)) - Number(mayServe(b)));
-  const blocker = candidates.find(blockerTest(state, service, [...pinned, ...overdue]));
+  const isBlocker = blockerTest(state, service, [...pinned, ...overdue]);
+  const blocker = candidates.find((orphan) => isBlocker(orphan) || holdsUpGuest(state, service, orphan));
   if (blocker === undefined) return;
   stopOrphan(state, blocker);
   updateService(state, service, { lastOrphanStop: { lineage, runVersion, ready: service.readyCount } });

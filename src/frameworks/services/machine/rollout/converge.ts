@@ -9,6 +9,7 @@ import { isLaunchHeld } from "../copies/writers.ts";
 import { convergeHosts } from "../every-host/converge.ts";
 import { reviewCoverage } from "../every-host/selection.ts";
 import { wakeGuests } from "../guests/guest-instances.ts";
+import { awaitsOrphan } from "../guests/guest-orphans.ts";
 import { awaitsHolderData } from "../guests/guest-views.ts";
 import { holderOf, runningHolder, stopsFirst } from "../guests/holders.ts";
 import { dropEnded, endedAtCurrent, reviewEnded, staysEnded } from "../instances/ended.ts";
@@ -89,7 +90,8 @@ function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   const unplaced = launches.length === 0 ? new Set<number>() : unplacedPeers(service, app);
   for (const launch of launches) {
     const step = nextStep(state, service, launch.index, launch.runVersion === runVersion ? unplaced : new Set(), lastNewIndex);
-    if (step === "wait" || isLaunchHeld(state, service, launch.index) || awaitsHolder(state, service, launch.runVersion)) continue;
+    if (step === "wait" || isLaunchHeld(state, service, launch.index)) continue;
+    if (awaitsHolder(state, service, launch.runVersion) || awaitsOrphan(state, service, launch.index)) continue;
     const until = service.backoffs.get(backoffKey(launch.index, launch.runVersion))?.until ?? 0;
     if (until > state.now) wakeAt = Math.min(wakeAt, until);
     else if (++launched > LAUNCHES_PER_STEP) state.dirty.add(service);

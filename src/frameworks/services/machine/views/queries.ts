@@ -31,7 +31,7 @@ import { jobAccess } from "../changes/job-access.ts";
 import { copyWaits, indexViews } from "../copies/index-views.ts";
 import { describeHostWait, hostNotices } from "../every-host/notices.ts";
 import { holderWait, sharingView } from "../guests/guest-views.ts";
-import { endedViews } from "../instances/ended.ts";
+import { endedViews, staysEnded } from "../instances/ended.ts";
 import { appearsUnreachable } from "../instances/listing.ts";
 import { unstableIndexes } from "../instances/stability.ts";
 import { type Finding, tryChange, tryReplacements, tryStep, tryWaiting } from "../placement/demands.ts";
@@ -373,7 +373,7 @@ function holderWaits(state: State, service: Service): Waiting[] {
   const message = holderWait(state, currentVersion(service).app, service.record.owner.principal);
   if (message === undefined) return [];
   const ready = new Set(service.instances.values().flatMap(({ isReady, record }) => (isReady ? [record.index] : [])));
-  const indexes = service.record.indexes.filter((index) => !ready.has(index));
+  const indexes = service.record.indexes.filter((index) => !ready.has(index) && !staysEnded(service, index));
   return indexes.length > 0 || needsStep(service) ? [{ code: "holder", message, indexes }] : [];
 }
 
