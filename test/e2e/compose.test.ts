@@ -43,6 +43,15 @@ configs: { page: { content: "{{hello}}" } }`,
   ".env": "TAG=1\nPASSWORD='pa$s'",
   "init/1.sh": "#!/bin/sh\nls /docker-entrypoint-initdb.d",
   "bare.yaml": "services: { store: { image: 'store:1', environment: { LEVEL: '${LEVEL}' }, x-mesarch: { minReadySeconds: 0 } } }",
+  "sharing.yaml": `
+x-idle: &idle { image: "plain:1", init: true, command: sleep 9999, stop_grace_period: 1s, restart: always }
+services:
+  app: { <<: *idle, volumes: [uploads:/uploads, ./site:/site, ./state.json:/state.json], environment: { LEVEL: "\${LEVEL}" } }
+  cdn: { <<: *idle, volumes: ["uploads:/uploads:ro", "./site/css:/css:ro", "./large:/large:ro"] }
+  seed: { image: "plain:1", command: "sh -c 'echo seeded >> /uploads/log'", restart: "no", volumes: [uploads:/uploads] }
+volumes: { uploads: }`,
+  "site/css/a": "local",
+  large: "x".repeat(70_000),
   "role.yaml": "x-mesarch: { role: ads }",
 };
 
@@ -62,7 +71,7 @@ test.before(async () => {
     Volumes: { "/srv/rows": {} },
     Healthcheck: { Test: ["CMD", "test", "-d", "/srv/rows"], StartInterval: 1e9 },
   });
-  await sh("mkdir -p /root/shop/init");
+  await sh("mkdir -p /root/shop/init /root/shop/site/css");
   for (const [path, text] of Object.entries(FILES)) cluster.hosts[0].write(`/root/shop/${path}`, text);
   await sh("chmod 700 /root/shop/init/1.sh");
 });
@@ -106,6 +115,16 @@ step("an image's health check runs, and its volume outlasts an update", async (t
   await apply("two");
   t.is(await inside("bare/store", "cat /srv/rows/log"), "image\none\ntwo");
   t.like(JSON.parse(await sh("mesarch service status bare/store -o json")).counts, { healthy: 1 });
+});
+
+step("services share named volumes and local directories, whose data outlasts an update", async (t) => {
+  const apply = (level: string) => sh(`mesarch service apply -p media shop/sharing.yaml --var LEVEL=${level}`);
+  await apply("one");
+  await inside("media/app", "echo written >> /site/css/a; echo state > /state.json");
+  await sh("echo changed > /root/shop/site/css/a");
+  t.regex(await apply("two"), /site has changed here/);
+  t.is(await inside("media/app", "echo $LEVEL; cat /state.json"), "two\nstate");
+  t.regex(await inside("media/cdn", "cat /uploads/log /css/a; wc -c < /large"), /^seeded\nlocal\s*written\n7000\d$/);
 });
 
 step("a tenant without a role for volumes is warned of its image's volume", async (t) => {
