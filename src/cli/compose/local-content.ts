@@ -40,7 +40,9 @@ export function contentOf(use: VolumeUse, listed: ReadonlyMap<string, StoredVolu
   draft.notes.push(`${name} becomes a volume of ${use.size ?? size} MiB in the cluster, which starts ${start}; nothing is written back`);
   if (isEmpty && kind === "directory") return { size };
   const image = { kind: "directory", path: isEmpty ? "/dev/null" : mount.path!, ...(kind === "file" && { isFile: true }) } as const;
-  return { size, content: fingerprintOf(use, entries), fillFrom: addLocalImage(draft.project.localImages, `${draft.project.name}-${name}`, image) };
+  // Only the first apply has this image, so it must not take the name of one that every apply has.
+  const reference = addLocalImage(draft.project.localImages, `initial-${draft.project.name}-${name}`, image);
+  return { size, content: fingerprintOf(use, entries), fillFrom: reference };
 }
 
 /** The path is not uploaded, so it may be unreadable, like a database's directory after a run with Docker. */

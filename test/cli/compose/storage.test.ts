@@ -136,6 +136,12 @@ test("a later apply uploads nothing, and warns if the local content has changed"
   t.deepEqual(sizesOf(readOnly.apps.web), sizesOf(first.apps.web));
 });
 
+test("the image of a directory does not change the name of a built one", (t) => {
+  const files = { "compose.yaml": "services: { shop: { build: ., volumes: [.:/app] } }", Dockerfile: "FROM a" };
+  const { apps } = translate(files);
+  t.deepEqual(translate(files, { deployed: [apps.shop] }).apps, apps);
+});
+
 test("a deployed service gets a further local directory in the volume that it has", (t) => {
   const { apps } = apply({ web: "[a:/a, ./data:/data]" }, apply({ web: "[a:/a]" }));
   t.deepEqual([sizesOf(apps.web), sourcesOf(apps.web)], [["volume-a 2048"], ["volume-a/local/project/data", "volume-a/data"]]);
