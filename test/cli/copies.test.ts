@@ -161,6 +161,12 @@ test("a framework of release 0.3.0 gets no definition that asks for a copy", asy
   t.is((await run("apply", "--detach", fileWith(t, "db.json", { ...DEFINITION, durability: { copies: 0 } }))).code, 0);
 });
 
+test("a framework of release 0.3.0 that refuses a shared volume is named as the cause", async (t) => {
+  const { run } = await start(t, [], () => ({ code: "invalid", message: "a volume needs exactly one of hostPath, persistent and secret" }));
+  const compose = { name: "shop", services: { web: { image: "a", volumes: ["a:/a"], scale: 2 } }, volumes: { a: {} } };
+  t.regex((await run("apply", fileWith(t, "compose.yaml", compose))).err, /earlier release, in which services cannot share volumes/);
+});
+
 test("apply recommends a copy with the line for its kind of file", async (t) => {
   const { run } = await start(t, [], () => ({ changes: [], warnings: [], uncopied: [{ id: "/db", size: 384 }] }));
   const plain = await run("apply", "--dry-run", fileWith(t, "db.json", { ...DEFINITION, durability: undefined }));
