@@ -5,7 +5,7 @@ import { createInterface } from "node:readline";
 import { workPaths } from "../../../src/agent/checkpoint/paths.ts";
 import { forwarderAddresses } from "../../../src/agent/dns/addresses.ts";
 import { Forwarder } from "../../../src/agent/dns/forwarder.ts";
-import { HostGroupTables } from "../../../src/agent/networks/stable/group-tables.ts";
+import { HostGroupTables } from "../../../src/agent/dns/group-tables.ts";
 import { findOwnDaemon } from "../../../src/agent/util/own-daemon.ts";
 import type { ServicesRequest } from "../../../src/core/interfaces/services-api.ts";
 import type { GroupTable, TablesRequest, TablesResponse } from "../../../src/core/model/group-table.ts";

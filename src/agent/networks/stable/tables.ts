@@ -1,5 +1,4 @@
 /** Validates the tables of the services framework. Their values enter iptables and Unbound's configuration without escaping. */
-import { isIPv4 } from "node:net";
 import { contains, parseAddress, parseRange } from "../../../core/model/cluster-network.ts";
 import { type GroupTable, STABLE_ADDRESS_RANGE, type TablesResponse } from "../../../core/model/group-table.ts";
 import { isDomainName } from "../../../core/model/service-dns.ts";
@@ -55,14 +54,14 @@ function validNames(values: readonly unknown[]): GroupTable["names"] {
 
 function validTargets(values: readonly unknown[]): GroupTable["targets"] {
   const targets = values.map(fieldsOf).flatMap(({ address, backends, draining }) => {
-    if (typeof address !== "string" || !isIPv4(address) || !isStableAddress(address)) return [];
+    if (typeof address !== "string" || !isStableAddress(address)) return [];
     return [{ address, backends: validAddresses(backends), draining: validAddresses(draining) }];
   });
   return bounded(targets, ({ backends, draining }) => backends.length + draining.length);
 }
 
 function validAddresses(value: unknown): string[] {
-  return Array.isArray(value) ? [...new Set(value.filter((each) => typeof each === "string" && isIPv4(each)))] : [];
+  return Array.isArray(value) ? [...new Set(value.filter((each) => typeof each === "string" && parseAddress(each) !== undefined))] : [];
 }
 
 function bounded<T>(items: readonly T[], sizeOf: (item: T) => number): T[] {

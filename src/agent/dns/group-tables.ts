@@ -1,17 +1,17 @@
 /** Keeps the table of each container's group in effect: its addresses in the kernel, and its names in the host's DNS forwarder. */
 import { isIPv4 } from "node:net";
 import { isDeepStrictEqual } from "node:util";
-import type { GroupTables } from "../../../core/interfaces/group-tables.ts";
-import type { GroupNames, JoinedNetworks } from "../../../core/interfaces/networks.ts";
-import { isDomainName } from "../../../core/model/service-dns.ts";
-import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
-import { Semaphore } from "../../../util/async/semaphore.ts";
-import type { Forwarder } from "../../dns/forwarder.ts";
-import { viewRecords } from "../../dns/view-records.ts";
-import { type KnownTable, type Member, readMembers, writeMember } from "./members.ts";
-import { TableFeed, type TableFeedOptions } from "./table-feed.ts";
-import { EMPTY_TABLE, type ReceivedTable } from "./tables.ts";
-import { translateAddresses } from "./translation.ts";
+import type { GroupTables } from "../../core/interfaces/group-tables.ts";
+import type { GroupNames, JoinedNetworks } from "../../core/interfaces/networks.ts";
+import { isDomainName } from "../../core/model/service-dns.ts";
+import { KeyedQueue } from "../../util/async/keyed-queue.ts";
+import { Semaphore } from "../../util/async/semaphore.ts";
+import { type KnownTable, type Member, readMembers, writeMember } from "../networks/stable/members.ts";
+import { TableFeed, type TableFeedOptions } from "../networks/stable/table-feed.ts";
+import { EMPTY_TABLE, type ReceivedTable } from "../networks/stable/tables.ts";
+import { translateAddresses } from "../networks/stable/translation.ts";
+import type { Forwarder } from "./forwarder.ts";
+import { viewRecords } from "./view-records.ts";
 
 export interface GroupTablesOptions extends TableFeedOptions {
   /** Holds the networks of all runs. */
