@@ -53,12 +53,14 @@ http {
 }`,
   "app/Dockerfile": `FROM scratch
 ADD base.tar /
-COPY worker /
-COPY upload /www/cgi-bin/
+COPY --chmod=755 worker /
+COPY --chmod=755 upload /www/cgi-bin/
 ARG VERSION
-RUN ["/bin/sh", "-c", "PATH=/bin; chmod 755 /worker /www/cgi-bin/upload; ln -s /photos /albums /www; echo $VERSION > /www/version"]
+COPY version-$VERSION /www/version
 ENV PATH=/bin
-CMD ["sh", "-c", "trap exit TERM; httpd -f -p 8000 -h /www & wait"]`,
+CMD ["sh", "-c", "ln -s /photos /albums /www; trap exit TERM; httpd -f -p 8000 -h /www & wait"]`,
+  "app/version-1": "1",
+  "app/version-2": "2",
   "app/upload": "#!/bin/sh\necho $QUERY_STRING > /photos/$QUERY_STRING.raw; printf 'Content-Type: text/plain\\n\\nstored'",
   "app/worker": `#!/bin/sh
 trap exit TERM
@@ -68,7 +70,7 @@ while sleep 0.2; do for raw in /photos/*.raw; do [ ! -s $raw ] || { tr a-z A-Z <
 
 let cluster, laptop;
 
-const sh = (script) => laptop.sh(`export MESARCH_TIMEOUT=2m STORAGE_DRIVER=vfs BUILDAH_ISOLATION=chroot; ${script} 2>&1`);
+const sh = (script) => laptop.sh(`export MESARCH_TIMEOUT=2m STORAGE_DRIVER=vfs; ${script} 2>&1`);
 const apply = (version) => sh(`VERSION=${version} mesarch service apply photos/compose.yaml --publish`);
 const service = (name) => cluster.admin.callServices("GET", `/mesarch/v1/services/photos/${name}`);
 const instancesOf = async (name) => (await service(name)).instances.filter(({ isReady }) => isReady);
