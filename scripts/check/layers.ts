@@ -278,7 +278,17 @@ export const restrictions: readonly ModuleRestriction[] = [
   {
     name: "http",
     modules: ["http", "https", "http2"],
-    paths: ["api/http", "util/net", "agent/health-checks", "sdk", "master/etcd", "telemetry", "frameworks/services/acme"],
+    paths: [
+      "api/http",
+      "util/net",
+      "agent/health-checks",
+      "agent/services-api",
+      "security/api-connection",
+      "sdk",
+      "master/etcd",
+      "telemetry",
+      "frameworks/services/acme",
+    ],
   },
   // A heartbeat from a worker thread would hide a stalled main loop (2.9). ACME orders send none.
   { name: "threads", modules: ["worker_threads", "cluster", "vm"], paths: ["frameworks/services/acme"] },

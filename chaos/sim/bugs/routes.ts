@@ -7,7 +7,7 @@ const SEEDS = { plan: "restored-routes", seeds: 10 } as const;
 export const routeBugs: readonly PlantedBug[] = [
   {
     name: "routes: a restore takes the instances that the backup lacks off the ingress",
-    file: "src/frameworks/services/machine/instances/orphans.ts",
+    file: "src/frameworks/services/machine/instances/orphan-traffic.ts",
     find: "state !== TaskState.TASK_RUNNING || healthy === false",
     replace: "true",
     breaks: ["I63"],

@@ -3,7 +3,7 @@ import type { CopyReport } from "../../../../core/model/copy-tasks.ts";
 import { zoneOf } from "../../../../sdk/index.ts";
 import { wantsCopy } from "../../definitions/durability.ts";
 import { forgetInstance } from "../instances/instances.ts";
-import { ownedOrphans } from "../instances/orphans.ts";
+import { ownedOrphans } from "../instances/orphan-traffic.ts";
 import { currentLineage, predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { keepReplaced, promote } from "./promotion.ts";

@@ -1,6 +1,6 @@
 /** After a restore of etcd, the predecessor of a stop-first guest may run without a record. No reservation keeps the two apart. */
 import type { DescribedOrphan } from "../instances/orphan-state.ts";
-import { ownedOrphans } from "../instances/orphans.ts";
+import { ownedOrphans } from "../instances/orphan-traffic.ts";
 import { isSettling } from "../routing/restores.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { runningHolder, stopsFirst } from "./holders.ts";

@@ -10,7 +10,8 @@ import { isHeld } from "../volumes/losses.ts";
 import { holdReplacements } from "../volumes/orphan-volumes.ts";
 import type { Instance } from "./instance-state.ts";
 import type { DescribedOrphan, Orphan } from "./orphan-state.ts";
-import { isAbandoned, mayServe, ownedOrphans, saveOrphan, stopOrphan } from "./orphans.ts";
+import { mayServe, ownedOrphans } from "./orphan-traffic.ts";
+import { isAbandoned, saveOrphan, stopOrphan } from "./orphans.ts";
 import { currentLineage } from "./task-ids.ts";
 
 /** A replacement that has waited for this long is taken to need the ports or resources of an orphan. */

@@ -2,7 +2,7 @@
 import type { DrainImpact } from "../../drain-views.ts";
 import { drainTargetOf } from "../copies/drains.ts";
 import type { Instance } from "../instances/instance-state.ts";
-import { mayServe } from "../instances/orphans.ts";
+import { mayServe } from "../instances/orphan-traffic.ts";
 import { currentVersion, isRemoving, runsOnEveryHost, type State } from "../state.ts";
 import { countReady, DrainCapacity } from "./drain-capacity.ts";
 

@@ -5,7 +5,7 @@ import { type App, usesHostNetwork } from "../../definitions/app.ts";
 import { hasOwnAddress, portIndexOf, type Route, routeKey, routesOf } from "../../definitions/routes.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import type { DescribedOrphan } from "../instances/orphan-state.ts";
-import { mayServe, orphansOf, ownedOrphans, withTraffic } from "../instances/orphans.ts";
+import { mayServe, orphansOf, ownedOrphans, withTraffic } from "../instances/orphan-traffic.ts";
 import { parseTaskId, predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { isInEffect } from "./claims.ts";

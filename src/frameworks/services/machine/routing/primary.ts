@@ -10,7 +10,7 @@ import type { Notice } from "../../views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { isOutOfContact } from "../instances/lifecycle.ts";
 import { isListed } from "../instances/listing.ts";
-import { ownedOrphans, withTraffic } from "../instances/orphans.ts";
+import { ownedOrphans, withTraffic } from "../instances/orphan-traffic.ts";
 import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
 import { recordInstanceEvent } from "../views/history.ts";
 import { backendsChanged } from "./claims.ts";

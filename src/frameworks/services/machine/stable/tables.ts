@@ -1,13 +1,13 @@
 /** Computes the table of one search domain: its names (22.2), and the backends of its stable addresses (22.3). */
-import { isIPv4 } from "node:net";
 import type { GroupTable, StableTarget } from "../../../../core/model/group-table.ts";
+import { isIp, isIpv6 } from "../../../../core/model/host-port.ts";
 import { isDomainName } from "../../../../core/model/service-dns.ts";
 import type { Network } from "../../definitions/app.ts";
 import { segmentsOf } from "../../definitions/ids.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { isOutOfContact } from "../instances/lifecycle.ts";
 import { isListed } from "../instances/listing.ts";
-import { isServing, isStillHeld, orphansOf, ownedOrphans, withTraffic } from "../instances/orphans.ts";
+import { isServing, isStillHeld, orphansOf, ownedOrphans, withTraffic } from "../instances/orphan-traffic.ts";
 import { getsTraffic, isPrimary } from "../routing/primary.ts";
 import { currentVersion, type State } from "../state.ts";
 import { isAddressFree, stableAddressOf } from "./addresses.ts";
@@ -94,7 +94,7 @@ function endpointOf(instance: Instance): Endpoint[] {
 /** An agent may advertise a name. A task on the host's network still reports the agent's address as its own. */
 function addressOf(mode: Network["mode"], ofHost: readonly (string | undefined)[], own: readonly string[]): string | undefined {
   const candidates = mode === "container" ? own : [...ofHost, ...(mode === "host" ? own : [])];
-  return candidates.find((each) => each !== undefined && isIPv4(each));
+  return candidates.find((each) => each !== undefined && isIp(each) && !isIpv6(each));
 }
 
 function targetOf({ address, endpoints }: Member): StableTarget {

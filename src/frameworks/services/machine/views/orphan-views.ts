@@ -2,7 +2,8 @@
 import { TaskState } from "../../../../sdk/index.ts";
 import type { Notice, OrphanView } from "../../views.ts";
 import { undecidedOrphans } from "../instances/orphan-replacement.ts";
-import { isAbandoned, isServing, isStillHeld, orphansOf, withTraffic } from "../instances/orphans.ts";
+import { isServing, isStillHeld, orphansOf, withTraffic } from "../instances/orphan-traffic.ts";
+import { isAbandoned } from "../instances/orphans.ts";
 import type { State } from "../state.ts";
 
 export function orphanViews(state: State, serviceId: string): OrphanView[] {
