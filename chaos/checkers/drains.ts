@@ -64,7 +64,9 @@ function carriedOut(tally: Tally, evidence: Evidence, faults: FaultWindows, call
   // The drain also waits for executors and acknowledgements, so the time counts from when the agent's last row is deleted.
   const executors = [...registry.executors.values()].filter((all) => all.some(({ row }) => row?.agent === agent));
   const rows = [...launches.map((launch) => launch.versions), ...executors].filter(([first]) => first!.commit.t < overAt);
-  const emptyAt = Math.max(call.endedAt, ...rows.map((all) => (all.at(-1)!.row === undefined ? all.at(-1)!.commit.t : Infinity)));
+  // It waits for pending operations too, which an agent with a full disk applies only when they are sent again.
+  const appliedAt = evidence.of("agentOperation").findLast(({ t, value }) => value.agent === agent && t < overAt)?.t ?? 0;
+  const emptyAt = Math.max(call.endedAt, appliedAt, ...rows.map((all) => (all.at(-1)!.row === undefined ? all.at(-1)!.commit.t : Infinity)));
   if (emptyAt < Infinity && evidence.isInReach(agent) && isOverdue(faults.deadline(emptyAt, settleMs))) {
     tally.violated(`nothing is left on ${agent}, but its drain did not finish`, call.end);
   }

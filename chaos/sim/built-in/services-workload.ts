@@ -159,6 +159,8 @@ export class ServicesWorkload implements BuiltInWorkload {
     const isHalted = view?.notices?.some(({ code }) => code === "cancelled") === true;
     if (view === undefined || isHalted || (view.app.env["RELEASE"] as string).endsWith(BROKEN)) return this.commands.update(services, service);
     if (isHeld(services, service.id)) return this.commands.accept(services, service.id);
+    const holder = view.app.volumesFrom;
+    if (holder !== undefined && queries.definition(holder)?.app.instances === 0) return this.commands.scale(services, holder, 1);
     // A rollback keeps a number of instances that may not fit.
     if (view.app.instances > service.instances) return this.commands.scale(services, service.id, service.instances);
     // A backup can have agents and volumes that no longer exist.

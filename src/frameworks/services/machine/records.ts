@@ -33,8 +33,8 @@ import type { SeedRecord, SetRecord } from "./copies/set-records.ts";
 
 export const RECORD_FORMAT = 1;
 /**
- * Of a store in which a volume has snapshots or guests. Release 0.3.0 would start such an instance without its lease, or empty beside its
- * copy, and a guest on any host.
+ * The format of a store in which a volume has snapshots or guests. Release 0.3.0 would start such an instance without its lease, or empty
+ * beside its copy, and a guest on any host.
  */
 export const COPIES_FORMAT = 2;
 

@@ -32,7 +32,7 @@ export function awaitsHolderData(state: State, service: Service): boolean {
   return holder !== undefined && (indexesAwaitingOwner(holder).length > 0 || isRestoring(state, holder));
 }
 
-/** What happens to the volumes of a holder, and so to its guests, while their host is out of contact. */
+/** Describes what happens to the volumes of a holder, and so to its guests, while their host is out of contact. */
 export function outlookOfHolder(holder: Service): string {
   const volume = sharedVolumeOf(holder);
   const advice = volume && recoveryAdvice(holder, volume);
