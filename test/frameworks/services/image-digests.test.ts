@@ -74,7 +74,7 @@ test("an open version keeps the image of its first launch through takeovers, sca
   t.like(cluster.liveTasks()[0]!.info.container, { docker: { image: `web@${ONE}`, forcePullImage: false } });
 });
 
-test("of several first launches, one that finds another image is replaced", (t) => {
+test("a first launch that finds another image than its siblings is replaced", (t) => {
   const cluster = new DigestCluster();
   const found = [ONE, TWO, ONE];
   cluster.tag = () => found.shift();

@@ -27,7 +27,7 @@ test("an agent that is old, stalled, without containers or without credentials i
   t.deepEqual(asked, ["old", "stalled", "plain", "denied", "good"]);
 });
 
-test("a refusal by the registry is told apart from agents that cannot ask", async (t) => {
+test("a refusal by the registry is distinguished from agents that cannot ask", async (t) => {
   const { resolve } = setUp();
   t.deepEqual(await resolve(["old", "denied", "denied", "good"]), { error: "denied", isUnreachable: false });
   t.deepEqual(await resolve(["old", "plain"]), { error: "it is too old", isUnreachable: true, isUnasked: true });
