@@ -71,7 +71,7 @@ export class TableFeed {
       this.#interruption = new AbortController();
       using round = anySignal([signal, this.#interruption.signal]);
       const hasDomains = this.#consumer.revisions().size > 0;
-      // One poll without domains tells the framework that its kills need not wait for this agent.
+      // After one poll without domains, the kills of the framework no longer wait for this agent.
       if (!hasDomains && !hadDomains) {
         await abortable(new Promise(() => {}), round.signal).catch(() => {});
         continue;
