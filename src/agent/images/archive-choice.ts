@@ -70,7 +70,7 @@ export function chooseImage<T>(listed: readonly ListedImage<T>[], { path, name, 
 
 /** The first rule that matches any image decides. */
 function findByName<T>(listed: readonly ListedImage<T>[], name: string): readonly ListedImage<T>[] {
-  const tagged = /:[^/]*$/.test(name) ? name : `${name}:latest`;
+  const tagged = name.lastIndexOf(":") > name.lastIndexOf("/") ? name : `${name}:latest`;
   const tag = tagged.slice(tagged.lastIndexOf(":") + 1);
   const id = name.replace(/^sha256:/, "");
   const rules: ((image: ListedImage<T>) => boolean)[] = [
