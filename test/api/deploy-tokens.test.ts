@@ -1,4 +1,4 @@
-/** What the masters decide for a deploy token (6.11). */
+/** What the masters decide for a deploy token. */
 import test from "ava";
 import { Delegation } from "../../src/api/delegation.ts";
 import { denial } from "../../src/core/authorization/policy.ts";

@@ -35,11 +35,12 @@ test.before(async () => {
 
 test.after.always(() => cluster?.[Symbol.asyncDispose]());
 
-step("CI deploys a new secret, service and release step with only its token, and the owner stays", async (t) => {
-  await asAdmin("echo two > password");
+step("CI deploys a secret, a release step and a new service with an uploaded directory, and the owner stays", async (t) => {
+  await asAdmin("echo two > password; mkdir seed; echo done once > seed/text");
   const releaseStep = { cmd: "echo migrated $(cat /run/secrets/password)" };
-  const once = { image: "plain:1", command: "echo done once", restart: "on-failure" };
-  writeProject({ web: { ...WEB, "x-mesarch": { ...quick, releaseStep } }, once });
+  const once = { image: "plain:1", command: "cat /seed/text", restart: "on-failure", volumes: ["./seed:/seed"] };
+  const twin = { ...once, command: "true" };
+  writeProject({ web: { ...WEB, "x-mesarch": { ...quick, releaseStep } }, once, twin });
   const output = await asCi(DEPLOY!);
   t.regex(output, /stdout \| migrated two.*exit 0\s*$/s);
   t.notRegex(output, /may not|may only/);
