@@ -1,7 +1,6 @@
 /** Authenticates and authorizes the users of a trusted framework, on that framework's request (6.11). */
-import type { Checked } from "../core/model/checked.ts";
 import { MesarchError, toMesarchError } from "../util/base/errors.ts";
-import { defaultUserOf, delegateDenial, launcherFor, roleDenial } from "../core/authorization/delegation.ts";
+import { defaultUserOf, delegateDenial, launcherFor, recordedRights, roleDenial } from "../core/authorization/delegation.ts";
 import { denial, nameOf, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import { authorizeRun, memoryLimitDenial } from "../core/authorization/run-grant.ts";
@@ -35,10 +34,10 @@ export class Delegation {
   readonly #policy: Policy;
   readonly #operators: OperatorCalls;
   readonly #meta: () => MetaRecord | undefined;
-  readonly #rightsOf: (owner: string) => Checked<Grant>;
+  readonly #recordOf: (owner: string) => OwnerRecord | undefined;
 
-  constructor(policy: Policy, operators: OperatorCalls, meta: () => MetaRecord | undefined, rightsOf: (owner: string) => Checked<Grant>) {
-    this.#rightsOf = rightsOf;
+  constructor(policy: Policy, operators: OperatorCalls, meta: () => MetaRecord | undefined, recordOf: (owner: string) => OwnerRecord | undefined) {
+    this.#recordOf = recordOf;
     this.#meta = meta;
     this.#policy = policy;
     this.#operators = operators;
@@ -86,7 +85,7 @@ export class Delegation {
 
   /** It records nothing, so a deployer neither renews nor replaces the owner's rights. */
   #judgeForOwner(owner: string, launch: LaunchCheck): Partial<AuthorizeResponse> {
-    const rights = this.#rightsOf(owner);
+    const rights = recordedRights(this.#policy, owner, this.#recordOf(owner), this.#meta());
     if (!rights.ok) return { launchDenial: rights.error };
     return { launchDenial: this.#launchDenial(rights.value, launch, defaultUserOf(this.#policy, rights.value, launch.frameworkUser)) ?? "" };
   }

@@ -2,7 +2,6 @@
  * A master process: connects its parts to each other and to the API objects, and starts and stops them.
  * It knows no transport: servers call the API objects, and the store and the peer links are passed in.
  */
-import { recordedRights } from "../core/master/tasks/task-owners.ts";
 import { anySignal, withDeadline } from "../util/async/abort.ts";
 import type { Clock } from "../util/async/clock.ts";
 import { Scope } from "../util/async/scope.ts";
@@ -164,8 +163,8 @@ export class Master implements AsyncDisposable {
       revision: () => this.#roles.leadership?.loop?.committer.revision ?? this.#follower.shownRevision,
       frameworkUrls: (trustedOnly) => bundledFrameworkUrls(this.#follower.tables, policy, trustedOnly),
     });
-    const rightsOf = (owner: string) => recordedRights(policy, this.#follower.tables, owner);
-    this.delegation = new Delegation(policy, this.operators, () => this.#follower.tables.meta, rightsOf);
+    const recordOf = (owner: string) => this.#follower.tables.owners.get(owner);
+    this.delegation = new Delegation(policy, this.operators, () => this.#follower.tables.meta, recordOf);
     const report = new MesosReport({
       clock,
       telemetry,

@@ -5,7 +5,6 @@ import { denial } from "../../src/core/authorization/policy.ts";
 import { readAcls } from "../../src/core/authorization/read-acls.ts";
 import { type Action, rules } from "../../src/core/authorization/rules.ts";
 import { type Grant, grantText, readGrant } from "../../src/core/model/caller.ts";
-import { accept, type Checked, refuse } from "../../src/core/model/checked.ts";
 import { launchRequestOf } from "../../src/frameworks/services/launch/task-info.ts";
 import { type User, Users } from "../../src/sdk/delegation/users.ts";
 import type { AuthorizeRequest } from "../../src/wire/gen/mesarch/v1/delegation.ts";
@@ -15,14 +14,14 @@ const DEPLOYER: Grant = { kind: "deployer", principal: "bob", project: { id: "/s
 const launchIn = (role: string) => launchRequestOf(definitions({ id: "web", cmd: "serve", role }).apps[0]!);
 
 /** `recorded` receives the rights that the master stores. */
-function authenticate(acceptsDeployers: boolean, rights: Checked<Grant>, recorded: unknown[] = []): Promise<User> {
+function authenticate(acceptsDeployers: boolean, owner: Grant | undefined, recorded: unknown[] = []): Promise<User> {
   const policy = { trustedFrameworks: new Map([["services", "services"]]) };
   const operators = { call: async (request: unknown) => void recorded.push(request) };
   const delegation = new Delegation(
     policy,
     operators as never,
     () => undefined,
-    () => rights,
+    () => owner && { grant: grantText(owner), credentialId: "", parents: [], stamp: 0, hasPassword: false },
   );
   const authorize = (request: AuthorizeRequest) => delegation.authorize(request, { kind: "framework", principal: "services" }, async () => DEPLOYER);
   return new Users({ operator: { authorize }, acceptsDeployers }).authenticate({ authorization: "Bearer token" });
@@ -44,17 +43,17 @@ test("a grant keeps its project, which cannot be the root", (t) => {
 });
 
 test("a framework that does not ask for deployers, such as cron or an earlier release, cannot authenticate one", async (t) => {
-  await t.throwsAsync(authenticate(false, accept({ kind: "admin", principal: "bob" })), { code: "unauthenticated" });
+  await t.throwsAsync(authenticate(false, { kind: "admin", principal: "bob" }), { code: "unauthenticated" });
 });
 
 test("a deployer's launch is judged by the owner's recorded rights, and changes none", async (t) => {
   const recorded: unknown[] = [];
-  const user = await authenticate(true, accept({ kind: "framework", principal: "bob" }), recorded);
+  const user = await authenticate(true, { kind: "framework", principal: "bob" }, recorded);
   t.like(user, { principal: "deployer:bob", project: DEPLOYER.project });
   t.deepEqual(await user.may("view", [{ owner: { principal: "bob" } }]), [false]);
   await user.authorizeLaunch(launchIn("bob"));
   await t.throwsAsync(user.authorizeLaunch(launchIn("ads")), { code: "refused", message: /in these roles/ });
   t.deepEqual(recorded, []);
-  const revoked = await authenticate(true, refuse("the owner has no rights"));
-  await t.throwsAsync(revoked.authorizeLaunch(launchIn("bob")), { code: "refused", message: "the owner has no rights" });
+  const revoked = await authenticate(true, undefined);
+  await t.throwsAsync(revoked.authorizeLaunch(launchIn("bob")), { code: "refused", message: /'bob' has no rights/ });
 });

@@ -1,6 +1,6 @@
 /** Reads the end of a task's output from its agent, which decides whether the caller may read it. */
 import { excerptsOf, type OutputExcerpt } from "../../core/model/last-output.ts";
-import { type LogSource, readOutputEnd } from "../../sdk/operator/output-end.ts";
+import { type LogSource, readOutputEnd } from "../../frameworks/common/output-end.ts";
 
 /** Never rejects. The result is empty if the output is empty, gone, out of reach or not permitted. */
 export async function lastOutput(operator: LogSource, taskId: string, maxLines?: number): Promise<OutputExcerpt[]> {

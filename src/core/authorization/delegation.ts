@@ -4,7 +4,7 @@ import { type Caller, type Grant, readGrant } from "../model/caller.ts";
 import { accept, type Checked, refuse } from "../model/checked.ts";
 import { type Revocations, revokedReason } from "../model/revocations.ts";
 import { effectiveUser, splitUser } from "../model/run-user.ts";
-import type { OwnerRecord } from "../../wire/gen/mesarch/v1/registry.ts";
+import type { MetaRecord, OwnerRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type ActionTarget, denial, type Policy, usersOf } from "./policy.ts";
 import { type Launcher, mayRunAsRoot } from "./run-grant.ts";
@@ -29,8 +29,19 @@ export function ownerRevocation(record: OwnerRecord, tokenGeneration: number, en
   return revokedReason(tokenGeneration, entries, readGrant(record.grant)!, { type, id, parents, stamp, generation, expiresMs: Infinity });
 }
 
+/** Returns the rights by which the launches of an owner are judged, or why it has none. */
+export function recordedRights(policy: Policy, owner: string, record: OwnerRecord | undefined, meta: MetaRecord | undefined): Checked<Grant> {
+  const withoutRights = (why: string): Checked<Grant> =>
+    refuse(`the owner '${printable(owner)}' has no rights, because ${why}: it must apply a definition again with valid credentials`);
+  if (record === undefined) return withoutRights("the masters have no valid credential of it on record");
+  const revoked = ownerRevocation(record, meta?.authorities?.tokenGeneration ?? 0, meta?.revocations?.entries ?? []);
+  if (revoked !== undefined) return withoutRights(revoked);
+  const grant = currentGrant(policy, record);
+  return grant.ok ? grant : withoutRights(grant.error);
+}
+
 /** The rights that an owner has now. Those of a password are in the credentials file; all others are part of the credential. */
-export function currentGrant({ passwordGrants }: Policy, record: OwnerRecord): Checked<Grant> {
+function currentGrant({ passwordGrants }: Policy, record: OwnerRecord): Checked<Grant> {
   const recorded = readGrant(record.grant)!;
   if (!record.hasPassword) return accept(recorded);
   const current = passwordGrants?.get(recorded.principal);

@@ -1,12 +1,10 @@
 /** Finds the rights by which a launch is judged: those of its framework, or those of the owner that it names (6.11). */
-import { printable } from "../../../util/base/printable.ts";
-import type { Policy } from "../../authorization/policy.ts";
 import type { Caller, Grant } from "../../model/caller.ts";
 import { accept, type Checked, refuse } from "../../model/checked.ts";
 import { labelledOwner, OWNER_LABEL } from "../../model/task-owner.ts";
 import type { OwnerRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
-import { currentGrant, delegateDenial, launcherFor, ownerRevocation, roleDenial } from "../../authorization/delegation.ts";
+import { delegateDenial, launcherFor, ownerRevocation, recordedRights, roleDenial } from "../../authorization/delegation.ts";
 import type { Launcher } from "../../authorization/run-grant.ts";
 import type { Tables } from "../../registry/tables.ts";
 import type { MasterState, Subscription } from "../state/state.ts";
@@ -30,18 +28,7 @@ export function launcherOf(state: MasterState, { caller, frameworkId }: Subscrip
 export function rightsOfOwner({ tables, policy }: MasterState, caller: Caller, owner: string): Checked<Grant> {
   const untrusted = delegateDenial(policy, caller);
   if (untrusted !== undefined) return refuse(untrusted);
-  return recordedRights(policy, tables, owner);
-}
-
-export function recordedRights(policy: Policy, tables: Tables, owner: string): Checked<Grant> {
-  const withoutRights = (why: string): Checked<Grant> =>
-    refuse(`the owner '${printable(owner)}' has no rights, because ${why}: it must apply a definition again with valid credentials`);
-  const record = tables.owners.get(owner);
-  if (record === undefined) return withoutRights("the masters have no valid credential of it on record");
-  const revoked = revocationOf(tables, record);
-  if (revoked !== undefined) return withoutRights(revoked);
-  const grant = currentGrant(policy, record);
-  return grant.ok ? grant : withoutRights(grant.error);
+  return recordedRights(policy, owner, tables.owners.get(owner), tables.meta);
 }
 
 /** Returns why the owner's recorded credential is revoked, or undefined. */

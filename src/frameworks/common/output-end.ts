@@ -1,7 +1,7 @@
 /** Reads the end of one output stream of a task. */
 import { LAST_OUTPUT_BYTES, type OutputStream } from "../../core/model/last-output.ts";
+import type { OperatorClient } from "../../sdk/index.ts";
 import { scaled } from "../../util/async/timeout.ts";
-import type { OperatorClient } from "./operator.ts";
 
 export type LogSource = Pick<OperatorClient, "logs">;
 
