@@ -128,7 +128,7 @@ onHost("a group's names are answered locally, bare and in its domain, and other 
   t.deepEqual(await peer("client", "query", ...Object.keys(local)), Object.values(local));
 });
 
-onHost("starts do not reload Unbound, and an address does not keep the names of its previous owner", async (t) => {
+onHost("22.10 starts do not reload Unbound, and an address does not keep the names of its previous owner", async (t) => {
   const { host, peer } = await start(t);
   await host.publish(BLOG, { names: [{ name: "web", addresses: [DB] }], targets: [] });
   const configuration = () => host.sh("stat -c %y /var/lib/mesarch/agent/dns/unbound/unbound.conf");
@@ -156,7 +156,7 @@ onHost("starts do not reload Unbound, and an address does not keep the names of 
   t.deepEqual(await host.followedDomains(), []);
 });
 
-onHost("without the framework, a container starts with the stored table, or gets its table later", async (t) => {
+onHost("22.8 without the framework, a container starts with the stored table, or gets its table later", async (t) => {
   const { host, peer } = await start(t);
   await host.publish(BLOG, { names: [{ name: "web", addresses: [DB] }], targets: [] });
   await host.startContainer("first", ONE, SHOP);
@@ -171,7 +171,7 @@ onHost("without the framework, a container starts with the stored table, or gets
   t.deepEqual(await peer("blog", "query", "web"), [DB]);
 });
 
-onHost("a revision is not reported while a container lacks it, and a start names the missing program", async (t) => {
+onHost("22.9 a revision is not reported while a container lacks it, and a start names the missing program", async (t) => {
   const { host, peer } = await start(t);
   await host.startContainer("client", CLIENT, SHOP);
   await host.publish(BLOG, { names: [], targets: [] });
