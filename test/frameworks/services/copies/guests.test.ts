@@ -40,7 +40,7 @@ for (const [fields, message] of [
   });
 }
 
-test("a guest needs a holder of its owner, with one instance and the named volume", (t) => {
+test("24.8: a guest needs a holder of its owner, with one instance and the named volume", (t) => {
   const cluster = GuestCluster.with([holder()]);
   const missing = /\/app shares the volumes of \/\w+, but its owner has no such service/;
   t.throws(() => cluster.deploy([guest("app", { volumesFrom: "other" })]), { message: missing });
@@ -194,7 +194,7 @@ test("guests follow a move, whichever write the framework crashes after", (t) =>
   t.true(crashes > 20);
 });
 
-test("guests follow a recovery immediately, and the old ones are killed and never listed again", (t) => {
+test("24.6: guests follow a recovery immediately, and the old ones are killed and never listed again", (t) => {
   const patient = { unreachableStrategy: { inactiveAfterSeconds: 3_600 } };
   const cluster = GuestCluster.with([holder(), guest("app", patient), guest("worker")]);
   const [lost, copy, old] = [cluster.writerHost, cluster.copyHost.id, cluster.guests];
@@ -261,7 +261,7 @@ test("without a copy, a safe drain waits and stops no guest", (t) => {
   t.like(cluster.service("/app"), { health: { state: "healthy" } });
 });
 
-test("the holder and its copy get hosts that have room for the guests and meet their constraints", (t) => {
+test("24.7: the holder and its copy get hosts that have room for the guests and meet their constraints", (t) => {
   const ssd = { attributes: { disk: "ssd" } };
   const agents = [{ ...SMALL, ...ssd }, {}, { ...SMALL, ...ssd }, ssd, {}, ssd];
   const cluster = GuestCluster.with(

@@ -10,10 +10,9 @@ import { SEARCH_MS } from "./copy-placement.ts";
 import { isWriter } from "./copy-state.ts";
 import { whyNotAutomatic } from "./leases.ts";
 import { type CopyRecord, type Reported, type Transfer, type TransferStage, UNCONFIRMED_SUCCESSOR, type Writer } from "./set-records.ts";
-import { byNewest, isCopyAway, isTransferring, isVerified, isWriterAway, launchedAt, newestOf } from "./sets.ts";
+import { byNewest, isCopyAway, isLaunchHeld, isTransferring, isVerified, isWriterAway, launchedAt, newestOf } from "./sets.ts";
 import { oldAt, timeOf } from "./snapshot-times.ts";
 import { isMove } from "./transfer-log.ts";
-import { isLaunchHeld } from "./writers.ts";
 
 const MAX_NAMED_HOSTS = 3;
 

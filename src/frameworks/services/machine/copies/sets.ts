@@ -53,6 +53,14 @@ export function isVerified(state: State, { set }: Writer): boolean {
   return set.verifiedIn === currentLineage(state);
 }
 
+/** Whether no instance may be launched in this index now. */
+export function isLaunchHeld(state: State, { volumes }: Service, index: number): boolean {
+  const writer = volumes.get(index);
+  if (!isWriter(writer)) return false;
+  if (writer.set.isGone === true || !isVerified(state, writer)) return true;
+  return isTransferring(writer) && ["fencing", "stopping", "handover"].includes(writer.set.transfer!.stage);
+}
+
 /** Orders the copy with the newest snapshot first. */
 export function byNewest(a: CopyRecord, b: CopyRecord): number {
   return compareSnapshots(newestOf(b) ?? "0-0", newestOf(a) ?? "0-0");

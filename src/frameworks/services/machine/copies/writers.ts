@@ -41,14 +41,6 @@ export function writerLaunch(state: State, { service, record: { taskId } }: Inst
   };
 }
 
-/** Whether no instance may be launched in this index now. */
-export function isLaunchHeld(state: State, { volumes }: Service, index: number): boolean {
-  const writer = volumes.get(index);
-  if (!isWriter(writer)) return false;
-  if (writer.set.isGone === true || !isVerified(state, writer)) return true;
-  return isTransferring(writer) && ["fencing", "stopping", "handover"].includes(writer.set.transfer!.stage);
-}
-
 export function isRecovered({ set }: VolumeRecord): boolean {
   const { stage, reason } = set?.transfer ?? {};
   return stage === "starting" && reason !== "move" && reason !== "drain";

@@ -1,5 +1,4 @@
 /** Breaks the cycle that arises when a holder depends on one of its guests, which cannot start before it. */
-import { dependenciesOf } from "../rollout/deployments.ts";
 import { fallbackIndexesOf } from "../rollout/rollout-rules.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
 
@@ -7,7 +6,7 @@ import { currentVersion, isDeploying, type Service, type State } from "../state.
 const MAX_VISITED = 2_000;
 
 /** Whether the deployment of the service or group `id` waits for this holder, which has no earlier version to run meanwhile. */
-export function needsHolderFirst(state: State, id: string, holder: Service): boolean {
+export function needsHolderFirst(state: State, id: string, holder: Service, dependenciesOf: (state: State, service: Service) => string[]): boolean {
   const holderId = holder.record.id;
   if (state.guests.services.get(holderId).size === 0 || fallbackIndexesOf(holder).size > 0) return false;
   const visited = new Set([id]);

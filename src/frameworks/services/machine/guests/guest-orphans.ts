@@ -1,17 +1,16 @@
 /** After a restore of etcd, the predecessor of a stop-first guest may run without a record. No reservation keeps the two apart. */
 import type { DescribedOrphan } from "../instances/orphan-state.ts";
 import { ownedOrphans } from "../instances/orphan-traffic.ts";
-import { isSettling } from "../routing/restores.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { runningHolder, stopsFirst } from "./holders.ts";
 
 const RECHECK_MS = 1_000;
 
 /** Whether this index must not be launched yet. An orphan on another agent has no access to the volumes that the launch would get. */
-export function awaitsOrphan(state: State, service: Service, index: number): boolean {
+export function awaitsOrphan(state: State, service: Service, index: number, isSettling: boolean): boolean {
   const { id, owner } = service.record;
   if (!stopsFirst(currentVersion(service).app)) return false;
-  if (isSettling(state)) {
+  if (isSettling) {
     state.deadlines.setEarlier(`service:${id}`, state.now + RECHECK_MS);
     return true;
   }

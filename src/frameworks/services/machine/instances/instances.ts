@@ -5,7 +5,7 @@ import { healthChecksOf } from "../../launch/checks.ts";
 import { withImageCheck } from "../../launch/image.ts";
 import type { InstanceChange, StopReason } from "../../views.ts";
 import { isReplacedWriter } from "../copies/sets.ts";
-import { forgetGuests, hasDrainingGuests, stopGuests } from "../guests/guest-instances.ts";
+import { guestInstancesOf, hasDrainingGuests, recordHolderEnd } from "../guests/guest-instances.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { type InstanceRecord, keys } from "../records.ts";
 import { availableAt } from "../rollout/rollout-rules.ts";
@@ -107,6 +107,19 @@ export function stopInstance(state: State, instance: Instance, stopReason: StopR
   // The drain needs the revision that lacks the instance, and the review does not publish that for a silent host.
   publishListing(state, instance);
   if (earlier === undefined && mayHaveClients) beginDrain(state, instance);
+}
+
+/** Call it before the holder's own change is stored, so that no takeover finds guests that have outlasted it. */
+export function stopGuests(state: State, holder: Instance): void {
+  for (const guest of guestInstancesOf(state, holder)) if (guest.record.stopReason === undefined) stopInstance(state, guest, "holder");
+}
+
+/** As for `stopGuests`. The tracker kills the guests that may still be running on a lost host, when that returns. */
+function forgetGuests(state: State, holder: Instance): void {
+  for (const guest of guestInstancesOf(state, holder)) {
+    if (guest.record.launch !== undefined) recordHolderEnd(state, guest);
+    forgetInstance(state, guest);
+  }
 }
 
 /** Applies the changes that are due, and sets the deadline for the next one. */

@@ -70,7 +70,7 @@ export function awaitDependencies(state: State, service: Service): boolean {
 }
 
 function blocks(state: State, id: string, dependent: Service): boolean {
-  if (!state.rollouts.deploying.has(id) || needsHolderFirst(state, id, dependent)) return false;
+  if (!state.rollouts.deploying.has(id) || needsHolderFirst(state, id, dependent, dependenciesOf)) return false;
   const dependency = state.services.get(id);
   return dependency === undefined || !awaitsOnlyStart(dependent, id) || !hasStarted(dependency);
 }
