@@ -128,60 +128,69 @@ onHost("a group's names are answered locally, bare and in its domain, and other 
   t.deepEqual(await peer("client", "query", ...Object.keys(local)), Object.values(local));
 });
 
-onHost("22.10 starts do not reload Unbound, and an address does not keep the names of its previous owner", async (t) => {
-  const { host, peer } = await start(t);
-  await host.publish(BLOG, { names: [{ name: "web", addresses: [DB] }], targets: [] });
-  const configuration = () => host.sh("stat -c %y /var/lib/mesarch/agent/dns/unbound/unbound.conf");
-  const lookUpDb = (container: string) => host.run(container, "sh", "-c", "getent ahostsv4 db | head -n 1 | cut -d ' ' -f 1");
-  await host.startContainer("first", CLIENT, SHOP);
-  const before = await configuration();
-  await host.startContainer("other", ONE, BLOG);
-  t.deepEqual(await peer("other", "query", "web", "app"), [DB, "ENOTFOUND"]);
-  await host.endContainer("first");
-  await host.startContainer("second", CLIENT);
-  t.is(await lookUpDb("second"), "10.2.0.1");
-  t.is(await configuration(), before);
+test.serial.skipIf(PrivateHost.missing)(
+  "22.10 starts do not reload Unbound, and an address does not keep the names of its previous owner",
+  async (t) => {
+    const { host, peer } = await start(t);
+    await host.publish(BLOG, { names: [{ name: "web", addresses: [DB] }], targets: [] });
+    const configuration = () => host.sh("stat -c %y /var/lib/mesarch/agent/dns/unbound/unbound.conf");
+    const lookUpDb = (container: string) => host.run(container, "sh", "-c", "getent ahostsv4 db | head -n 1 | cut -d ' ' -f 1");
+    await host.startContainer("first", CLIENT, SHOP);
+    const before = await configuration();
+    await host.startContainer("other", ONE, BLOG);
+    t.deepEqual(await peer("other", "query", "web", "app"), [DB, "ENOTFOUND"]);
+    await host.endContainer("first");
+    await host.startContainer("second", CLIENT);
+    t.is(await lookUpDb("second"), "10.2.0.1");
+    t.is(await configuration(), before);
 
-  await host.startContainer("far", "10.80.9.2", SHOP);
-  t.is(await lookUpDb("far"), DB);
-  await host.stopAgent();
-  await host.removeNetwork("far");
-  await host.startAgent();
-  await host.startContainer("near", "10.80.9.2");
-  t.is(await lookUpDb("near"), "10.2.0.1");
+    await host.startContainer("far", "10.80.9.2", SHOP);
+    t.is(await lookUpDb("far"), DB);
+    await host.stopAgent();
+    await host.removeNetwork("far");
+    await host.startAgent();
+    await host.startContainer("near", "10.80.9.2");
+    t.is(await lookUpDb("near"), "10.2.0.1");
 
-  await eventually("a poll", async () => (await host.pollCount()) === 1);
-  await host.endContainer("other");
-  await eventually("the end of the poll", async () => (await host.pollCount()) === 0);
-  t.deepEqual(await host.followedDomains(), []);
-});
+    await eventually("a poll", async () => (await host.pollCount()) === 1);
+    await host.endContainer("other");
+    await eventually("the end of the poll", async () => (await host.pollCount()) === 0);
+    t.deepEqual(await host.followedDomains(), []);
+  },
+);
 
-onHost("22.8 without the framework, a container starts with the stored table, or gets its table later", async (t) => {
-  const { host, peer } = await start(t);
-  await host.publish(BLOG, { names: [{ name: "web", addresses: [DB] }], targets: [] });
-  await host.startContainer("first", ONE, SHOP);
-  await host.setFrameworkDown(true);
-  await host.stopAgent();
-  await host.startAgent();
-  const names = await Promise.all([host.startContainer("second", TWO, SHOP), host.startContainer("blog", CLIENT, BLOG)]);
-  t.deepEqual(names, [shop([ONE, TWO]).names, []]);
-  t.deepEqual(await peer("second", "query", "app"), [APP]);
-  await host.setFrameworkDown(false);
-  await host.untilReported(BLOG);
-  t.deepEqual(await peer("blog", "query", "web"), [DB]);
-});
+test.serial.skipIf(PrivateHost.missing)(
+  "22.8 without the framework, a container starts with the stored table, or gets its table later",
+  async (t) => {
+    const { host, peer } = await start(t);
+    await host.publish(BLOG, { names: [{ name: "web", addresses: [DB] }], targets: [] });
+    await host.startContainer("first", ONE, SHOP);
+    await host.setFrameworkDown(true);
+    await host.stopAgent();
+    await host.startAgent();
+    const names = await Promise.all([host.startContainer("second", TWO, SHOP), host.startContainer("blog", CLIENT, BLOG)]);
+    t.deepEqual(names, [shop([ONE, TWO]).names, []]);
+    t.deepEqual(await peer("second", "query", "app"), [APP]);
+    await host.setFrameworkDown(false);
+    await host.untilReported(BLOG);
+    t.deepEqual(await peer("blog", "query", "web"), [DB]);
+  },
+);
 
-onHost("22.9 a revision is not reported while a container lacks it, and a start names the missing program", async (t) => {
-  const { host, peer } = await start(t);
-  await host.startContainer("client", CLIENT, SHOP);
-  await host.publish(BLOG, { names: [], targets: [] });
-  await host.hideIptables(true);
-  await host.publish(SHOP, shop([TWO]));
-  await eventually("the warning", async () => (await host.logged()).length > 0);
-  await t.throwsAsync(host.startContainer("blog", ONE, BLOG), { message: /need iptables-restore/ });
-  t.false(await host.isReported(SHOP));
-  await host.hideIptables(false);
-  await host.untilReported(SHOP);
-  t.deepEqual(await peer("client", "query", "tasks.app"), [TWO]);
-  t.is((await host.logged()).length, 1);
-});
+test.serial.skipIf(PrivateHost.missing)(
+  "22.9 a revision is not reported while a container lacks it, and a start names the missing program",
+  async (t) => {
+    const { host, peer } = await start(t);
+    await host.startContainer("client", CLIENT, SHOP);
+    await host.publish(BLOG, { names: [], targets: [] });
+    await host.hideIptables(true);
+    await host.publish(SHOP, shop([TWO]));
+    await eventually("the warning", async () => (await host.logged()).length > 0);
+    await t.throwsAsync(host.startContainer("blog", ONE, BLOG), { message: /need iptables-restore/ });
+    t.false(await host.isReported(SHOP));
+    await host.hideIptables(false);
+    await host.untilReported(SHOP);
+    t.deepEqual(await peer("client", "query", "tasks.app"), [TWO]);
+    t.is((await host.logged()).length, 1);
+  },
+);
