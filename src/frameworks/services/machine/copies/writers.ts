@@ -6,7 +6,7 @@ import { leaseSecondsOf, needsSnapshots } from "../../definitions/durability.ts"
 import type { Instance } from "../instances/instance-state.ts";
 import { currentLineage } from "../instances/task-ids.ts";
 import type { VolumeRecord } from "../records.ts";
-import { currentVersion, type Service, type State } from "../state.ts";
+import { currentVersion, type State } from "../state.ts";
 import { saveVolume } from "../volumes/volumes.ts";
 import { isWriter } from "./copy-state.ts";
 import { lostSince } from "./promotion.ts";
