@@ -167,6 +167,18 @@ test("a framework of release 0.3.0 that refuses a shared volume is named as the 
   t.regex((await run("apply", fileWith(t, "compose.yaml", compose))).err, /earlier release, in which services cannot share volumes/);
 });
 
+test("the generated fields that a framework of release 0.3.0 ignores are explained once", async (t) => {
+  const fields = ["apps[0].stableAddresses", "apps[1].stableAddresses", "apps[1].restartPolicy"];
+  const warnings = fields.map((field) => `line 1, column 9: ${field}: is unknown and has no effect. Remove it.`);
+  const { run } = await start(t, [], () => ({ changes: [], warnings }));
+  const compose = { name: "shop", services: { web: { image: "a" }, seed: { image: "a", restart: "on-failure" } } };
+  const { err } = await run("apply", "--dry-run", fileWith(t, "compose.yaml", compose));
+  t.deepEqual(err.match(/^warning: .*?\./gm), [
+    "warning: the services framework is of an earlier release, which has no stable addresses.",
+    "warning: the services framework is of an earlier release, which also restarts a service that exits with 0.",
+  ]);
+});
+
 test("apply recommends a copy with the line for its kind of file", async (t) => {
   const { run } = await start(t, [], () => ({ changes: [], warnings: [], uncopied: [{ id: "/db", size: 384 }] }));
   const plain = await run("apply", "--dry-run", fileWith(t, "db.json", { ...DEFINITION, durability: undefined }));

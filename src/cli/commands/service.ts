@@ -26,7 +26,7 @@ import { noteWaits, failureOutput } from "../services/causes.ts";
 import { chooseInstance } from "../services/choose-instance.ts";
 import { defineCopyCommands } from "../services/copies.ts";
 import { noteCopies, noteUncopied, requireCopySupport } from "../services/copy-advice.ts";
-import { requireSharedVolumes } from "../services/deployed-project.ts";
+import { explainIgnoredFields, requireSharedVolumes } from "../services/deployed-project.ts";
 import { defineEventsCommand } from "../services/events.ts";
 import { type FileFlags, withFileOptions } from "../services/file-options.ts";
 import { defineImagesCommand } from "../services/images.ts";
@@ -251,7 +251,8 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           if (storeSecrets !== undefined && flags.dryRun !== true) await send(true).then(storeSecrets);
           const report = await send(flags.dryRun === true);
           for (const line of removalNotes(report)) client.note(line);
-          for (const warning of report.warnings.slice(printedWarnings)) client.note(`warning: ${warning}`);
+          const warnings = isCompose === true ? explainIgnoredFields(report.warnings) : report.warnings.slice(printedWarnings);
+          for (const warning of warnings) client.note(`warning: ${warning}`);
           if (isForPeople(client)) io.stdout.write(changesText(report));
           else await client.document({ kind: "ServiceChange", ...report });
           if (source !== undefined) noteUncopied(client, report.uncopied ?? [], isCompose === true);

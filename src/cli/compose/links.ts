@@ -26,9 +26,9 @@ export function checkPath(local: LocalFiles, field: Field, path: string): void {
   field.refuse(`a symbolic link leads ${path} out of the project, to ${realPath}`, "If you mean to send that, write its own path here.");
 }
 
-/** Reads the file that `field` names. */
-export function requireFile(local: LocalFiles, field: Field): SourceFile {
-  const path = checkedPath(local, field);
+/** Reads the file that `field` names. Any link may lead to a Compose file: whoever put the link there could as well have written the file. */
+export function requireFile(local: LocalFiles, field: Field, isComposeFile: boolean = false): SourceFile {
+  const path = isComposeFile ? localPath(field) : checkedPath(local, field);
   const entry = attemptRead(field, path, local.read);
   if (entry?.kind === "file") return { path, content: entry.content };
   return field.refuse(`${path} ${entry === undefined ? "does not exist" : "is a directory"}`, "Create the file, or correct the path.");

@@ -84,17 +84,19 @@ export class Loader {
   }
 
   #include(entry: Field, scope: Scope): DocumentNode {
-    const filesIn = (field: Field | undefined): SourceFile[] => {
+    const filesIn = (field: Field | undefined, isComposeFile: boolean): SourceFile[] => {
       if (field === undefined) return [];
-      return (field.node.kind === "list" && !field.isEmpty ? field.list(Infinity) : [field]).map((each) => this.#referencedFile(each, scope));
+      return (field.node.kind === "list" && !field.isEmpty ? field.list(Infinity) : [field]).map((each) =>
+        this.#referencedFile(each, scope, isComposeFile),
+      );
     };
     const [paths, base, envFiles] =
       entry.node.kind === "object"
         ? this.#report.object(entry, (keys) => [keys.require("path"), keys.get("project_directory"), keys.get("env_file")])
         : [entry];
-    const files = filesIn(paths);
+    const files = filesIn(paths, true);
     const directory = base === undefined ? dirname(files[0]!.path) : localPath(base);
-    return this.load(files, { directory, variables: this.variables(directory, filesIn(envFiles), scope.variables), depth: scope.depth + 1 });
+    return this.load(files, { directory, variables: this.variables(directory, filesIn(envFiles, false), scope.variables), depth: scope.depth + 1 });
   }
 
   #withExtends(document: Field, scope: Scope): DocumentNode {
@@ -113,7 +115,7 @@ export class Loader {
     checkDepth(reference, scope);
     const [name, path] =
       reference.node.kind === "object" ? this.#report.object(reference, (keys) => [keys.require("service"), keys.get("file")] as const) : [reference];
-    const file = path && this.#referencedFile(path, scope);
+    const file = path && this.#referencedFile(path, scope, true);
     const inner = { ...scope, directory: file === undefined ? scope.directory : dirname(file.path), depth: scope.depth + 1 };
     const [source] = file === undefined ? [document] : this.documentsOf(file, inner);
     const services = source && fieldAt(source, "services");
@@ -124,10 +126,10 @@ export class Loader {
     return merge(extended, service.node, ["services", ""]);
   }
 
-  #referencedFile(field: Field, scope: Scope): SourceFile {
+  #referencedFile(field: Field, scope: Scope, isComposeFile: boolean): SourceFile {
     checkDepth(field, scope);
     if (++this.#referencedFiles > MAX_REFERENCED_FILES) field.refuse(`exceeds ${MAX_REFERENCED_FILES} references to other files`, "Join some files.");
-    return requireFile(this.#local, field);
+    return requireFile(this.#local, field, isComposeFile);
   }
 }
 

@@ -18,7 +18,8 @@ export function readRestart(draft: Draft, deploy: Keys | undefined): void {
   });
   const policy = condition ?? restart;
   if (policy !== undefined) applyPolicy(draft, policy);
-  else if (draft.kind !== "step" && hasCommand(draft) && !isServer(draft) && !hasAny(draft, "deploy.restart_policy")) applyDefault(draft);
+  else if (draft.kind !== "step" && hasCommand(draft) && !isServer(draft) && !hasAny(draft, "deploy.restart_policy", "x-mesarch.restartPolicy"))
+    warnOfDefault(draft);
 }
 
 interface Policy {
@@ -48,11 +49,13 @@ function applyPolicy(draft: Draft, { field, when }: Policy): void {
   else if (field.string().includes(":")) report.warn(field, "the number has no effect", "Restarts continue, with a growing delay.");
 }
 
-/** Docker's default is "no". A worker cannot be distinguished from a command that loads sample data, which must not be repeated. */
-function applyDefault(draft: Draft): void {
-  if (keepsOldPolicy(draft)) return draft.project.report.warn(draft.keys.self, "its command is started again whenever it ends", STAY_ENDED);
-  draft.fields["restartPolicy"] = "on-failure";
-  draft.notes.push("default for restart: on-failure");
+/**
+ * Docker's default is "no". But a command that loads sample data cannot be distinguished from a worker or a server, which may exit with 0
+ * when its host shuts down, and must not stay down then.
+ */
+function warnOfDefault(draft: Draft): void {
+  const remedy = "If it should run only once, add restart: on-failure. Otherwise set restart to always.";
+  draft.project.report.warn(draft.keys.self, "its command is started again whenever it ends", keepsOldPolicy(draft) ? STAY_ENDED : remedy);
 }
 
 function keepsOldPolicy({ project, deployed, keys }: Draft): boolean {

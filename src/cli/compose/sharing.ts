@@ -22,7 +22,10 @@ export interface Store {
 export function chooseStores(project: Project, all: readonly VolumeUse[], drafts: readonly Draft[], names: readonly string[]): Store[] {
   const uses = all.filter((use) => use.host === undefined && use.draft.check(() => canBeStored(use, all)));
   const connected = groupsOf(uses, (a, b) => a.draft === b.draft || areShared(a, b));
-  const homes = new Map(connected.flatMap((group) => group.map((use) => [use, homesOf(project, use, group)])));
+  const abandoned = [...project.deployed.values()].filter((app) => isAbandoned(project, app, drafts));
+  for (const use of uses) warnOfAbandonedData(use, abandoned);
+  const available = [...project.deployed.values()].filter((app) => !abandoned.includes(app));
+  const homes = new Map(connected.flatMap((group) => group.map((use) => [use, homesOf(available, use, group)])));
   const groups = groupsOf(uses, (a, b) => a.draft === b.draft || areShared(a, b) || homes.get(a)!.some((app) => homes.get(b)!.includes(app)));
   const taken = new Set([...names.map(idPartOf), ...project.deployed.keys()]);
   const stores = groups.flatMap((group): Store[] => {
@@ -37,7 +40,7 @@ export function chooseStores(project: Project, all: readonly VolumeUse[], drafts
     // The framework keeps the anonymous volumes of a service that is no guest, like those of its image.
     const stored = group.filter((use) => use.kind !== "anonymous" || use.draft !== owner || all.some((other) => isSameVolume(use, other)));
     const store = { id, owner, deployed, guests: members.filter((draft) => draft !== owner), uses: stored };
-    const problem = problemOf(project, store);
+    const problem = problemOf(store);
     return problem === undefined ? [store] : refuse(group, members, problem);
   });
   // A service keeps its persistent volume when its last local path becomes read-only or is removed.
@@ -103,10 +106,27 @@ function groupsOf<T>(items: readonly T[], areConnected: (a: T, b: T) => boolean)
   return groups;
 }
 
-/** The deployed services that have data of the volume. After a rename, an abandoned service can have an older volume of the same name. */
-function homesOf({ deployed }: Project, use: VolumeUse, group: readonly VolumeUse[]): App[] {
+/** Whether a deployed service has been renamed or left out, and no other service uses its volumes. */
+function isAbandoned({ deployed }: Project, app: App, drafts: readonly Draft[]): boolean {
+  const isActive = drafts.some((draft) => draft.deployed === app);
+  return !isActive && !isGeneratedHolder(app) && !deployed.values().some(({ volumesFrom }) => volumesFrom === app.id);
+}
+
+function warnOfAbandonedData({ draft, mount, key, perInstance }: VolumeUse, abandoned: readonly App[]): void {
+  if (perInstance === true && draft.deployed !== undefined) return;
+  for (const { id } of abandoned.filter((app) => keysIn(app).some((stored) => overlaps(key, stored)))) {
+    draft.project.report.warn(
+      mount.field,
+      `${draft.name} does not get the data of ${describeKey(key)} that is kept in ${id.slice(1)}, which is not among the active services`,
+      `To use that data, name the service ${basename(id)} again. Otherwise copy out what you need: --prune removes ${id.slice(1)} with its data.`,
+    );
+  }
+}
+
+/** The deployed services that have data of the volume. After a rename, another service can have an older volume of the same name. */
+function homesOf(deployed: readonly App[], use: VolumeUse, group: readonly VolumeUse[]): App[] {
   if (use.perInstance === true) return [];
-  const all = [...deployed.values()].filter((app) => keysIn(app).some((key) => overlaps(key, use.key)));
+  const all = deployed.filter((app) => keysIn(app).some((key) => overlaps(key, use.key)));
   const users = group.filter(({ key }) => overlaps(key, use.key)).map(({ draft }) => draft.deployed);
   const inUse = all.filter((app) => users.some((user) => user === app || user?.volumesFrom === app.id));
   const holder = holderOfImageData(use.draft);
@@ -137,14 +157,14 @@ function conflictOf(group: readonly VolumeUse[], first: App, second: App, homes:
   };
 }
 
-function problemOf({ deployed: all }: Project, { owner, deployed, guests, uses }: Store): Problem | undefined {
+function problemOf({ owner, deployed, guests, uses }: Store): Problem | undefined {
   if (deployed === undefined || (isGeneratedHolder(deployed) && owner === undefined)) return undefined;
   const name = deployed.id.slice(1);
   const startAgain = `To start with empty volumes, copy out the data that you need, and run mesarch service remove ${name}.`;
   if (isGeneratedHolder(deployed)) return { message: `${name} holds the shared volumes`, remedy: `Rename the service ${owner!.name}.` };
   if (owner === undefined) {
     const isKnown = uses.every(({ key }) => keysIn(deployed).some((stored) => overlaps(key, stored)));
-    if (isKnown && all.values().some((app) => app.volumesFrom === deployed.id)) return undefined;
+    if (isKnown) return undefined;
     return { message: `the data is in ${name}, which is not among the active services`, remedy: `Keep that service and its name. ${startAgain}` };
   }
   const isShared = guests.length > 0 || uses.some(needsHolder);

@@ -1,13 +1,14 @@
 /** Finds the mounts whose data must be kept: named volumes, and local paths that a service writes. */
 import { join, relative } from "node:path";
 import type { Field } from "../../frameworks/common/documents/field.ts";
+import type { App } from "../../frameworks/services/definitions/app.ts";
 import type { Draft } from "./draft.ts";
 import { INIT_DIRECTORY, isCopiedFile, looksLikeFile } from "./files.ts";
 import { checkPath, isWithin } from "./links.ts";
 import { type Mount, readMount } from "./mount.ts";
 import type { Keys, Report } from "./report.ts";
 import { attemptRead, localPath } from "./sources.ts";
-import { keysIn, overlaps } from "./stores.ts";
+import { isInside, keysIn, overlaps } from "./stores.ts";
 import { readMebibytes } from "./values.ts";
 
 interface VolumeSettings {
@@ -53,7 +54,7 @@ export function readMounts(drafts: readonly Draft[]): void {
   for (const draft of drafts) complete(draft);
 }
 
-function readOwnMount({ project, id }: Draft, entry: Field): Mount {
+function readOwnMount({ project, id, deployed }: Draft, entry: Field): Mount {
   const mount = { ...readMount(entry, project.report), service: id };
   if (mount.type !== "bind" || mount.source.startsWith("/")) return mount;
   const { source } = mount;
@@ -61,7 +62,18 @@ function readOwnMount({ project, id }: Draft, entry: Field): Mount {
   const path = localPath(entry, home === undefined ? source : join(home, source.slice(1)));
   // Links in the home directory are the user's own.
   if (home === undefined || isWithin(project.local.directory, path)) checkPath(project.local, entry, path);
+  // Another checkout, such as that of CI, lacks the files that are not committed.
+  if (hasCopyAt(deployed, mount) && attemptRead(entry, path, project.local.stat) === undefined) {
+    entry.refuse(`${path} does not exist here, but the deployed service has a copy of it`, "Create it, correct the path, or remove the mount.");
+  }
   return { ...mount, path };
+}
+
+function hasCopyAt(app: App | undefined, { target, isReadOnly }: Mount): boolean {
+  // A writable directory is never a copy, but may have other mounts inside it.
+  const isCopied = (path: string): boolean => (isReadOnly || target.startsWith(INIT_DIRECTORY) ? isInside(path, target) : path === target);
+  const hasImage = app?.container?.volumes.some((volume) => "image" in volume && volume.containerPath === target) === true;
+  return hasImage || app?.files?.some(({ path }) => isCopied(path)) === true;
 }
 
 export function findUses(drafts: readonly Draft[]): VolumeUse[] {

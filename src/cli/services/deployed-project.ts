@@ -19,3 +19,18 @@ export function requireSharedVolumes(error: unknown): void {
     remedy: "Upgrade all hosts first; see docs/upgrade.md.",
   });
 }
+
+/** The releases up to 0.3.0 advise removing these fields from each service, but a Compose file does not have them. */
+const NEWER_FIELDS: Readonly<Record<string, string>> = {
+  stableAddresses: "has no stable addresses. After its upgrade, add x-mesarch: { stableAddresses: true } at the top level of the file",
+  restartPolicy: "also restarts a service that exits with 0. After its upgrade, add x-mesarch: { restartPolicy: on-failure } to such a service",
+};
+
+/** Replaces the warnings of such a release with one for each field. */
+export function explainIgnoredFields(warnings: readonly string[]): string[] {
+  const explained = warnings.map((warning) => {
+    const [, effect] = Object.entries(NEWER_FIELDS).find(([field]) => warning.includes(`.${field}: is unknown`)) ?? [];
+    return effect === undefined ? warning : `the services framework is of an earlier release, which ${effect}`;
+  });
+  return [...new Set(explained)];
+}

@@ -12,6 +12,7 @@ async function convert(t, keys: string, links: Record<string, string>) {
   const project = join(directory, "shop");
   for (const path of ["shop/html", "private"]) mkdirSync(join(directory, path), { recursive: true });
   writeFileSync(join(directory, "private/key"), "KEY=hunter2");
+  writeFileSync(join(directory, "common.yaml"), "services: { base: { environment: { LEVEL: high } } }");
   writeFileSync(join(project, "html/index"), "hello");
   writeFileSync(join(project, "compose.yaml"), `services: { web: { image: a, ${keys} } }\nconfigs: { x: { file: x } }\nsecrets: { x: { file: x } }`);
   for (const [path, target] of Object.entries(links)) symlinkSync(target.replace("ROOT", directory), join(project, path));
@@ -52,4 +53,5 @@ test("links within a directory or the project are accepted, and so is a path tha
   t.like((await appOf("volumes: [./x:/www:ro]", { x: "html" })).files, [{ path: "/www/index" }]);
   t.regex((await appOf(READ, { "html/self": ".", "html/later": "missing" })).container.volumes[0].image, /^uploads/);
   t.deepEqual((await appOf("env_file: ../private/key", {})).env, { KEY: "hunter2" });
+  t.deepEqual((await appOf("extends: { file: x, service: base }", { x: "../common.yaml" })).env, { LEVEL: "high" });
 });

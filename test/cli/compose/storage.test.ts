@@ -103,12 +103,34 @@ test("a guest whose image keeps data in the holder stays its guest", (t) => {
   t.regex(apply({ ...SHARING, cdn: "[c:/cache]" }, deployed).warnings.join(), /hides the data that the service has kept at \/cache/);
 });
 
+test("a renamed service gets new volumes and a warning, and finds its data under the old name", (t) => {
+  for (const mounts of ["[a:/a]", "[./data:/data]"]) {
+    const first = apply({ web: mounts });
+    const renamed = apply({ site: mounts }, first);
+    t.deepEqual(renamed.apps, apply({ site: mounts }).apps);
+    const both = { apps: { ...first.apps, ...renamed.apps } };
+    const again = apply({ site: mounts }, both);
+    t.deepEqual(again.apps, renamed.apps);
+    for (const { warnings } of [renamed, again])
+      t.regex(warnings.join(), /data of (a|\.\/data) that is kept in shop\/web.*name the service web again/);
+    t.deepEqual(apply({ web: mounts }, both).apps, first.apps);
+  }
+});
+
+test("a checkout that lacks a copied path does not replace the deployed files with empty ones", (t) => {
+  const files = { "app.conf": "x", "site/index": "x", "large/a": "x".repeat(60_000) };
+  for (const web of ["[./app.conf:/app.conf]", "[./site:/www:ro]", "[./large:/www:ro]"]) {
+    t.throws(() => apply({ web }, apply({ web }, undefined, files)), { message: /does not exist here, but the deployed service has a copy/ });
+    const empty = apply({ web });
+    t.deepEqual(apply({ web }, empty).apps, empty.apps);
+  }
+});
+
 test("an edit for which data would have to move is refused", (t) => {
   const separate = apply({ web: "[a:/a]", db: "[b:/b]" });
   const refusals = [
     [{ web: "[a:/a, b:/b]", db: "[b:/b]" }, /shop\/web has the volume a, and shop\/db has the volume b.*service remove/],
     [{ web: "[a:/a], scale: 2" }, /must remain a service with one replica/],
-    [{ renamed: "[a:/a]" }, /the data is in shop\/web/],
     [{ x: "[c:/c, own:/own]", y: "[c:/c]" }, /perInstance/],
   ];
   for (const [services, message] of refusals) t.throws(() => apply(services, separate), { code: "invalid", message });

@@ -186,17 +186,14 @@ test("service_started does not wait for the health check", (t) => {
   t.is(started(`${step}, restart: on-failure`), undefined);
 });
 
-test("a command that Docker would not restart after exit code 0 stays ended", (t) => {
-  const ended = [
-    "command: seed",
-    'restart: "no"',
-    "restart: on-failure",
-    "restart: on-failure:3",
-    "deploy: { restart_policy: { condition: on-failure } }",
-  ];
+test("a service stays ended after exit code 0 only if its file asks for that", (t) => {
+  const ended = ['restart: "no"', "restart: on-failure", "restart: on-failure:3", "deploy: { restart_policy: { condition: on-failure } }"];
   for (const keys of ended) t.is(web(keys).restartPolicy, "on-failure", keys);
   for (const keys of ["restart: always", "expose: [80]", "deploy: { mode: replicated-job }"])
     t.is(web(`command: run, ${keys}`).restartPolicy, undefined);
+  const server = translate(project("command: redis-server"));
+  t.is(server.apps.web.restartPolicy, undefined);
+  t.regex(server.warnings.join(), /started again whenever it ends.*add restart: on-failure/);
   t.regex(translate(project('restart: "no"')).warnings.join(), /started again if it fails.*replicated-job/);
 });
 
