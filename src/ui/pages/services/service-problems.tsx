@@ -14,6 +14,7 @@ type Props = { readonly service: ServiceReport };
 
 const WAITS: Readonly<Record<Waiting["code"], string>> = {
   dependency: "A dependency is not ready",
+  holder: "The service that has its volumes is not running",
   backoff: "Launches are delayed after failures",
   offers: "No agent fits",
   volume: "A volume is not available",
