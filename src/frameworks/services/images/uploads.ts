@@ -7,13 +7,14 @@ import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
 import { Semaphore } from "../../../util/async/semaphore.ts";
 import { printable } from "../../../util/base/printable.ts";
 import { formatBytes } from "../../../util/base/units.ts";
-import { imageReferencesOf } from "../definitions/image-references.ts";
+import { imageReferencesOf, onlyFills } from "../definitions/image-references.ts";
 import type { ServiceChange } from "../views.ts";
 import { type Blob, blobOf, blobsOfManifest, MAX_MANIFEST_BYTES } from "./blobs.ts";
 import { type Entry, type ImageId, PENDING_MS } from "./catalog.ts";
 import type { Coordinator } from "./coordinator.ts";
 import type { OwnerStore } from "./owner-store.ts";
 import { type Excess, excessOf, findRoom, MAX_BLOBS_PER_OWNER, MAX_IMAGES_PER_OWNER } from "./room.ts";
+import { imageKey, type Survey } from "./uses.ts";
 
 export interface Part extends Blob {
   readonly offset: number;
@@ -92,12 +93,16 @@ export class Uploads {
    */
   async withImagesOf<T>(changes: readonly ServiceChange[], creator: string, run: () => Promise<T>): Promise<T> {
     const images: ImageId[] = [];
+    let survey: Survey | undefined;
+    const isInUse = async (image: ImageId): Promise<boolean> => (survey ??= await this.coordinator.review()).uses.has(imageKey(image));
     for (const { id, owner: existing, before, after } of changes) {
       const known = imageReferencesOf(before ?? {});
       for (const reference of imageReferencesOf(after ?? {}).filter(isUploadedImage)) {
         const image = { owner: existing?.principal ?? creator, digest: uploadedDigestOf(reference) ?? "" };
         if (await this.coordinator.claimIfPresent(image)) images.push(image);
-        else if (!known.includes(reference)) throw absentImage(id, reference, image);
+        else if (known.includes(reference)) continue;
+        // A new mount of a filled directory has the same `fillFrom` as the others.
+        else if (!onlyFills(after!, image.digest) || !(await isInUse(image))) throw absentImage(id, reference, image);
       }
     }
     const result = await run();

@@ -1,5 +1,6 @@
 /** Describes the uploaded images for `mesarch service images`, and warns of those that are at risk. */
 import type { App } from "../definitions/app.ts";
+import { onlyFills } from "../definitions/image-references.ts";
 import { totalSize } from "./blobs.ts";
 import type { Coordinator } from "./coordinator.ts";
 import { imageOfKey, type ImageUse, type Survey, uploadsOf } from "./uses.ts";
@@ -54,7 +55,9 @@ export function listImages(coordinator: Coordinator, { uses }: Survey, owners: R
 /** Returns undefined if the definition's images are on enough hosts, or are about to be. */
 export function imageWarning(coordinator: Coordinator, owner: string, app: App): string | undefined {
   if (!coordinator.isSettled) return undefined;
-  const images = uploadsOf(app).map(({ name, digest }) => ({ name, ...coordinator.stored({ owner, digest }) }));
+  const images = uploadsOf(app)
+    .map(({ name, digest }) => ({ name, digest, ...coordinator.stored({ owner, digest }) }))
+    .filter(({ hosts, digest }) => hosts > 0 || !onlyFills(app, digest));
   const lost = images.find(({ hosts }) => hosts === 0);
   if (lost !== undefined) {
     return `no host has the uploaded image ${lost.name}, so only agents that have cached it can start an instance. Apply the service's file again`;

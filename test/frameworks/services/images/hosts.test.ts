@@ -8,6 +8,7 @@ import { reportImages } from "../../../../src/frameworks/cron/image-reports.ts";
 import { Catalog } from "../../../../src/frameworks/services/images/catalog.ts";
 import { measureServices } from "../../../../src/frameworks/services/metrics.ts";
 import { eventually } from "../../../support/eventually.ts";
+import { idle } from "../api/in-process.ts";
 import { DAY, HOUR, MINUTE, startInstances } from "./instances.ts";
 import { imageOf, partPath, putManifest, referenceOf, upload } from "./upload.ts";
 
@@ -103,6 +104,28 @@ test("23.7: a service whose image is lost has a warning, and can still be scaled
   t.truthy((await world.as("bob")("POST", "/mesarch/v1/restart/web?force=true")).deploymentId);
   await upload(world.as("bob"), "web", image);
   t.is(await warningOf(world), undefined);
+});
+
+test("23.7: a lost image that only fills a volume degrades no service, and another one can name it", async (t) => {
+  const world = await startInstances(t);
+  const apply = (id, image) => {
+    const volumes = [
+      { containerPath: "data", persistent: { size: 64 } },
+      { containerPath: "/srv", hostPath: "data/srv", fillFrom: referenceOf(image) },
+    ];
+    return world.as("bob")("PUT", "/mesarch/v1/services", idle(id, { container: { type: "DOCKER", docker: { image: "app" }, volumes } }));
+  };
+  const image = imageOf(100);
+  await upload(world.as("bob"), "web", image);
+  await apply("web", image);
+  await world.stop("a");
+  rmSync(`${world.root}/a`, { recursive: true });
+  await world.start("a");
+  await world.lead("a");
+  t.is(await warningOf(world), undefined);
+  t.like((await apply("worker", image)).changes, [{ id: "/worker" }]);
+  await t.throwsAsync(apply("other", imageOf(100)), { message: /is on no host/ });
+  await t.throwsAsync(world.apply("bob", "other", image), { message: /is on no host/ });
 });
 
 test("23.4: an image leaves all hosts an hour after its last version, without the layers that others share", async (t) => {
