@@ -8,6 +8,7 @@ import { localPath } from "./sources.ts";
 import { readText } from "./values.ts";
 
 const REMOTE = /^(?:[a-z][a-z0-9+-]*:\/\/|git@)/;
+const SECRET_VARIABLE = /^--secret=id=[^,]*,env=(.*)/;
 
 /** Problems go to `report`, which may differ from the project's. */
 export function readBuild(draft: Draft, field: Field, report: Report): Build {
@@ -19,7 +20,9 @@ export function readBuild(draft: Draft, field: Field, report: Report): Build {
     const inline = keys.read("dockerfile_inline", readText);
     if (file !== undefined && inline !== undefined) field.refuse("has both dockerfile and dockerfile_inline", "Remove one of them.");
     const options = [...(file === undefined ? [] : [`--file=${file}`]), ...optionsOf(draft, keys, report)];
-    return { context, options, dockerfile: inline, platform: draft.keys.get("platform")?.string() };
+    const names = options.flatMap((option) => SECRET_VARIABLE.exec(option)?.[1] ?? []);
+    const environment = Object.fromEntries(names.map((name) => [name, draft.project.variables.get(name)]));
+    return { context, options, environment, dockerfile: inline, platform: draft.keys.get("platform")?.string() };
   });
 }
 

@@ -1,6 +1,7 @@
 /** Reads the image of a service, and how this machine provides it if no registry does. */
 import { resolve } from "node:path";
 import { parseReference } from "../../core/model/image-reference.ts";
+import { isUploadedImage } from "../../core/model/uploaded-images.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import { toMesarchError } from "../../util/base/errors.ts";
 import { readBuild } from "./build.ts";
@@ -35,6 +36,7 @@ function readAlternative(draft: Draft, name: string, policy: PullPolicy | undefi
     if (policy === "never" && !localImages.has(name) && !name.startsWith("file:")) localImages.set(name, { kind: "stored", name });
     return;
   }
+  if (isUploadedImage(name) && localImages.has(name)) return report.warn(field, "has no effect", "The service uses the archive in image.");
   const isOptional = policy !== "build" && policy !== "never";
   // A build that may not be needed must not prevent the use of the registry's image.
   const own = isOptional ? new Report() : report;

@@ -22,6 +22,8 @@ export interface Build {
   readonly context: string;
   /** The options that `docker build`, `podman build` and `buildah build` have in common. */
   readonly options: readonly string[];
+  /** The variables that its secrets name. They may come from `.env`, which the builder does not read. */
+  readonly environment?: NodeJS.ProcessEnv | undefined;
   /** The text of `dockerfile_inline`. */
   readonly dockerfile?: string | undefined;
   /** Default: that of the cluster. */

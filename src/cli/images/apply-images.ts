@@ -59,8 +59,8 @@ async function imagesToPull(client: Client, group: unknown, project: ProjectImag
     image.kind === "build" && image.isOptional === true && deployedUpload(deployed, name) === undefined;
   const names = [...localImages].flatMap(([name, image]) => (isUndecided(name, image) ? [name] : []));
   if (names.length === 0) return [];
-  // An image that is deployed came from a registry, which may only be down.
-  const known = new Set(imageUses(deployed).map(({ reference }) => reference));
+  // An image with a digest came from a registry, which may only be down.
+  const known = new Set(deployed.flatMap(({ container, imageDigest }) => (imageDigest === undefined ? [] : [container?.docker?.image])));
   const unresolved = new Set(names.every((name) => known.has(name)) ? [] : await project.findUnresolved());
   const missing = new Set(
     imageUses(group).flatMap(({ service, reference }) => (unresolved.has(service) && !known.has(reference) ? [reference] : [])),
@@ -70,6 +70,7 @@ async function imagesToPull(client: Client, group: unknown, project: ProjectImag
   if (pulled.length === names.length) return pulled;
   try {
     await Builder.find(builder, client.io, new AbortController().signal);
+    for (const name of names.filter((each) => missing.has(each))) client.note(`${name} cannot be pulled, so it is built here from now on.`);
     return pulled;
   } catch (error) {
     client.note(`warning: ${toMesarchError(error).message}`);

@@ -54,11 +54,11 @@ export class Builder {
   }
 
   /** The image stays in the program's store under `tag`, so that the next build finds its layers. */
-  async build({ context, options, dockerfile, platform }: Build, tag: string, architecture: string, archive: string): Promise<void> {
+  async build({ context, options, environment, dockerfile, platform }: Build, tag: string, architecture: string, archive: string): Promise<void> {
     const file = `${archive}.Dockerfile`;
     if (dockerfile !== undefined) await writeFile(file, dockerfile);
     const own = [`--platform=${platform ?? `linux/${architecture}`}`, `--tag=${tag}`, ...(dockerfile === undefined ? [] : [`--file=${file}`])];
-    await this.#run([...COMMANDS[this.#program].build, ...own, ...options, context], `the build of ${context}`);
+    await this.#run([...COMMANDS[this.#program].build, ...own, ...options, context], `the build of ${context}`, environment);
     await this.save(tag, archive);
   }
 
@@ -66,10 +66,10 @@ export class Builder {
     return this.#run(COMMANDS[this.#program].save(image, archive), `the export of ${image}`);
   }
 
-  async #run(args: readonly string[], what: string): Promise<void> {
+  async #run(args: readonly string[], what: string, added: NodeJS.ProcessEnv = {}): Promise<void> {
     const { status } = await runProgram(this.#program, args, {
       timeoutMs: BULK_TIMEOUT_MS,
-      env: environmentOf(this.#io),
+      env: environmentOf({ env: { ...this.#io.env, ...added } }),
       onOutput: (text) => void this.#io.stderr.write(text),
       acceptsAnyStatus: true,
       inForeground: true,
@@ -83,6 +83,6 @@ export class Builder {
 }
 
 /** A build needs none of the cluster's credentials. */
-function environmentOf({ env }: Io): NodeJS.ProcessEnv {
+function environmentOf({ env }: Pick<Io, "env">): NodeJS.ProcessEnv {
   return withoutSettings(env, "MESARCH_");
 }

@@ -82,7 +82,7 @@ class Provider {
   /** All `uses` have the same reference. Returns the one that replaces it. */
   async provide(image: LocalImage, uses: readonly ImageUse[]): Promise<string> {
     const { api, io, signal, deployed, isDryRun } = this.#options;
-    const { service, reference } = uses[0]!;
+    const { reference } = uses[0]!;
     const name = nameOf(reference);
     const note = (line: string): void => void io.stderr.write(`image ${name.slice(UPLOADS_HOST.length + 1)}: ${line}\n`);
     if (isDryRun && (image.kind === "build" || image.kind === "stored")) {
@@ -96,7 +96,9 @@ class Provider {
     if (![this.#architecture, ""].includes(opened.architecture)) {
       note(`warning: it is built for ${opened.architecture}, but the cluster's masters are ${this.#architecture}`);
     }
-    if (!isDryRun) await upload(opened, { api, service, note, signal });
+    // The services of a project can have different owners, and each needs its own copy.
+    const services = isDryRun ? [] : [...new Set(uses.map((use) => use.service))];
+    for (const [index, service] of services.entries()) await upload(opened, { api, service, isRepeated: index > 0, note, signal });
     return `${name}${tag === undefined ? "" : `:${tag}`}@${digestOf(opened.manifest)}`;
   }
 
@@ -110,7 +112,8 @@ class Provider {
       note(`building ${image.build.context}`);
       await builder.build(image.build, `localhost/${placeholderFor(use.service).replace(UPLOADS_HOST, "mesarch")}`, this.#architecture, path);
     }
-    return openArchive({ kind: "archive", path }, this.#architecture, `${path}.plain`, signal);
+    const architecture = (image.kind === "build" ? image.build.platform?.split("/")[1] : undefined) ?? this.#architecture;
+    return openArchive({ kind: "archive", path }, architecture, `${path}.plain`, signal);
   }
 
   /**

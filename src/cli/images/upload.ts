@@ -14,6 +14,8 @@ export interface UploadOptions {
   readonly api: Pick<ApiClient, "call">;
   /** The id of a service that will use the image. */
   readonly service: string;
+  /** The image has been uploaded for another service, which usually has the same owner. */
+  readonly isRepeated?: boolean;
   readonly note: (line: string) => void;
   readonly signal: AbortSignal;
   readonly clock?: Clock;
@@ -132,6 +134,7 @@ class Upload {
     this.#notedAt = this.#clock.now();
     for (;;) {
       const { hosts, wantedHosts, obstacle } = (await api.call({ method: "PUT", path, body: manifest, signal })).body as StoredImage;
+      if (this.#options.isRepeated === true && this.#sentBytes === 0) return;
       const total = measuredSize(this.#totalBytes);
       const result = this.#sentBytes === 0 ? `the cluster has it already (${total})` : `uploaded ${measuredSize(this.#sentBytes)} of ${total}`;
       if (hosts >= wantedHosts) return note(`${result}, stored on ${hosts} ${hosts === 1 ? "host" : "hosts"}`);

@@ -12,11 +12,12 @@ services:
   worker: { build: *build }
   proxy: { build: proxy, platform: linux/arm64 }
 secrets: { npm: { environment: NPM_TOKEN } }`,
-    { environment: { FROM_ENV: "a b" } },
+    { environment: { FROM_ENV: "a b", NPM_TOKEN: "private" } },
   );
   t.deepEqual(imagesOf(result), ["uploads.mesarch/web", "uploads.mesarch/web", "uploads.mesarch/proxy"]);
   t.like(result.localImages.get("uploads.mesarch/web").build, {
     context: resolve("app"),
+    environment: { NPM_TOKEN: "private" },
     options: [
       `--file=${resolve("app/prod.Dockerfile")}`,
       "--target=run",
@@ -60,4 +61,10 @@ test("an archive with a relative path is local, and one with an absolute path is
       { kind: "archive", path: resolve("out/b.tgz"), tag: "web:1" },
     ],
   );
+});
+
+test("a build does not replace the archive beside it", (t) => {
+  const { localImages, warnings } = translate("services: { web: { image: ./web.tar, build: . } }");
+  t.like(localImages.get("uploads.mesarch/web"), { kind: "archive" });
+  t.regex(warnings.join(), /build: has no effect/);
 });

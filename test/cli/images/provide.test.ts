@@ -114,17 +114,36 @@ test("a directory keeps its modes, links and long names, and only a change of it
 
 test("a build uses the first program that works, for the cluster's architecture, without the cluster's credentials", async (t) => {
   const { root, provide, write, archive, layersOf, output } = setUp(t);
-  const image = { kind: "build", build: { context: root, options: ["--target=run"] } };
+  const image = { kind: "build", build: { context: root, options: ["--target=run"], environment: { NPM_TOKEN: "npm" } } };
   await t.throwsAsync(provide(image), { message: /docker is not installed; podman is not installed; buildah is not installed/ });
   write("bin/docker", "#!/bin/sh\necho no engine >&2; exit 1", 0o755);
   const { path } = archive("built.tar", { "web:1": [Buffer.from("built")] });
-  write("bin/podman", `#!/bin/sh\ncase $1 in build) echo "$* [$MESARCH_TOKEN]";; save) /bin/cp '${path}' "$3";; esac`, 0o755);
+  write("bin/podman", `#!/bin/sh\ncase $1 in build) echo "$* [$MESARCH_TOKEN$NPM_TOKEN]";; save) /bin/cp '${path}' "$3";; esac`, 0o755);
   t.is(String(layersOf(await provide(image))), "built");
-  t.true(output.includes(`build --format=docker --platform=linux/arm64 --tag=localhost/mesarch/shop-web --target=run ${root} []\n`), output.join(""));
+  t.true(
+    output.includes(`build --format=docker --platform=linux/arm64 --tag=localhost/mesarch/shop-web --target=run ${root} [npm]\n`),
+    output.join(""),
+  );
 
   write("bin/podman", '#!/bin/sh\n[ "$1" = info ]');
   await t.throwsAsync(provide(image), { message: /the build of .* failed: podman exited with status 1/ });
   t.deepEqual(readdirSync(join(root, "tmp")), []);
+});
+
+test("a build for another platform takes that platform from the index that Docker saves", async (t) => {
+  const { root, provide, write, layersOf } = setUp(t);
+  const blob = (mediaType, content) => {
+    const bytes = Buffer.from(typeof content === "string" ? content : JSON.stringify(content));
+    write(`layout/blobs/${digestOf(bytes).replace(":", "/")}`, bytes);
+    return { mediaType: `application/vnd.oci.image.${mediaType}`, digest: digestOf(bytes), size: bytes.length };
+  };
+  const layer = blob("layer.v1.tar", "built");
+  const config = blob("config.v1+json", { architecture: "amd64", rootfs: { diff_ids: [layer.digest] } });
+  const manifest = blob("manifest.v1+json", { schemaVersion: 2, config, layers: [layer] });
+  write("layout/index.json", JSON.stringify({ schemaVersion: 2, manifests: [{ ...manifest, platform: { os: "linux", architecture: "amd64" } }] }));
+  execFileSync("tar", ["-cf", join(root, "built.tar"), "-C", join(root, "layout"), "."]);
+  write("bin/docker", `#!/bin/sh\n[ "$1" != save ] || /bin/cp '${root}/built.tar' "$3"`, 0o755);
+  t.is(String(layersOf(await provide({ kind: "build", build: { context: root, options: [], platform: "linux/amd64" } }))), "built");
 });
 
 test("a dry run builds and sends nothing", async (t) => {
