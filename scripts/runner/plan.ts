@@ -9,8 +9,8 @@ import { isFirstTier } from "./tiers.ts";
 const ISOLATED =
   /^test\/(api\/http\/browser\/session|chaos\/sim\/seeds|agent\/containers\/inheritance|core\/master\/short-steps|cost|drivers|e2e|hostile\/volume|released|sdk\/tracing|ui\/browser|util\/net)/;
 /**
- * Files that run applications on several hosts, and assert that no request fails. Five of them at once starve a small machine for
- * longer than a client's timeout. So they run after the others, one for each core.
+ * Files that run applications on several hosts, and assert that no request fails. Five of them together overload a small machine,
+ * and clients time out. So they run after the others, one for each core.
  */
 const HEAVY = /^test\/e2e\/(application|host-loss|patroni|project|shop-example|tutorial|volume-backups|volume-copies)\.test/;
 /** Assigns the other files to shared processes, so that each uses about the same CPU time. The last pattern matches the remainder. */

@@ -39,8 +39,8 @@ export function localArchiveOf(reference: string): LocalArchive | undefined {
 }
 
 export function placeholderFor(name: string): string {
-  const words = name.toLowerCase().match(/[a-z0-9]+/g) ?? ["image"];
-  return `${UPLOADS_HOST}/${words.slice(-8).join("-")}`;
+  const parts = name.toLowerCase().match(/[a-z0-9]+/g) ?? ["image"];
+  return `${UPLOADS_HOST}/${parts.slice(-8).join("-")}`;
 }
 
 /** Adds the image under a name that is not taken, unless it is there already. Returns its reference. */
