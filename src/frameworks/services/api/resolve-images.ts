@@ -74,7 +74,7 @@ async function withResolvedImages(
     const found = await resolutions.get(key)!;
     // A service that has a digest must not be reported as unchanged without a warning.
     const isUnanswered = (found.digest ?? found.error) === undefined && deployed?.imageDigest !== undefined;
-    const { digest, error, isUnreachable, isUnasked } = isUnanswered ? unasked("no agent that runs containers is connected") : found;
+    const { digest, error, isUnreachable, isUnasked } = isUnanswered ? unasked("no connected agent pulls it from an image registry") : found;
     if (error !== undefined && isUnasked !== true) unresolved.push(app.id);
     if (digest !== undefined || isUnreachable === true) images.set(app.id, { digest });
     if (error !== undefined) errors.set(app.id, error);

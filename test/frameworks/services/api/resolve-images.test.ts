@@ -1,6 +1,7 @@
 import test, { type ExecutionContext } from "ava";
 import type { Resolution } from "../../../../src/frameworks/services/api/tag-resolver.ts";
 import type { TagRequest } from "../../../../src/frameworks/services/machine/views/image-requests.ts";
+import { Offer } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { translate } from "../../../cli/compose/project.ts";
 import { idle, startApi } from "./in-process.ts";
 
@@ -65,6 +66,20 @@ test("the owner's credentials are used, and no agent is asked for a caller who m
   t.deepEqual(
     registry.requests.map(({ credentials }) => credentials),
     ["{}", "{}"],
+  );
+});
+
+test("agents that do not meet a service's constraints are asked only if no agent does", async (t) => {
+  const { succeed, context, registry } = await setUp(t);
+  const agents = ["edge", "core1", "core2"].map((id) => ({ id, address: `${id}:5051`, offer: Offer.fromPartial({ hostname: id }) }));
+  Object.assign(context, { cluster: { read: async () => ({ agents }) } });
+  for (const hosts of ["core.*", "absent"]) await succeed(`${APPLY}&dryRun=true`, { ...web(), constraints: [["hostname", "LIKE", hosts]] });
+  t.deepEqual(
+    registry.requests.map((request) => request.agents),
+    [
+      ["core1:5051", "core2:5051"],
+      ["edge:5051", "core1:5051", "core2:5051"],
+    ],
   );
 });
 

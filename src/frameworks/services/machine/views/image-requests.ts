@@ -31,16 +31,20 @@ export function tagRequestOf(state: State, app: App, principal: string, agents: 
   }
 }
 
-/** The agents that run the service come first, and then those that could. Others may have another route or other credentials. */
+/**
+ * The agents that run the service come first, and then those that could. Others are asked only if there are no such agents, because the
+ * same name can mean another image to them, and because the request has the owner's credentials.
+ */
 function agentsFor(state: State, app: App, agents: readonly AgentSnapshot[]): string[] {
   const instances = state.services.get(app.id)?.instances.values().take(MAX_EXAMINED) ?? [];
   const inUse = new Set(Array.from(instances, ({ record }) => record.launch?.agentId));
   const connected = agents.filter(({ outage }) => outage !== "disconnected");
   const rules = agentRules(state.placement, app);
-  const suitable = connected
+  const ranked = new Set([...connected.filter(({ id }) => inUse.has(id)), ...connected.slice(0, MAX_EXAMINED)]);
+  const suitable = ranked
     .values()
-    .take(MAX_EXAMINED)
-    .filter(({ offer }) => firstObstacle(rules, offer) === undefined);
-  const ranked = new Set([...connected.filter(({ id }) => inUse.has(id)), ...suitable.take(MAX_AGENTS), ...connected.slice(0, MAX_AGENTS)]);
-  return [...ranked].slice(0, MAX_AGENTS).flatMap(({ address }) => address ?? []);
+    .filter(({ offer }) => firstObstacle(rules, offer) === undefined)
+    .take(MAX_AGENTS)
+    .toArray();
+  return (suitable.length > 0 ? suitable : [...ranked].slice(0, MAX_AGENTS)).flatMap(({ address }) => address ?? []);
 }
