@@ -7,7 +7,8 @@ import { oneOffAppOf } from "../../../src/frameworks/services/launch/one-off.ts"
 import { remove, restart } from "../../../src/frameworks/services/machine/commands.ts";
 import { startOneOff } from "../../../src/frameworks/services/machine/instances/one-offs.ts";
 import { stableAddressOf } from "../../../src/frameworks/services/machine/stable/addresses.ts";
-import { reportFollower, respondTo } from "../../../src/frameworks/services/machine/stable/followers.ts";
+import { isAwaitingAgents, reportFollower, respondTo } from "../../../src/frameworks/services/machine/stable/followers.ts";
+import { membersChanged } from "../../../src/frameworks/services/machine/stable/members.ts";
 import { CheckInfo_Type, TaskState, type TaskStatus } from "../../../src/sdk/index.ts";
 import { ContainerStatus } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import type { SimulatedTask } from "./driver.ts";
@@ -219,4 +220,37 @@ test("22.3 a service that a restore has lost keeps its address and its backends"
   project.run(MINUTE);
   t.is(project.service("/shop/app"), undefined);
   t.deepEqual([project.table, project.target().backends], [before, project.liveAddresses()]);
+});
+
+test("22.2 instances that need not even run cannot make a table larger than agents accept", (t) => {
+  const project = new Project();
+  for (let i = 0; i < 30; i++) project.apply({ id: `/shop/s${i}`, instances: 100, cpus: 1_000 });
+  const names = project.poll("b", domainOf("/shop"))[0]!.table.names.map(({ name }) => name);
+  t.is(names.length, 30 + 2_000);
+  t.true(["s29", "tasks.s29", "shop-s0-100"].every((name) => names.includes(name)));
+});
+
+test("22.5 a table that fills a response does not keep another group's table from an agent", (t) => {
+  const project = Project.running();
+  const tables = ["/large", "/shop"].map((group) => ({ domain: domainOf(group) }));
+  const json = project.machine.command(project.now, (state) => {
+    const follower = reportFollower(state, "b", tables);
+    follower.tables.keys().next().value!.current = { revision: "1", json: JSON.stringify({ names: ["x".repeat(2 ** 20)] }) };
+    return respondTo(state, follower);
+  });
+  t.true((JSON.parse(json) as TablesResponse).tables.some(({ domain }) => domain === domainOf("/shop")));
+});
+
+test("22.6 a table is not computed again for each instance that waits for the agents", (t) => {
+  const project = Project.running();
+  project.machine.command(project.now, (state) => {
+    const [table] = reportFollower(state, "stuck", [{ domain: domainOf("/shop") }]).tables.keys();
+    membersChanged(state, APP.id);
+    const since = state.stable.changes;
+    t.true(isAwaitingAgents(state, APP.id, since));
+    t.not(table!.current, undefined);
+    membersChanged(state, APP.id);
+    t.true(isAwaitingAgents(state, APP.id, since));
+    t.is(table!.current, undefined);
+  });
 });

@@ -45,10 +45,11 @@ export function isBehind(state: State, follower: Follower, tables: Iterable<Foll
 export function respondTo(state: State, follower: Follower): string {
   follower.expiresAt = state.now + RETURN_MS;
   let entries = "";
-  for (const [table, domains] of follower.tables) {
+  // Smaller tables come first, so that one tenant's large table cannot fill every response.
+  const tables = Array.from(follower.tables, ([table, domains]) => ({ ...refresh(state, table), domains }));
+  for (const { revision, json, domains } of tables.sort((a, b) => a.json.length - b.json.length)) {
     for (const { domain, revision: known } of domains) {
       if (entries.length >= RESPONSE_LENGTH) break;
-      const { revision, json } = refresh(state, table);
       if (known !== revision) entries += `,{"domain":${JSON.stringify(domain)},"revision":"${revision}","table":${json}}`;
     }
   }
@@ -63,7 +64,8 @@ export function isAwaitingAgents(state: State, serviceId: string, since: number)
     if (!areFollowersKnown && isTableInUse(state, key)) return true;
     const table = stable.tables.get(key);
     if (table === undefined) return false;
-    refresh(state, table);
+    // Each review of an instance outdates the table. One computation serves all instances that were stopped before it.
+    if (table.history.values().every((changes) => changes < since)) refresh(state, table);
     const isOlder = ({ revision = "" }: { readonly revision?: string | undefined }): boolean => (table.history.get(revision) ?? -1) < since;
     return table.followers.values().some(({ expiresAt, tables }) => expiresAt > now && tables.get(table)!.some(isOlder));
   });

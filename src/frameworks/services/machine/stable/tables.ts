@@ -15,6 +15,8 @@ import { membersOf } from "./members.ts";
 
 /** The most addresses of a name, and the most instances of a service that have names of their own. */
 const MAX_LISTED = 100;
+/** Instances have names even if they never run. Without a bound, one tenant's table could exceed the response that an agent accepts for all. */
+const MAX_DERIVED_NAMES = 2_000;
 
 /** A live instance or orphan that is not held. */
 interface Endpoint {
@@ -45,7 +47,7 @@ export function groupTable(state: State, key: string): GroupTable {
   const unique = Array.from(Map.groupBy(members, ({ address }) => address).values(), ([first]) => first!);
   const own = unique.flatMap((member) => shortNamesOf(member).map((name) => ({ name, addresses: [member.address] })));
   const taken = new Set(own.map(({ name }) => name));
-  const derived = unique.flatMap(derivedNamesOf).filter(({ name }) => !taken.has(name) && isDomainName(name));
+  const derived = [...derivedNamesOf(unique).take(MAX_DERIVED_NAMES)].filter(({ name }) => !taken.has(name) && isDomainName(name));
   const merge = ([name, entries]: [string, Name[]]): Name => ({
     name,
     addresses: sorted(entries.flatMap(({ addresses }) => addresses)).slice(0, MAX_LISTED),
@@ -109,24 +111,36 @@ function shortNamesOf({ id, aliases }: Member): string[] {
   return [segmentsOf(id).at(-1)!, ...aliases];
 }
 
-/** The names that Swarm and Compose give to containers. An id has dashes where the names in a Compose file may have underscores. */
-function derivedNamesOf(member: Member): Name[] {
-  const { id, address, indexes, endpoints } = member;
-  const [name = "", project] = segmentsOf(id).reverse();
-  const spellings = [...new Set(shortNamesOf(member).filter((each) => each.replaceAll("_", "-") === name))];
+/** The names that Swarm and Compose give to containers. Those of single instances come last, so a full table lacks them first. */
+function* derivedNamesOf(members: readonly Member[]): Generator<Name> {
+  for (const member of members) {
+    const addresses = listedOf(member, member.endpoints);
+    for (const spelling of spellingsOf(member)) yield { name: `tasks.${spelling}`, addresses };
+  }
+  for (const member of members) yield* instanceNamesOf(member);
+}
+
+function instanceNamesOf(member: Member): Name[] {
+  const project = segmentsOf(member.id).at(-2);
   const projects = project === undefined ? [] : [...new Set([project, project.replaceAll("-", "_")])];
-  const listed = (candidates: readonly Endpoint[]): string[] => {
-    const ready = candidates.filter(({ isReady }) => isReady);
-    const chosen = ready.length > 0 ? ready : candidates.filter(({ isStandIn }) => isStandIn);
-    return chosen.length > 0 ? addressesOf(chosen) : [address];
-  };
-  const byIndex = Map.groupBy(endpoints, ({ index }) => index);
-  const prefixes = projects.flatMap((each) => spellings.flatMap((spelling) => [`${each}-${spelling}-`, `${each}_${spelling}_`]));
-  const ofInstances = indexes.slice(0, MAX_LISTED).flatMap((index) => {
-    const addresses = listed(byIndex.get(index) ?? []);
+  const prefixes = projects.flatMap((each) => spellingsOf(member).flatMap((spelling) => [`${each}-${spelling}-`, `${each}_${spelling}_`]));
+  const byIndex = Map.groupBy(member.endpoints, ({ index }) => index);
+  return member.indexes.slice(0, MAX_LISTED).flatMap((index) => {
+    const addresses = listedOf(member, byIndex.get(index) ?? []);
     return prefixes.map((prefix) => ({ name: `${prefix}${index + 1}`, addresses }));
   });
-  return [...spellings.map((spelling) => ({ name: `tasks.${spelling}`, addresses: listed(endpoints) })), ...ofInstances];
+}
+
+/** An id has dashes where the names in a Compose file may have underscores. */
+function spellingsOf(member: Member): string[] {
+  const names = shortNamesOf(member);
+  return [...new Set(names.filter((each) => each.replaceAll("_", "-") === names[0]))];
+}
+
+function listedOf({ address }: Member, candidates: readonly Endpoint[]): string[] {
+  const ready = candidates.filter(({ isReady }) => isReady);
+  const chosen = ready.length > 0 ? ready : candidates.filter(({ isStandIn }) => isStandIn);
+  return chosen.length > 0 ? addressesOf(chosen) : [address];
 }
 
 function addressesOf(endpoints: readonly Endpoint[]): string[] {
