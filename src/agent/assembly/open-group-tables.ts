@@ -11,7 +11,11 @@ export async function openGroupTables({ paths, scope, clock, log, agent, service
     api: services,
     agentId: agent.agentId,
     clock,
-    onUnreachable: (error) => log.warn("cannot follow the stable addresses of services; containers keep the last ones", { error }),
+    onUnreachable: (error) => {
+      log.warn("cannot follow the stable addresses of services; containers keep the last ones", { error });
+      forwarder.setTablesProblem({ message: (error as Error).message });
+    },
+    onRecovered: () => forwarder.setTablesProblem(undefined),
     onError: (error, runId) => log.warn("cannot update the stable addresses in a container", { error, runId }),
   });
   scope.run((signal) => tables.follow(signal));

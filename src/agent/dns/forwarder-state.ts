@@ -18,7 +18,7 @@ export interface ForwarderState {
   clusterRange?: string | undefined;
   /** The subnets that may send queries, by the names of their container networks. */
   readonly subnets: Record<string, readonly string[]>;
-  /** The keys are `forwarder`, `host`, `update`, and those of `subnets`. */
+  /** The keys are `forwarder`, `host`, `update`, `tables`, and those of `subnets`. */
   readonly problems: Record<string, Problem>;
 }
 

@@ -13,7 +13,7 @@ import { ownAddresses } from "../../util/net/own-address.ts";
 import type { MasterMessage } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { ForwarderAddresses } from "./addresses.ts";
 import { addLocalAddress, reachesForwarder, subnetsOf } from "./container-path.ts";
-import { emptyState, type ForwarderState, readForwarderState, writeForwarderState } from "./forwarder-state.ts";
+import { emptyState, type ForwarderState, type Problem, readForwarderState, writeForwarderState } from "./forwarder-state.ts";
 import { attachHostResolver, detachHostResolver, readResolvConf, resolvConfChangedAt } from "./host-resolver.ts";
 import { resolveServers, ServerList } from "./known-servers.ts";
 import { OutageDetector } from "./outage.ts";
@@ -124,6 +124,12 @@ export class Forwarder {
   /** Rejects with a system error. */
   clearView(address: string): Promise<void> {
     return this.#views.clear(address);
+  }
+
+  /** Tells `mesarch doctor` why the tables of stable addresses do not arrive. `maintain` stores it. */
+  setTablesProblem(problem: Problem | undefined): void {
+    if (problem === undefined) delete this.#state.problems["tables"];
+    else this.#state.problems["tables"] = problem;
   }
 
   /** Runs until the signal fires. Unbound keeps running after that. */

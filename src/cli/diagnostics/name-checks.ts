@@ -23,14 +23,14 @@ export async function checkServiceNames(agent: Settings | undefined): Promise<re
   const state = await readForwarderState(paths.dns).catch((error: Error) => error);
   if (state instanceof Error) return [skipped(CHECK, `${paths.dns} cannot be read: ${fileTrouble(state)}`, "Run this command as root.")];
   if (state === undefined) return [checkUnused(agent)];
-  const { forwarder, host, update, ...networks } = state.problems;
-  if (forwarder !== undefined) return [asWarning(forwarder)];
+  const { forwarder, host, update, tables, ...networks } = state.problems;
+  if (forwarder !== undefined) return [asWarning(forwarder), ...checkTables(tables)];
   const { loopback } = forwarderAddresses(paths.root);
   if ((await probeZone(loopback, "localhost")) !== "ok") {
     return [failure(CHECK, `the DNS forwarder at ${loopback} does not respond`, "Start the agent, which starts the forwarder.")];
   }
   const servers = await checkServers(state);
-  const problems = [...Object.values(networks).map(asWarning), ...servers, ...checkUpdate(update), ...checkOverride(agent)];
+  const problems = [...Object.values(networks).map(asWarning), ...servers, ...checkTables(tables), ...checkUpdate(update), ...checkOverride(agent)];
   if (servers.some(({ status }) => status === "failure")) return problems;
   const fine = ok(CHECK, `the DNS forwarder at ${loopback} reaches ${someOf(state.servers.map(({ address }) => address))}`);
   return [...orElse(problems, fine), await checkHostResolver(agent, loopback, state.servers[0]!.domains, host)];
@@ -38,6 +38,12 @@ export async function checkServiceNames(agent: Settings | undefined): Promise<re
 
 function asWarning({ message, remedy = "See the agent's log." }: Problem): Finding {
   return warning(CHECK, `the names of services do not resolve: ${message}`, remedy);
+}
+
+function checkTables(problem: Problem | undefined): Finding[] {
+  if (problem === undefined) return [];
+  const remedy = "Start or upgrade the services framework, and open its --api-port to this host.";
+  return [warning(CHECK, `stable addresses on this host do not follow their instances: ${problem.message}`, remedy)];
 }
 
 function checkUpdate(problem: Problem | undefined): Finding[] {

@@ -90,4 +90,5 @@ export const logged = () => warnings;
 export const pid = () => findOwnDaemon(paths.unbound);
 export const cleanUp = () => endAbandonedRuns([paths.root], 60_000);
 export const doctor = () => checkServiceNames({ workDir: paths.root, serviceNames });
+export const setTablesProblem = (message: string) => forwarder.setTablesProblem({ message });
 export const enableNetwork = (range: string) => forwarder.receive({ body: { $case: "network", value: { settings: { range } } } });

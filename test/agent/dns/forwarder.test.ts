@@ -160,6 +160,8 @@ onHost("only the host and its containers get answers, and a container behind a f
   t.is(await host.startContainer(81), undefined);
   t.deepEqual(await host.logged(), ["containers on the network net81 cannot reach the forwarder"]);
   await eventually("the remedy", async () => (await host.doctor())[0]!.remedy!.includes(`from 10.81.0.0/24 to port 53 of ${LINK_LOCAL}`));
+  await host.setTablesProblem("it does not accept a connection");
+  await eventually("the finding for stable addresses", async () => (await host.doctor()).some(({ remedy }) => remedy?.includes("--api-port")));
 });
 
 onHost("other names go to the first of the host's servers that responds", async (t) => {

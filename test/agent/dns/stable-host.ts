@@ -64,7 +64,7 @@ export async function startAgent(): Promise<void> {
   stop = new AbortController();
   const { signal } = stop;
   const warn = (error) => warnings.push(error.message);
-  const common = { clock: systemClock, signal, onProblem: warn, onUpdate: () => {}, onError: warn, onUnreachable: warn };
+  const common = { clock: systemClock, signal, onProblem: warn, onUpdate: () => {}, onError: warn, onUnreachable: warn, onRecovered: () => {} };
   forwarder = await Forwarder.open({ ...common, mode: "containers", paths, addresses: forwarderAddresses(paths.root), offersDnsPort: false });
   forwarder.receive({ body: { $case: "serviceDns", value: { servers: [{ address: "10.77.0.1:8053", domains: ["services.mesarch"] }] } } });
   tables = await HostGroupTables.open({ ...common, directory: paths.networks, forwarder, api: { call }, agentId: () => "agent" });

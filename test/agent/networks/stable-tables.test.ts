@@ -1,8 +1,10 @@
 import test from "ava";
 import { viewCommands, viewRecords } from "../../../src/agent/dns/view-records.ts";
 import { abandonedAddresses } from "../../../src/agent/networks/stable/rules.ts";
+import { TableFeed } from "../../../src/agent/networks/stable/table-feed.ts";
 import { parseTables } from "../../../src/agent/networks/stable/tables.ts";
 import { nameRequestOf } from "../../../src/agent/runs/container-names.ts";
+import { systemClock } from "../../../src/util/async/clock.ts";
 import { CommandInfo, ContainerInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
 const parse = (table: unknown) => parseTables({ tables: [{ domain: "shop.test", revision: "1", table }] })[0]!.table;
@@ -55,4 +57,22 @@ test("a container's own service names lead to its own address", (t) => {
   const container = ContainerInfo.fromPartial({ networkInfos: [{ name: "cluster" }] });
   const request = { command: CommandInfo.fromPartial({}), container, ownNames: ["db", "my_db", "", "two words"] };
   t.deepEqual(nameRequestOf("run", request, undefined)?.aliases, ["db", "my_db"]);
+});
+
+test("a framework behind a firewall is reported once after 15 s, however long each attempt takes, and so is its return", async (t) => {
+  const stop = new AbortController();
+  const reports: string[] = [];
+  let now = 0;
+  const clock = { ...systemClock, now: () => now, after: (ms, callback) => systemClock.after(ms < 1_000 ? 0 : ms, callback) };
+  const call = async () => {
+    now += 10_000;
+    if (now < 60_000) throw new Error("it does not accept a connection");
+    stop.abort();
+    return { tables: [] };
+  };
+  const onUnreachable = () => reports.push(`unreachable at ${now}`);
+  const onRecovered = () => reports.push(`recovered at ${now}`);
+  const consumer = { revisions: () => new Map([["shop.test", "1"]]), receive: () => {}, applyAll: async () => true };
+  await new TableFeed({ api: { call }, agentId: () => "a", clock, onUnreachable, onRecovered }, consumer).run(stop.signal).catch(() => {});
+  t.deepEqual(reports, ["unreachable at 30000", "recovered at 60000"]);
 });

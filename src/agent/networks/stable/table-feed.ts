@@ -11,6 +11,8 @@ export interface TableFeedOptions {
   readonly clock: Clock;
   /** Called once for as long as the framework does not respond. */
   readonly onUnreachable: (error: unknown) => void;
+  /** Called when it responds again, or no container needs it any longer. */
+  readonly onRecovered: () => void;
 }
 
 export interface TableConsumer {
@@ -26,8 +28,8 @@ const REFRESH_TIMEOUT_MS = 3_000;
 /** Longer than the framework holds a poll. */
 const POLL_TIMEOUT_MS = 30_000;
 const RETRY_MS = 500;
-/** A takeover by a standby takes less than this many retries, and is not reported. */
-const QUIET_FAILURES = 30;
+/** A takeover by a standby takes less than this, and is not reported. Behind a firewall, each attempt takes seconds. */
+const QUIET_MS = 15_000;
 
 export class TableFeed {
   readonly #options: TableFeedOptions;
@@ -36,7 +38,7 @@ export class TableFeed {
   readonly #waiters = new Set<{ readonly domain: string; readonly resolve: () => void }>();
   /** Aborted when the current poll or pause is outdated. */
   #interruption = new AbortController();
-  #failures = 0;
+  #outage: { readonly since: number; isReported: boolean } | undefined;
 
   constructor(options: TableFeedOptions, consumer: TableConsumer) {
     this.#options = options;
@@ -73,6 +75,7 @@ export class TableFeed {
       const hasDomains = this.#consumer.revisions().size > 0;
       // After one poll without domains, the kills of the framework no longer wait for this agent.
       if (!hasDomains && !hadDomains) {
+        this.#endOutage();
         await abortable(new Promise(() => {}), round.signal).catch(() => {});
         continue;
       }
@@ -87,7 +90,7 @@ export class TableFeed {
 
   /** A poll for starting containers is answered immediately. It is not interrupted, so that a series of starts cannot starve it. */
   async #poll(stop: AbortSignal, interruption: AbortSignal): Promise<boolean> {
-    const { api, agentId, clock, onUnreachable } = this.#options;
+    const { api, agentId, clock } = this.#options;
     const waiters = [...this.#waiters];
     const awaited = new Set(waiters.map(({ domain }) => domain));
     const tables = Array.from(this.#consumer.revisions(), ([domain, revision]) => (awaited.has(domain) ? { domain } : { domain, revision }));
@@ -96,7 +99,7 @@ export class TableFeed {
     using deadline = withDeadline(signal, timeoutMs, clock);
     try {
       const received = parseTables(await api.call({ method: "POST", path: GROUP_TABLES_PATH, body, signal: deadline.signal }));
-      this.#failures = 0;
+      this.#endOutage();
       for (const table of received) this.#consumer.receive(table);
       const domains = new Set(received.map(({ domain }) => domain));
       for (const waiter of waiters.filter(({ domain }) => domains.has(domain))) {
@@ -105,8 +108,21 @@ export class TableFeed {
       }
       return true;
     } catch (error) {
-      if (!signal.aborted && ++this.#failures === QUIET_FAILURES) onUnreachable(error);
+      if (!signal.aborted) this.#noteFailure(error);
       return false;
     }
+  }
+
+  #noteFailure(error: unknown): void {
+    const now = this.#options.clock.now();
+    this.#outage ??= { since: now, isReported: false };
+    if (this.#outage.isReported || now - this.#outage.since < QUIET_MS) return;
+    this.#outage.isReported = true;
+    this.#options.onUnreachable(error);
+  }
+
+  #endOutage(): void {
+    if (this.#outage?.isReported === true) this.#options.onRecovered();
+    this.#outage = undefined;
   }
 }
