@@ -254,3 +254,18 @@ test("22.6 a table is not computed again for each instance that waits for the ag
     t.is(table!.current, undefined);
   });
 });
+
+test("22.3 a primary whose agent is down keeps its connections until another instance is the primary", (t) => {
+  const project = Project.running({ instances: 2, constraints: [["hostname", "UNIQUE"]], networks: undefined, primaryCheck: { path: "/primary" } });
+  const [first, second] = project.instances("/shop/app");
+  const promote = ({ taskId }: { taskId: string }): void => {
+    const task = project.liveTasks().find(({ info }) => info.taskId!.value === taskId)!;
+    project.report(task, { checkStatus: { type: CheckInfo_Type.HTTP, http: { statusCode: 200 } } });
+    project.run(0);
+  };
+  promote(first!);
+  project.cutOff(first!.agentId);
+  t.deepEqual([project.target().backends, project.target().draining], [[], [first!.hostAddress]]);
+  promote(second!);
+  t.deepEqual([project.target().backends, project.target().draining], [[second!.hostAddress], []]);
+});

@@ -28,6 +28,8 @@ interface Endpoint {
   readonly isStandIn: boolean;
   /** Only the primary may have connections. */
   readonly needsPrimary: boolean;
+  /** It passed the primary check until its host went silent. The host may lack nothing but its agent. */
+  readonly mayBePrimary?: boolean;
 }
 
 interface Member {
@@ -90,7 +92,8 @@ function endpointOf(instance: Instance): Endpoint[] {
   if (address === undefined) return [];
   const isStandIn = record.stopReason === undefined && !isOutOfContact(instance);
   const needsPrimary = isPrimary(instance) !== undefined;
-  return [{ index: record.index, address, isReady: isListed(instance), getsTraffic: getsTraffic(instance), isStandIn, needsPrimary }];
+  const mayBePrimary = record.primaryRank !== undefined && record.stopReason === undefined && isOutOfContact(instance);
+  return [{ index: record.index, address, isReady: isListed(instance), getsTraffic: getsTraffic(instance), isStandIn, needsPrimary, mayBePrimary }];
 }
 
 /** An agent may advertise a name. A task on the host's network still reports the agent's address as its own. */
@@ -104,7 +107,8 @@ function targetOf({ address, endpoints }: Member): StableTarget {
   const serving = endpoints.filter((endpoint) => endpoint.getsTraffic);
   const backends = addressesOf(serving.length > 0 ? serving : ordinary.filter(({ isStandIn }) => isStandIn));
   const used = new Set(backends);
-  return { address, backends, draining: addressesOf(ordinary).filter((each) => !used.has(each)) };
+  const connected = endpoints.filter(({ needsPrimary, mayBePrimary }) => !needsPrimary || (mayBePrimary === true && backends.length === 0));
+  return { address, backends, draining: addressesOf(connected).filter((each) => !used.has(each)) };
 }
 
 function shortNamesOf({ id, aliases }: Member): string[] {
