@@ -127,6 +127,16 @@ step("services share named volumes and local directories, whose data outlasts an
   t.regex(await inside("media/cdn", "cat /uploads/log /css/a; wc -c < /large"), /^seeded\nlocal\s*written\n7000\d$/);
 });
 
+step("a tenant's services share volumes, and find their data again after a removal", async (t) => {
+  const service = "MESARCH_IDENTITY=/root/ads.pem mesarch service";
+  const apply = `${service} apply -p ads-media shop/sharing.yaml --var LEVEL=one`;
+  await t.throwsAsync(sh(apply), { message: /x-mesarch: \{ role: NAME \}/ });
+  await sh(`${apply} shop/role.yaml`);
+  await inside("ads-media/app", "echo kept > /site/css/a");
+  await sh(`${service} remove ads-media --yes && ${service} restore ads-media/volumes && ${apply} shop/role.yaml`);
+  t.is(await inside("ads-media/cdn", "stat -c %u /css/a; cat /css/a"), `${await sh("id -u mesarch-t-ads")}\nkept`);
+});
+
 step("a tenant without a role for volumes is warned of its image's volume", async (t) => {
   const output = await sh("MESARCH_IDENTITY=/root/ads.pem mesarch service apply -p ads-bare shop/bare.yaml --var LEVEL=one");
   t.regex(output, /warning.*\/srv\/rows is deleted when the instance is replaced/);
