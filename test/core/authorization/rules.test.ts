@@ -347,6 +347,7 @@ const ofAgents = [
 
 const tries: Readonly<Record<string, Tries | string>> = {
   ...Object.fromEntries(ofAgents.map((action) => [action, AGENTS])),
+  resolveImage: "is decided by agents: see test/api/image-service.test.ts",
   ...Object.fromEntries(
     ["actForUsers", "changeDefinition", "viewDefinitionSecrets"].map((action) => [
       action,
