@@ -1,5 +1,8 @@
 /** Guests, filled directories and image volumes, in real containers under an agent process. */
 import { existsSync } from "node:fs";
+import { mkdtempDisposable, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import test from "ava";
 import { COPY_IMAGE_ANNOTATION } from "../../../src/core/model/docker-annotations.ts";
 import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, mountParameter } from "../../../src/core/model/image-mounts.ts";
@@ -184,4 +187,27 @@ test.serial.skipIf(Containers.missing)("a task fills its own volume, and shows p
   };
   t.is(await outputOf(host, launch("cat /whole/a /part/b /etc/one /own/a /srv/200; ! touch /part/c /etc/one", "/link")), "one\ntwo\ntwo\none\n200\n");
   t.regex((await host.until(launch("true", "/absent"), "TASK_FAILED")).statuses.at(-1)!.message!, /its image has no file or directory \/absent/);
+});
+
+test.serial.skipIf(Containers.missing)("a link that replaces a checked directory of the sandbox is not mounted (24.2)", async (t) => {
+  await using outside = await mkdtempDisposable(join(tmpdir(), "mesarch-outside-"));
+  await writeFile(join(outside.path, "marker"), "");
+  const layer = await makeLayer(`mkdir bin srv; ln -s busybox bin/ls; ln -s ${outside.path} srv/.mesarch-copy`);
+  const image = await registry!.push("linked", buildImage([await shellLayer(), layer]));
+  await using host = await RealHost.open("a");
+  host.createVolumes();
+  const launch = (hostPath: string): LaunchedTask => {
+    const volumes = Object.entries({ "/srv": "a", "/x": hostPath }).map(([containerPath, path]) => ({
+      containerPath,
+      hostPath: `./${path}`,
+      mode: Volume_Mode.RW,
+    }));
+    const parameters = [{ key: "annotation", value: `${COPY_IMAGE_ANNOTATION}=/srv` }];
+    const container = ContainerInfo.fromPartial({ type: ContainerInfo_Type.DOCKER, docker: { image, parameters }, volumes });
+    return host.launch(undefined, { command: "ls -A /x", task: { container } });
+  };
+  t.is(await outputOf(host, launch("a")), ".mesarch-copy\n");
+  const replaced = launch("a/.mesarch-copy");
+  await eventually("its end", () => ["TASK_FINISHED", "TASK_FAILED"].includes(replaced.state!));
+  t.notRegex(await host.output(replaced), /marker/);
 });

@@ -56,7 +56,7 @@ import { checkGrant, checkMountPoints, withoutImageDevices } from "./restriction
 import { NO_LIMIT, ownHardLimits } from "./rlimits.ts";
 import type { SeccompProfile } from "./seccomp-profile.ts";
 import { recordProgram, type RuntimeFiles, runtimeFiles } from "./runtime-files.ts";
-import { prepareImageVolumes, prepareSecretVolumes, stageSharedVolumes, stageVolumes } from "./volumes.ts";
+import { prepareImageVolumes, prepareSecretVolumes, stageReplaceableVolumes, stageVolumes } from "./volumes.ts";
 
 /** Node has `JSON.rawJSON`, but TypeScript's library does not declare it yet. */
 const raw = JSON as unknown as { rawJSON(text: string): unknown };
@@ -156,7 +156,7 @@ export class ContainerRuntime {
     const names = await prepareNameFiles(bundle, rootDirectory, container);
     const own =
       grant === undefined
-        ? await stageSharedVolumes(container, sandbox, user, join(bundle, VOLUMES))
+        ? await stageReplaceableVolumes(container, sandbox, user, join(bundle, VOLUMES))
         : await stageVolumes(container, { sandbox, grant }, user, join(bundle, VOLUMES));
     const images = await prepareImageVolumes(container.images, join(bundle, IMAGES));
     const secrets = await prepareSecretVolumes(container, bundle, user, grant);

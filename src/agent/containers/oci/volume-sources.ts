@@ -22,7 +22,7 @@ export function openInSandbox(sandbox: string, path: string, user: ContainerUser
 }
 
 /**
- * Checks the source of a shared volume, or of one of a restricted run, and returns shell commands that mount it at `staging`, which only root can change.
+ * Checks the source of a volume, and returns shell commands that mount it at `staging`, which only root can change.
  * The commands fail unless they mounted the file that was checked: the runtime would follow whatever took its place.
  */
 export async function stageVolume(

@@ -30,8 +30,8 @@ export async function prepareVolumes(container: RunContainer, sandbox: string, u
   );
 }
 
-/** Like `prepareVolumes`. The shell commands mount the sources of shared volumes below `directory`, and those volumes refer to the mounts. */
-export async function stageSharedVolumes(
+/** Like `prepareVolumes`. The shell commands mount each source that a link could replace below `directory`, and its volume refers to that mount. */
+export async function stageReplaceableVolumes(
   container: RunContainer,
   sandbox: string,
   user: ContainerUser,
@@ -39,8 +39,10 @@ export async function stageSharedVolumes(
 ): Promise<{ volumes: RunVolume[]; lines: string[] }> {
   const volumes = await prepareVolumes(container, sandbox, user);
   const lines: string[] = [];
-  for (const [at, volume] of volumes.entries()) {
-    if (volume.isShared !== true) continue;
+  for (const [at, volume] of container.volumes.entries()) {
+    // Another task or a copy of the image's files can change a relative path before the runtime mounts it.
+    const isBelowTop = container.root !== undefined && !volume.source.startsWith("/") && pathComponents(volume.source).length > 0;
+    if (volume.isShared !== true && !isBelowTop) continue;
     volumes[at] = { ...volume, source: join(directory, String(at)) };
     lines.push(...(await stageVolume(volume, sandbox, user, undefined, volumes[at].source)));
   }

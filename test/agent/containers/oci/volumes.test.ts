@@ -4,7 +4,7 @@ import { mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { mountLine } from "../../../../src/agent/containers/oci/mount-line.ts";
-import { prepareImageVolumes, prepareVolumes } from "../../../../src/agent/containers/oci/volumes.ts";
+import { prepareImageVolumes, prepareVolumes, stageReplaceableVolumes } from "../../../../src/agent/containers/oci/volumes.ts";
 
 const user = { uid: process.getuid(), gid: process.getgid(), groups: [] };
 
@@ -59,4 +59,12 @@ test("an image volume is mounted like a root image, and that mount is the volume
   t.true(existsSync(source));
   t.deepEqual(await prepareImageVolumes(undefined, join(bundle, "none")), { volumes: [], lines: [] });
   t.false(existsSync(join(bundle, "none")));
+});
+
+test("a directory inside a persistent volume is mounted only if it is still the one that was checked", async (t) => {
+  const [within, sandbox, staging] = [await directory(t), await directory(t), await directory(t)];
+  const own = [".", "uploads"].map((source, at) => ({ within, source, target: `/${at}`, isReadOnly: false }));
+  const { volumes, lines } = await stageReplaceableVolumes({ root: { mounts: [], layers: [] }, volumes: own }, sandbox, user, staging);
+  t.like(volumes, [{ source: within }, { source: join(staging, "1") }]);
+  t.regex(lines.at(-1), /volume uploads was replaced/);
 });
