@@ -76,6 +76,8 @@ export function admitChanges(queries: Queries, project: Project, { changes, grou
   const removed = new Set(changes.flatMap(({ id, after }) => (after === undefined ? [id] : [])));
   if (defined.length === 0 && liveServices(queries, project).every(({ app }) => removed.has(app.id))) throw outsideProject(project, "remove it");
   requireNoGain(queries, project, defined);
+  const unprotected = changes.find(({ before, after }) => before?.durability?.backup && after && !after.durability?.backup);
+  if (unprotected !== undefined) throw outsideProject(project, `turn off the backups of ${unprotected.id}`);
 }
 
 function requireInside(project: Project, objects: readonly { readonly id: string; readonly owner?: Owner | undefined }[]): void {

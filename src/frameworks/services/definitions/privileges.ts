@@ -24,7 +24,7 @@ const HARMLESS_FIELDS: ReadonlySet<string> = new Set<keyof App>([
   ...(["healthChecks", "readinessChecks", "primaryCheck", "imageHealthCheck", "imageVolumes", "imageDigest", "everyHost"] as const),
   ...(["upgradeStrategy", "backoffSeconds", "backoffFactor", "maxLaunchDelaySeconds", "killSelection", "unreachableStrategy"] as const),
   ...(["taskKillGracePeriodSeconds", "startOrder", "refillsVolumes", "minReadySeconds", "awaitOnlyStartOf", "restartPolicy"] as const),
-  ...(["aliases", "marathonVariables", "stableAddresses", "releaseStep", "progressDeadlineSeconds", "autoRollback"] as const),
+  ...(["marathonVariables", "stableAddresses", "releaseStep", "progressDeadlineSeconds", "autoRollback"] as const),
 ]);
 
 const HARMLESS_PARAMETERS: ReadonlySet<string> = new Set([
@@ -42,6 +42,8 @@ const RULES: FieldRules = {
   priority: (priority) => [`the priority ${priority}`],
   gpus: (gpus) => (gpus > 0 ? ["GPUs"] : []),
   labels: ofLabels,
+  // An alias is a name in the service's group, which is outside a project that is a single service.
+  aliases: (aliases, { id }, project) => (id === project ? aliases.map((alias) => `the alias ${alias}`) : []),
   secrets: (secrets, _app, project) =>
     Object.values(secrets).flatMap(({ source }) => (isProjectSecret(project, source) ? [] : [`the secret ${secretName(source)}`])),
   fetch: (artifacts) => artifacts.map(({ uri }) => `fetching from ${/^https?:\/\//i.test(uri) ? (URL.parse(uri)?.origin ?? uri) : uri}`),

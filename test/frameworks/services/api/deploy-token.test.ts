@@ -26,7 +26,7 @@ test("a deployer adds, updates, restarts, rolls back and prunes services for the
   await succeed("PUT /mesarch/v1/secrets/shop/key", "value", "ci");
   t.deepEqual(await succeed("GET /mesarch/v1/secrets", undefined, "ci"), ["shop/key"]);
   const { version } = queries.definition("/shop/web")!;
-  const worker = boxed("worker", { secrets: { key: { source: "shop/key" } }, dependencies: ["web"] }, {}, [data]);
+  const worker = boxed("worker", { aliases: ["jobs"], secrets: { key: { source: "shop/key" } }, dependencies: ["web"] }, {}, [data]);
   await succeed(APPLY, shop(boxed("web", {}, { image: "app:2" }), worker, holder), "ci");
   t.deepEqual(queries.definition("/shop/worker")!.owner, { principal: "admin" });
   t.like(queries.events("/shop/worker")[0], { author: "ci" });
@@ -139,4 +139,23 @@ test("a token covers neither a removed project nor its successor of another owne
   await succeed(APPLY, shop(boxed("web")), "bob");
   t.regex((await call(APPLY, shop(boxed("new")), "ci")).message, /does not exist/);
   t.like(await call("PUT /mesarch/v1/secrets/shop/key", "value", "ci"), { code: "refused" });
+});
+
+test("a deployer can neither change nor remove the backups of a service", async (t) => {
+  const { call, succeed } = await start(t);
+  const backup = { repository: "s3:https://s3.example/bucket", secrets: { password: "other", accessKeyId: "other", secretAccessKey: "other" } };
+  const db = (fields: object): object => shop(boxed("db", fields, {}, [data]));
+  await succeed(APPLY, db({ durability: { backup } }));
+  await succeed(APPLY, db({ durability: { backup }, mem: 64 }), "ci");
+  for (const fields of [{}, { durability: { copies: 1 } }, { durability: { backup: { ...backup, image: "app:1" } } }]) {
+    const refusal = await call(APPLY, db(fields), "ci");
+    t.regex(refusal.message, /may not .*the backups of \/shop\/db/, JSON.stringify(fields));
+  }
+});
+
+test("an alias is a privilege if the project is a single service, because it is a name of the group around it", async (t) => {
+  const { call, succeed } = await startApi(t);
+  await succeed(APPLY, boxed("/shop", { aliases: ["store"] }));
+  await succeed(APPLY, boxed("/shop", { aliases: ["store"], mem: 64 }), "ci");
+  t.regex((await call(APPLY, boxed("/shop", { aliases: ["web.shop2"] }), "ci")).message, /may not add .* the alias web.shop2/);
 });
