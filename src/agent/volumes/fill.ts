@@ -97,6 +97,9 @@ async function unpack(state: FileHandle, draft: string, mounts: readonly RootMou
   try {
     await runProgram("/bin/sh", ["-c", isolated, script], { timeoutMs: BULK_TIMEOUT_MS, descriptor: state.fd, signal });
   } catch (cause) {
+    // The draft may have taken all the space that the other tasks of the volume have. The next attempt removes what this leaves.
+    const removal = ["-c", 'cd /proc/self/fd/3 && rm -rf "$0"', draft];
+    await runProgram("/bin/sh", removal, { timeoutMs: BULK_TIMEOUT_MS, descriptor: state.fd }).catch(() => undefined);
     throw new MesarchError("unavailable", `the files of fillFrom cannot be copied: ${failureReason(cause).slice(-500)}`, {
       remedy: "Check that the volume is large enough for them.",
       cause,

@@ -75,3 +75,14 @@ test.skipIf(Root.missing)("a fill follows no symbolic link in the volume (24.5)"
   await t.throwsAsync(fill("d"), { code: "ELOOP" });
   t.is(await sh("ls -A ../outside"), "");
 });
+
+test.skipIf(Root.missing)("a fill that does not fit gives its space back to the other users of the volume (24.5)", async (t) => {
+  const { sh, fill } = await makeWorld(t);
+  await sh('head -c 2M /dev/zero > ../image/large; mount -t tmpfs -o size=1m small "$PWD"');
+  t.teardown(() => sh('umount -l "$PWD"'));
+  await t.throwsAsync(fill("d"), { code: "unavailable", message: /large/ });
+  t.is(await sh("find . -type f"), "");
+  await sh('mount -o remount,size=4m "$PWD"');
+  t.true(await fill("d"));
+  t.is(await sh("ls d"), "a\nlarge\nsub\n");
+});
