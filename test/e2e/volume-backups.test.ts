@@ -141,3 +141,34 @@ test("a service without an image is backed up, and is warned when it starts empt
   await service(`${advice} --yes`);
   t.is(await service("exec notes -- cat data/starts"), "start\nstart");
 });
+
+for (const [project, prefix, top] of [
+  ["shop", "", {}],
+  ["branch", TENANT, { role: "bank" }],
+] as const) {
+  test(`shared volumes of ${prefix === "" ? "several users" : "a tenant"} return to their backup, and are not filled again`, async (t) => {
+    t.timeout(600_000);
+    await storeSecrets(prefix);
+    const secrets = Object.fromEntries(Object.keys(SECRETS).map((name) => [name, name]));
+    const backup = { repository: `s3:http://${cluster.outside.address}:9000/backups/${project}`, secrets, schedule: "0 0 29 2 *" };
+    const common = { image: "registry.example/bank/sqlite:1", entrypoint: ["sleep", "1d"], init: true };
+    const services = {
+      web: { ...common, volumes: ["./seed:/seed", "files:/files"], "x-mesarch": { durability: { copies: 0, backup } } },
+      worker: { ...common, ...(prefix === "" && { user: "1000:1000" }), volumes: ["./seed:/seed:ro", "own:/own"] },
+    };
+    const volume = { "x-mesarch": { size: "64m" } };
+    host.write("/root/shared.yaml", JSON.stringify({ name: project, "x-mesarch": top, services, volumes: { files: volume, own: volume } }));
+    await host.sh("mkdir -p seed; echo first > seed/first");
+    const service = (command: string) => host.sh(`${prefix}mesarch service ${command} 2>&1`);
+    const inside = (name: string, script: string) => service(`exec ${project}/${name} -- sh -c '${script}'`);
+    const listings = async () => [await inside("web", "ls -lnA /seed /files"), await inside("worker", "stat -c %u:%g:%a /own /own/*; cat /own/*")];
+    await service("apply shared.yaml");
+    await inside("web", "umask 077; rm /seed/first && echo web > /files/web");
+    await inside("worker", "umask 077; echo worker > /own/worker");
+    const before = await listings();
+    await service(`backup ${project}/web`);
+    await inside("worker", "echo later > /own/later");
+    await service(`restore-backup ${project}/volumes --yes`);
+    t.deepEqual(await eventually("the guests", listings, 60_000), before);
+  });
+}
