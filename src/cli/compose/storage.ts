@@ -31,6 +31,7 @@ export function planStorage(project: Project, drafts: readonly Draft[], names: r
     for (const [use, placement] of layout.placements) use.draft.placements.set(use.mount, placement);
     const isGenerated = owner === undefined && (deployed === undefined || isGeneratedHolder(deployed));
     const durability = guests.length === 0 ? undefined : commonDurability(project, store);
+    if (isGenerated && durability === undefined) warnOfLostDurability(project, store);
     for (const guest of guests) {
       guest.fields["volumesFrom"] = id;
       guest.notes.push(`runs on the host of ${project.name}/${id}, which holds its volumes${isGenerated ? "" : ", and restarts with it"}`);
@@ -95,6 +96,13 @@ function commonDurability({ report }: Project, { owner, guests }: Store): Field 
     report.refuse(field, `differs from ${fields[0]!.path}, but these services share their volumes`, "Keep only one of the two.");
   }
   return fields[0];
+}
+
+/** The service that had the setting may only be left out, as with a profile. */
+function warnOfLostDurability({ report, keys }: Project, { deployed }: Store): void {
+  if (deployed?.durability === undefined) return;
+  const message = `${deployed.id.slice(1)} will have no copy and no backups, because none of its active services has x-mesarch.durability`;
+  report.warn(keys.require("services"), message, "To keep them, add it to a service that is always active.");
 }
 
 function warnOfIdleHolders({ deployed, report, keys }: Project, stores: readonly Store[]): void {

@@ -54,6 +54,13 @@ test("the holder gets the durability and the choice of hosts of its guests", (t)
   t.throws(() => apply({ web, cdn: "[a:/a], x-mesarch: { durability: { copies: 0 } }" }), { message: /differs from services.web/ });
 });
 
+test("apply warns when the service that gave a holder its durability is left out", (t) => {
+  const extra = "[a:/a], x-mesarch: { durability: { copies: 1 } }";
+  const first = apply({ ...SHARING, extra });
+  t.notRegex(apply({ ...SHARING, extra }, first).warnings.join(), /no copy/);
+  t.regex(apply({ ...SHARING, extra: `${extra}, profiles: [off]` }, first).warnings.join(), /shop\/volumes will have no copy and no backups/);
+});
+
 test("holders and paths stay the same across edits", (t) => {
   const first = apply({ ...SHARING, x: "[c:/c], scale: 2" });
   const edits = [
