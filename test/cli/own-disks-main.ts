@@ -46,7 +46,9 @@ const results: Record<string, unknown> = {};
   await using _agent = await start(false);
   const session = await master.greeted();
   results["limits"] = (await session.adopt(5)).limits;
-  session.say(launch(full, `${FILL} || exit 7`), launch(patient, "echo here; until [ -e end ]; do sleep 0.05; done"));
+  session.say(launch(patient, "echo here; until [ -e end ]; do sleep 0.05; done"));
+  await waitForState(session, patient, TaskState.TASK_RUNNING);
+  session.say(launch(full, `${FILL} || exit 7`));
   results["full"] = (await waitForState(session, full, TaskState.TASK_FAILED)).message;
 }
 await using agent = await start(true);
