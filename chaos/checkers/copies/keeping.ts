@@ -76,7 +76,8 @@ function deletions(evidence: Evidence, writers: Writers): Verdict {
       family.every((other) => (holds.get(other)![task] ?? -1) < last);
     const lost = writers.gaps(held, event.value.holds).find(isNowhere);
     const wasLastCopy = state?.role === "copy" && isCopy(before) && !family.some((other) => isCopy(sets.get(other)));
-    if ((lost === undefined && !wasLastCopy) || (change === "destroy" && isReleased(evidence, writers, event))) continue;
+    const copies = family.filter((other) => sets.get(other)?.value.state?.role === "copy");
+    if ((lost === undefined && !wasLastCopy) || (change === "destroy" && isReleased(evidence, writers, event, copies))) continue;
     if (lost !== undefined && !mayDropReplaced(evidence, writers, event)) {
       tally.violated(`${change} on volume ${volume} removed the last writes of ${lost.task}, without a request`, before, event);
     } else if (wasLastCopy && !isUnwanted(evidence, writers, event)) {
@@ -99,10 +100,13 @@ function mayDropReplaced(evidence: Evidence, writers: Writers, event: Change): b
   return state?.role !== "sealed" && (isFull || (change === "dissolve" && isUnwanted(evidence, writers, event)));
 }
 
-/** A request for the live volumes also covers their copies, but not the data that a recovery has set aside. */
-function isReleased(evidence: Evidence, writers: Writers, { t, value }: Change): boolean {
+/**
+ * A request for the live volumes also covers their copies, but not the data that a recovery has set aside. After a handover, the live
+ * volume is still one of the `copies` until its instance starts.
+ */
+function isReleased(evidence: Evidence, writers: Writers, { t, value }: Change, copies: readonly string[]): boolean {
   const lastWriter = writers.all.findLast(({ start }) => start.t <= t && writers.familyOf(start.value.volume) === writers.familyOf(value.volume));
-  const names = value.state?.role === "copy" ? [value.volume, lastWriter?.start.value.volume] : [value.volume];
+  const names = value.state?.role === "copy" ? [...copies, lastWriter?.start.value.volume] : [value.volume];
   return evidence.of("volumesReleased").some((request) => request.t <= t && request.value.volumes.some((volume) => names.includes(volume)));
 }
 
