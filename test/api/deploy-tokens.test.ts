@@ -1,4 +1,4 @@
-/** What the masters decide for a deploy token. */
+/** The masters' authorization of deploy tokens. */
 import test from "ava";
 import { Delegation } from "../../src/api/delegation.ts";
 import { denial } from "../../src/core/authorization/policy.ts";

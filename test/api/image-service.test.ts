@@ -1,4 +1,4 @@
-/** The permissions of an agent's calls for images, with real TLS. */
+/** The permissions and limits of an agent's calls for images, with real TLS. */
 import { promisify } from "node:util";
 import test from "ava";
 import { AgentAccess } from "../../src/api/agent-access.ts";
@@ -10,15 +10,16 @@ import { authentication } from "../../src/security/authentication.ts";
 import { identityCredentials } from "../../src/security/channel-credentials.ts";
 import { Channels } from "../../src/sdk/transport/channels.ts";
 import { ImageServiceClient } from "../../src/wire/gen/mesarch/v1/images.ts";
+import { eventually } from "../support/eventually.ts";
 import { issueCertificate } from "../support/issue-certificate.ts";
 
-test("only agents read blobs, and only frameworks and admins resolve tags", async (t) => {
+async function openServer(resolve) {
   const own = await issueCertificate({ kind: "agent", principal: "agent" });
   const security = { tls: { material: () => own, isOptional: false }, callerOf: authentication({ isRequired: true, tokens: [] }) };
   const access = new AgentAccess({ policy: {}, facts: () => undefined, runOf: (id) => id });
   const images: ImageServiceOptions = {
     images: () => ({
-      resolve: async () => "digest",
+      resolve,
       async *readBlob() {
         yield Buffer.from("blob");
       },
@@ -26,7 +27,7 @@ test("only agents read blobs, and only frameworks and admins resolve tags", asyn
     authorizeResolve: (caller) => access.authorizeResolve(caller),
     authorizeRead: (caller) => access.authorizeImageRead(caller),
   };
-  await using server = await openAgentDoor({
+  return openAgentDoor({
     host: "127.0.0.1",
     port: 0,
     logs: { read: async function* () {} },
@@ -34,6 +35,10 @@ test("only agents read blobs, and only frameworks and admins resolve tags", asyn
     security,
     images,
   });
+}
+
+test("only agents read blobs, and only frameworks and admins resolve tags", async (t) => {
+  await using server = await openServer(async () => "digest");
   const address = `127.0.0.1:${server.port}`;
   const allowed = { read: [] as string[], resolve: [] as string[] };
   for (const kind of KINDS) {
@@ -47,4 +52,29 @@ test("only agents read blobs, and only frameworks and admins resolve tags", asyn
     if ((answer as { digest?: string } | undefined)?.digest === "digest") allowed.resolve.push(kind);
   }
   t.deepEqual(allowed, { read: ["agent"], resolve: ["framework", "admin"] });
+});
+
+test("tenants whose registries hang leave room for the services framework", async (t) => {
+  const registry = Promise.withResolvers<string>();
+  let handled = 0;
+  await using server = await openServer(async ({ reference }) => {
+    handled += 1;
+    return reference === "slow" ? registry.promise : "digest";
+  });
+  using connections = new DisposableStack();
+  const resolverOf = async (principal) => {
+    const material = await issueCertificate({ kind: "framework", principal });
+    const channels = connections.use(new Channels(identityCredentials({ material: () => material, server: "agent" })));
+    const client = channels.client(ImageServiceClient, `127.0.0.1:${server.port}`);
+    return promisify(client.resolveImage.bind(client));
+  };
+  const calls: Promise<unknown>[] = [];
+  for (const resolve of await Promise.all(["a", "b", "c", "d"].map(resolverOf))) {
+    for (let count = 0; count < 32; count += 1) calls.push(resolve({ reference: "slow" }).catch(() => (handled += 1)));
+  }
+  await eventually("all calls to be admitted or refused", () => handled === calls.length);
+  const answer = await (await resolverOf("services"))({ reference: "web" }).catch(String);
+  registry.resolve("late");
+  await Promise.all(calls);
+  t.like(answer, { digest: "digest" });
 });

@@ -126,7 +126,7 @@ export class Forwarder {
     return this.#views.clear(address);
   }
 
-  /** Tells `mesarch doctor` why the tables of stable addresses do not arrive. `maintain` stores it. */
+  /** Records why the tables of stable addresses cannot be fetched. `maintain` stores it for `mesarch doctor`. */
   setTablesProblem(problem: Problem | undefined): void {
     if (problem === undefined) delete this.#state.problems["tables"];
     else this.#state.problems["tables"] = problem;

@@ -6,6 +6,7 @@ import { consumerOf } from "../../core/model/consumer.ts";
 import { abortable, withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
+import { Shares } from "../../util/base/shares.ts";
 import {
   type ImageBlobPart,
   type ImageServiceServer,
@@ -22,7 +23,7 @@ const PART_BYTES = 256 * 1024;
 const WRITE_TIMEOUT_MS = 120_000;
 const RESOLVE_TIMEOUT_MS = 10_000;
 /** The calls that may be open at a time. */
-const LIMITS = { resolutions: { total: 128, perCaller: 32 }, reads: { total: 32, perCaller: 32 } } as const;
+const LIMITS = { resolutions: 128, resolutionsPerCaller: 32, reads: 64 } as const;
 
 export interface ImageServiceOptions {
   /** Returns undefined while the agent is starting, and if it runs no containers. */
@@ -48,7 +49,8 @@ export function serveImages(server: Server, options: ImageServiceOptions, clock:
 class ImageCalls {
   readonly #options: ImageServiceOptions;
   readonly #clock: Clock;
-  readonly #open = { resolutions: new Set<{ caller: string }>(), reads: new Set<{ caller: string }>() };
+  readonly #resolutions = new Shares(LIMITS.resolutions, LIMITS.resolutionsPerCaller);
+  readonly #reads = new Shares(LIMITS.reads);
 
   constructor(options: ImageServiceOptions, clock: Clock) {
     this.#options = options;
@@ -58,7 +60,7 @@ class ImageCalls {
   async resolve(call: ServerUnaryCall<ResolveImageRequest, ResolveImageResponse>): Promise<ResolveImageResponse> {
     const caller = requireCaller(call);
     this.#options.authorizeResolve(caller);
-    using _slot = this.#admit("resolutions", caller);
+    using _slot = admit(this.#resolutions, caller);
     const gone = new AbortController();
     call.on("cancelled", () => gone.abort());
     using deadline = withDeadline(gone.signal, RESOLVE_TIMEOUT_MS, this.#clock);
@@ -79,7 +81,7 @@ class ImageCalls {
       const images = this.#options.images();
       if (images === undefined) throw new MesarchError("not_found", "this agent has no images");
       if (call.cancelled) return;
-      using _slot = this.#admit("reads", caller);
+      using _slot = admit(this.#reads, caller);
       endOnLostAccess(call);
       for await (const chunk of images.readBlob(call.request, gone.signal)) {
         for (let at = 0; at < chunk.length; at += PART_BYTES) {
@@ -92,14 +94,10 @@ class ImageCalls {
       if (!gone.signal.aborted) endWithError(call, error, this.#clock);
     }
   }
+}
 
-  #admit(kind: keyof typeof LIMITS, caller: Caller): Disposable {
-    const open = this.#open[kind];
-    const entry = { caller: consumerOf(caller).key };
-    const own = [...open].filter((other) => other.caller === entry.caller);
-    if (open.size >= LIMITS[kind].total || own.length >= LIMITS[kind].perCaller)
-      throw new MesarchError("exhausted", "this agent serves too many requests for images; try again");
-    open.add(entry);
-    return { [Symbol.dispose]: () => void open.delete(entry) };
-  }
+function admit(shares: Shares, caller: Caller): Disposable {
+  const consumer = consumerOf(caller);
+  if (!shares.tryAcquire(consumer)) throw new MesarchError("exhausted", "this agent serves too many requests for images; try again");
+  return { [Symbol.dispose]: () => shares.release(consumer) };
 }

@@ -26,7 +26,7 @@ export function checkPath(local: LocalFiles, field: Field, path: string): void {
   field.refuse(`a symbolic link leads ${path} out of the project, to ${realPath}`, "If you mean to send that, write its own path here.");
 }
 
-/** Reads the file that `field` names. Any link may lead to a Compose file: whoever put the link there could as well have written the file. */
+/** Reads the file that `field` names. Links to Compose files are not checked, because such a file can name any path anyway. */
 export function requireFile(local: LocalFiles, field: Field, isComposeFile: boolean = false): SourceFile {
   const path = isComposeFile ? localPath(field) : checkedPath(local, field);
   const entry = attemptRead(field, path, local.read);
