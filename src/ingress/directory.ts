@@ -5,7 +5,7 @@ import { MesarchError } from "../util/base/errors.ts";
 import { fileTrouble } from "../util/base/file-errors.ts";
 import { tryLockFile } from "../util/files/lock-file.ts";
 import { makeDirectory } from "../util/files/make-directory.ts";
-import { CONFIG_DIRECTORY } from "./haproxy/config.ts";
+import { CONFIG_DIRECTORY } from "./haproxy/names.ts";
 import { Haproxy } from "./haproxy/process.ts";
 import { HOST_FILE } from "./host-facts.ts";
 import { TABLE_FILE } from "./stored-table.ts";

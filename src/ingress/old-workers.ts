@@ -1,5 +1,5 @@
 /** Tracks the connections that HAProxy's workers from before a reload still have to instances. */
-import { SUCCESSOR } from "./haproxy/config.ts";
+import { SUCCESSOR } from "./haproxy/names.ts";
 import type { Control, StatRow } from "./haproxy/control.ts";
 
 type Row = StatRow<"scur">;

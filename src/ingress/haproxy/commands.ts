@@ -1,6 +1,6 @@
 /** The commands of HAProxy's runtime API that take a worker from one plan to the next. */
 import { MAPS, type Plan } from "../plan.ts";
-import { CERTIFICATE_LIST, certificateEntry, certificateFile, mapFile } from "./config.ts";
+import { CERTIFICATE_LIST, certificateEntry, certificateFile, mapFile } from "./names.ts";
 
 export interface Command {
   readonly line: string;

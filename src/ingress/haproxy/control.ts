@@ -10,7 +10,7 @@ import { systemClock } from "../../util/async/clock.ts";
 import { inTurns } from "../../util/async/in-turns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Command } from "./commands.ts";
-import { FLAGS_FILE } from "./config.ts";
+import { FLAGS_FILE } from "./names.ts";
 
 export const MASTER_SOCKET = "master.sock";
 

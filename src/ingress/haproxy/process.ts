@@ -20,7 +20,7 @@ import { delay, withDeadline } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { SYSTEM_PATH } from "../../util/programs/environment.ts";
 import { runProgramSync, TOOL_TIMEOUT_MS } from "../../util/programs/run-program.ts";
-import { CONFIG_DIRECTORY, CONFIG_FILE, FLAGS_FILE } from "./config.ts";
+import { CONFIG_DIRECTORY, CONFIG_FILE, FLAGS_FILE } from "./names.ts";
 import { Control, MASTER_SOCKET, type Processes } from "./control.ts";
 
 const PID_FILE = "haproxy.pid";

@@ -1,0 +1,19 @@
+/** The names of a worker's files and proxies. All paths are relative to the ingress's directory. */
+import { hash } from "node:crypto";
+import type { MAPS } from "../plan.ts";
+
+export const CONFIG_DIRECTORY = "haproxy-config";
+export const CONFIG_FILE = `${CONFIG_DIRECTORY}/haproxy.cfg`;
+export const CERTIFICATE_LIST = `${CONFIG_DIRECTORY}/certificates.list`;
+export const FRONTEND_PREFIX = "port-";
+export const SUCCESSOR = "successor";
+/** This map has the key `readiness`, and gets the key `last` in a worker that stops without a successor. */
+export const FLAGS_FILE = `${CONFIG_DIRECTORY}/flags.map`;
+/** Any other value of `readiness` is the reason why the ingress is not ready. */
+export const READY = "ok";
+
+export const mapFile = (name: (typeof MAPS)[number]): string => `${CONFIG_DIRECTORY}/${name}.map`;
+/** A host name can be too long for a file name. */
+export const certificateFile = (host: string): string => `${CONFIG_DIRECTORY}/${hash("sha256", host)}.pem`;
+/** The SNI filter keeps a certificate from being used for its other names, which may belong to other owners. */
+export const certificateEntry = (host: string): string => `${certificateFile(host)} ${host}`;
