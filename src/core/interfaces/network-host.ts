@@ -7,6 +7,8 @@ export interface Membership {
   readonly subnet: number;
   /** Includes the host's own subnet. */
   readonly routes: Routes;
+  /** From `NetworkUpdate`. It is present whenever `settings.isIsolated` is true. */
+  readonly labelKey?: string | undefined;
 }
 
 /** Calls must not overlap. An error's message explains to operators why the host cannot provide the network. */

@@ -86,6 +86,12 @@ export interface App {
   readonly volumesFrom?: string | undefined;
   /** An instance that exits with 0 stays ended until the service is changed or restarted. Absent: every instance is restarted. */
   readonly restartPolicy?: "on-failure" | undefined;
+  /** On an isolated network, it exchanges packets with its owner's containers that share one of these. Absent: its project's group. */
+  readonly networkGroups?: readonly string[] | undefined;
+  /** Further clients that may connect on an isolated network. `"*"` stands for every container of the cluster. */
+  readonly allowFrom?: readonly (AllowedClient | "*")[] | undefined;
+  /** On an isolated network, its containers cannot connect to addresses outside that network. */
+  readonly outbound?: false | undefined;
   readonly releaseStep?: ReleaseStep | undefined;
   /** A rollout without progress for this long fails and stops. */
   readonly progressDeadlineSeconds?: number | undefined;
@@ -179,6 +185,14 @@ export interface Network {
   readonly mode: "host" | "container/bridge" | "container";
   readonly name?: string | undefined;
   readonly labels?: Labels | undefined;
+}
+
+/** At least one field is set. */
+export interface AllowedClient {
+  /** Absent: the service's own owner. */
+  readonly owner?: string | undefined;
+  /** Absent: all groups of that owner. */
+  readonly group?: string | undefined;
 }
 
 export interface Port {

@@ -22,6 +22,15 @@ export interface NetworkSettings {
   port: number;
   /** Of containers. 0: each agent derives it from its host's interface. */
   mtu: number;
+  /**
+   * Whether containers accept only what their policy admits (section 25). Absent means unchanged, in a command and in an update,
+   * so that neither an older client nor a restored backup turns it off.
+   */
+  isIsolated?:
+    | boolean
+    | undefined;
+  /** Whether the tunnel runs inside WireGuard (section 26). Absent means unchanged. */
+  isEncrypted?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -32,6 +41,8 @@ export interface NetworkRecord {
     | undefined;
   /** Below the registry's generation while agents may still claim subnets that a restored backup lacks (19.3). */
   generation: number;
+  /** The key of the labels (section 25), which only masters and agents know. Absent until isolation is first enabled. */
+  labelKey?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -43,6 +54,8 @@ export interface SubnetRecord {
   generation: number;
   /** Why containers cannot join the network on this agent. Empty if they can. */
   problem: string;
+  /** As in NetworkClaim. */
+  publicKey?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -50,7 +63,11 @@ export interface SubnetRecord {
 export interface NetworkUpdate {
   /** Absent: the agent leaves the network. */
   settings?: NetworkSettings | undefined;
-  assignment?: NetworkAssignment | undefined;
+  assignment?:
+    | NetworkAssignment
+    | undefined;
+  /** Absent means unchanged. */
+  labelKey?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -70,6 +87,8 @@ export interface NetworkClaim {
   endpoint: number;
   problem: string;
   routesDigest: number;
+  /** The host's WireGuard key, in base64. Absent if it cannot encrypt. */
+  publicKey?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -147,7 +166,7 @@ export interface HostAccessView {
 }
 
 function createBaseNetworkSettings(): NetworkSettings {
-  return { range: "", port: 0, mtu: 0 };
+  return { range: "", port: 0, mtu: 0, isIsolated: undefined, isEncrypted: undefined };
 }
 
 export const NetworkSettings: MessageFns<NetworkSettings> = {
@@ -160,6 +179,12 @@ export const NetworkSettings: MessageFns<NetworkSettings> = {
     }
     if (message.mtu !== 0) {
       writer.uint32(24).uint32(message.mtu);
+    }
+    if (message.isIsolated !== undefined) {
+      writer.uint32(32).bool(message.isIsolated);
+    }
+    if (message.isEncrypted !== undefined) {
+      writer.uint32(40).bool(message.isEncrypted);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -188,6 +213,16 @@ export const NetworkSettings: MessageFns<NetworkSettings> = {
             message.mtu = reader.uint32();
             continue;
           }
+          case 4: {
+            if (tag !== 32) break;
+            message.isIsolated = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) break;
+            message.isEncrypted = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -206,12 +241,14 @@ export const NetworkSettings: MessageFns<NetworkSettings> = {
     message.range = object.range ?? "";
     message.port = object.port ?? 0;
     message.mtu = object.mtu ?? 0;
+    message.isIsolated = object.isIsolated ?? undefined;
+    message.isEncrypted = object.isEncrypted ?? undefined;
     return message;
   },
 };
 
 function createBaseNetworkRecord(): NetworkRecord {
-  return { settings: undefined, generation: 0 };
+  return { settings: undefined, generation: 0, labelKey: undefined };
 }
 
 export const NetworkRecord: MessageFns<NetworkRecord> = {
@@ -221,6 +258,9 @@ export const NetworkRecord: MessageFns<NetworkRecord> = {
     }
     if (message.generation !== 0) {
       writer.uint32(16).uint64(message.generation);
+    }
+    if (message.labelKey !== undefined) {
+      writer.uint32(26).string(message.labelKey);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -244,6 +284,11 @@ export const NetworkRecord: MessageFns<NetworkRecord> = {
             message.generation = reader.uint64Number();
             continue;
           }
+          case 3: {
+            if (tag !== 26) break;
+            message.labelKey = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -263,12 +308,13 @@ export const NetworkRecord: MessageFns<NetworkRecord> = {
       ? NetworkSettings.fromPartial(object.settings)
       : undefined;
     message.generation = object.generation ?? 0;
+    message.labelKey = object.labelKey ?? undefined;
     return message;
   },
 };
 
 function createBaseSubnetRecord(): SubnetRecord {
-  return { subnet: 0, endpoint: 0, generation: 0, problem: "" };
+  return { subnet: 0, endpoint: 0, generation: 0, problem: "", publicKey: undefined };
 }
 
 export const SubnetRecord: MessageFns<SubnetRecord> = {
@@ -284,6 +330,9 @@ export const SubnetRecord: MessageFns<SubnetRecord> = {
     }
     if (message.problem !== "") {
       writer.uint32(34).string(message.problem);
+    }
+    if (message.publicKey !== undefined) {
+      writer.uint32(42).string(message.publicKey);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -317,6 +366,11 @@ export const SubnetRecord: MessageFns<SubnetRecord> = {
             message.problem = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) break;
+            message.publicKey = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -336,12 +390,13 @@ export const SubnetRecord: MessageFns<SubnetRecord> = {
     message.endpoint = object.endpoint ?? 0;
     message.generation = object.generation ?? 0;
     message.problem = object.problem ?? "";
+    message.publicKey = object.publicKey ?? undefined;
     return message;
   },
 };
 
 function createBaseNetworkUpdate(): NetworkUpdate {
-  return { settings: undefined, assignment: undefined };
+  return { settings: undefined, assignment: undefined, labelKey: undefined };
 }
 
 export const NetworkUpdate: MessageFns<NetworkUpdate> = {
@@ -351,6 +406,9 @@ export const NetworkUpdate: MessageFns<NetworkUpdate> = {
     }
     if (message.assignment !== undefined) {
       NetworkAssignment.encode(message.assignment, writer.uint32(18).fork()).join();
+    }
+    if (message.labelKey !== undefined) {
+      writer.uint32(26).string(message.labelKey);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -374,6 +432,11 @@ export const NetworkUpdate: MessageFns<NetworkUpdate> = {
             message.assignment = NetworkAssignment.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) break;
+            message.labelKey = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -395,6 +458,7 @@ export const NetworkUpdate: MessageFns<NetworkUpdate> = {
     message.assignment = (object.assignment !== undefined && object.assignment !== null)
       ? NetworkAssignment.fromPartial(object.assignment)
       : undefined;
+    message.labelKey = object.labelKey ?? undefined;
     return message;
   },
 };
@@ -507,7 +571,7 @@ export const NetworkAssignment: MessageFns<NetworkAssignment> = {
 };
 
 function createBaseNetworkClaim(): NetworkClaim {
-  return { subnet: 0, endpoint: 0, problem: "", routesDigest: 0 };
+  return { subnet: 0, endpoint: 0, problem: "", routesDigest: 0, publicKey: undefined };
 }
 
 export const NetworkClaim: MessageFns<NetworkClaim> = {
@@ -523,6 +587,9 @@ export const NetworkClaim: MessageFns<NetworkClaim> = {
     }
     if (message.routesDigest !== 0) {
       writer.uint32(32).uint64(message.routesDigest);
+    }
+    if (message.publicKey !== undefined) {
+      writer.uint32(42).string(message.publicKey);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -556,6 +623,11 @@ export const NetworkClaim: MessageFns<NetworkClaim> = {
             message.routesDigest = reader.uint64Number();
             continue;
           }
+          case 5: {
+            if (tag !== 42) break;
+            message.publicKey = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -575,6 +647,7 @@ export const NetworkClaim: MessageFns<NetworkClaim> = {
     message.endpoint = object.endpoint ?? 0;
     message.problem = object.problem ?? "";
     message.routesDigest = object.routesDigest ?? 0;
+    message.publicKey = object.publicKey ?? undefined;
     return message;
   },
 };
