@@ -15,7 +15,7 @@ import { pemOf } from "./valid-table.ts";
 
 export const MIN_SPARE_SLOTS = 64;
 /** Entries are added in this order and deleted in reverse, so that a known host always has its routes. */
-export const MAPS = ["routes", "hosts", "challenges"] as const;
+export const MAPS = ["routes", "hosts", "challenges", "services"] as const;
 
 export interface Layout {
   /** All ports that the worker listens on. */
@@ -91,6 +91,7 @@ export function planFor(table: RoutingTable, { ports, tcpPorts, slotCount, slots
     }
   }
   const challenges = new Map(table.challenges.entries().map(([token, body]) => [`/.well-known/acme-challenge/${token}`, body]));
+  const services = new Map(backends.entries().map(([name, { serviceId }]) => [name, serviceId.replaceAll(/[^\w./-]/g, "_")]));
   const certificates = new Map(table.certificates.entries().map(([host, certificate]) => [host, pemOf(certificate)]));
-  return { ports, tcpPorts, slotCount, slots, backends, primaries, maps: { routes, hosts, challenges }, certificates, isComplete };
+  return { ports, tcpPorts, slotCount, slots, backends, primaries, maps: { routes, hosts, challenges, services }, certificates, isComplete };
 }

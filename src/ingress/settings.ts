@@ -1,3 +1,6 @@
+/** As `ip`, it stands for all addresses of both families. */
+export const ALL_ADDRESSES = "::";
+
 export interface IngressSettings {
   readonly ip: string;
   /** 0 disables a port. */
@@ -8,6 +11,10 @@ export interface IngressSettings {
   readonly responseTimeoutMs: number;
   /** Addresses or CIDR ranges whose forwarding headers are kept. */
   readonly trustedProxies: readonly string[];
+  /** Addresses or CIDR ranges whose connections begin with a header of the PROXY protocol. */
+  readonly proxyProtocol?: readonly string[] | undefined;
+  /** In bytes, for the first line and all headers of a request or response. */
+  readonly maxHeaderSize: number;
   /** A syslog server: the path of a socket, or address:port. */
   readonly accessLog?: string | undefined;
 }

@@ -1,7 +1,8 @@
 /** The options of `mesarch ingress`. */
 import { isIp, isIpv6, parseHostPort } from "../../core/model/host-port.ts";
+import { ALL_ADDRESSES } from "../../ingress/settings.ts";
 import { detectedAddressOption, logOptions } from "./daemon-options.ts";
-import { duration, integer, list, path, text, type Values } from "./declare.ts";
+import { bytes, duration, integer, list, path, text, type Values } from "./declare.ts";
 import { checkFramework, frameworkOptions, NETWORK_GROUP } from "./framework-options.ts";
 
 const group = "Proxy";
@@ -13,7 +14,7 @@ export const ingressOptions = {
   masters: frameworkOptions.masters,
   identity: frameworkOptions.identity,
   token: frameworkOptions.token,
-  ip: text({ doc: "Address to listen on; 0.0.0.0: all IPv4 addresses; two colons: IPv6 too", default: "0.0.0.0", ...address }),
+  ip: text({ doc: "Address to listen on; two colons: all IPv4 and IPv6 addresses; 0.0.0.0: all IPv4 addresses", default: ALL_ADDRESSES, ...address }),
   advertiseHost: frameworkOptions.advertiseHost,
   detectedAddress: { ...detectedAddressOption, group: NETWORK_GROUP },
   httpPort: integer({ doc: "Port for HTTP; 0: none", default: 80, ...port }),
@@ -37,6 +38,13 @@ export const ingressOptions = {
     placeholder: "ranges",
     group,
   }),
+  proxyProtocol: list({
+    doc: "Addresses or CIDR ranges of TCP load balancers in front of the ingress, which send the PROXY protocol, version 1 or 2",
+    check: checkRange,
+    placeholder: "ranges",
+    group,
+  }),
+  maxHeaderSize: bytes({ doc: "Greatest size of the headers of a request or response", default: "64KiB", min: 16_384, max: 1_048_576, group }),
   maxOldWorkers: integer({
     doc: "Number of earlier HAProxy workers with open connections at which changes of public ports wait",
     default: 32,

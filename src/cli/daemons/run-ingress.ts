@@ -6,6 +6,7 @@ import { openDirectory } from "../../ingress/directory.ts";
 import { findHaproxy } from "../../ingress/haproxy/program.ts";
 import { HostWatcher } from "../../ingress/host-facts.ts";
 import { Ingress } from "../../ingress/ingress.ts";
+import { listenAddress } from "../../ingress/listen-address.ts";
 import { ApiClient } from "../../sdk/delegation/api-client.ts";
 import { OperatorClient } from "../../sdk/operator/operator.ts";
 import { createLogger } from "../../telemetry/logs/logger.ts";
@@ -37,6 +38,7 @@ export async function runIngress(config: IngressConfig, { signal, onHangup }: Da
   using operator = new OperatorClient({ masters, identity, mastersFile: identity && `${identity}.masters` });
   const ingress = await Ingress.start({
     ...config,
+    ip: await listenAddress(config.ip),
     connectTimeoutMs: config.connectTimeout,
     responseTimeoutMs: config.responseTimeout,
     trustedProxies: config.trustedProxies ?? [],

@@ -55,7 +55,7 @@ export function publicAddressNote(address: string): string | undefined {
 }
 
 /** The URLs of routes show the host's address in the cluster. `listenIp` is the ingress's option `ip`. */
-export function publicIngressNote(address: string, primary: string, listenIp = "0.0.0.0"): string | undefined {
+export function publicIngressNote(address: string, primary: string, listenIp = "::"): string | undefined {
   const listensThere = listenIp === "::" || (listenIp === "0.0.0.0" && ipVersion(primary) === 4);
   if (!listensThere || !isPublic(primary) || !isIn(PRIVATE_RANGES, address)) return undefined;
   return `The ingress also answers at this host's public address ${primary}, although the URLs of routes may show ${address}.`;

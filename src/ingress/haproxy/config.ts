@@ -7,6 +7,10 @@ import { CERTIFICATE_LIST, certificateEntry, certificateFile, CONFIG_FILE, FLAGS
 
 /** With the default connect timeout, the attempts last longer than the cluster takes to notice a silent host. */
 const RETRIES = 20;
+/** A buffer has this many bytes for the headers that the ingress adds, and as many for its own index of the headers. */
+const HEADER_RESERVE = 4_096;
+/** Over HTTP/2, browsers send each cookie as a header of its own, and they keep about 180 for a domain. */
+const MAX_HEADERS = 256;
 
 /** Yields paths with their contents. `hasTable` is false until the ingress has received its first routing table. */
 export function* configFiles(plan: Plan, settings: IngressSettings, hasTable: boolean, readiness: string): Generator<[string, string]> {
@@ -25,13 +29,16 @@ function lines(items: readonly string[]): string {
  * Each request gets a new connection to an instance. A dead host then causes a failed connection attempt, which is safe to repeat
  * elsewhere, whereas a request on a reused connection would be lost. Keepalive probes end the requests that such a host already had.
  */
-function preamble({ connectTimeoutMs, responseTimeoutMs, accessLog }: IngressSettings): string {
+function preamble({ connectTimeoutMs, responseTimeoutMs, accessLog, maxHeaderSize }: IngressSettings): string {
   const probes = ["srvtcpka-idle 5s", "srvtcpka-intvl 2s", "srvtcpka-cnt 5", "clitcpka-idle 60s", "clitcpka-intvl 20s", "clitcpka-cnt 6"];
   return `# Written by mesarch ingress at each reload. Later changes are made through the runtime API.
 global
   master-worker no-exit-on-failure
   stats timeout 2m
   fd-hard-limit 100000
+  tune.bufsize ${maxHeaderSize + 2 * HEADER_RESERVE}
+  tune.maxrewrite ${HEADER_RESERVE}
+  tune.http.maxhdr ${MAX_HEADERS}
   ssl-default-bind-options ssl-min-ver TLSv1.2
   ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
 
@@ -51,5 +58,5 @@ defaults
   timeout tunnel 24h
   option tcpka
   ${process.platform === "linux" ? probes.join("\n  ") : ""}
-  ${accessLog === undefined ? "" : `log ${accessLog} local0 info info`}`;
+  ${accessLog === undefined ? "" : `log ${accessLog} len 2048 local0 info info`}`;
 }

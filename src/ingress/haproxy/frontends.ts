@@ -1,28 +1,56 @@
-/** The frontends of HAProxy's configuration: the ports, and what services are told about their clients. */
+/** The frontends of HAProxy's configuration: its ports, and their access log. */
 import { hostPort } from "../../core/model/host-port.ts";
 import type { Plan } from "../plan.ts";
-import { type IngressSettings, ownPorts } from "../settings.ts";
-import { CERTIFICATE_LIST, FLAGS_FILE, FRONTEND_PREFIX, READY, SUCCESSOR } from "./names.ts";
+import { ALL_ADDRESSES, type IngressSettings, ownPorts } from "../settings.ts";
+import { forwardingRules } from "./forwarding-rules.ts";
+import { CERTIFICATE_LIST, FLAGS_FILE, FRONTEND_PREFIX, mapFile, READY, SUCCESSOR } from "./names.ts";
 import { respond, routingRules } from "./routing-rules.ts";
 
-/** CGI and its descendants do not distinguish dashes from underscores. */
-const FORWARDING_PREFIXES = ["forwarded", "x-forwarded", "x_forwarded", "x-real-ip", "x_real_ip", "x-real_ip", "x_real-ip"];
+/** HAProxy's usual formats, between the client's address and the service. */
+const HTTP_FIELDS = "%cp [%tr] %ft %b/%s %TR/%Tw/%Tc/%Tr/%Ta %ST %B %CC %CS %tsc %ac/%fc/%bc/%sc/%rc %sq/%bq %hr %hs %{+Q}r";
+const TCP_FIELDS = "%cp [%t] %ft %b/%s %Tw/%Tc/%Tt %B %ts %ac/%fc/%bc/%sc/%rc %sq/%bq";
+const SERVICE_FIELD = `service=%[be_name,map_str(${mapFile("services")},-)]`;
+const LOG_RULES = {
+  http: [
+    `  log-format '%[var(txn.client)]:${HTTP_FIELDS} ${SERVICE_FIELD}'`,
+    // No rule runs for an invalid request.
+    `  error-log-format '%ci:${HTTP_FIELDS} service=-'`,
+    "  capture request header host len 253",
+  ],
+  tcp: [`  log-format '%ci:${TCP_FIELDS} ${SERVICE_FIELD}'`],
+};
 
-export function frontend(port: number, { ip }: IngressSettings, bindOptions = ""): string {
-  return `\nfrontend ${FRONTEND_PREFIX}${port}\n  bind ${hostPort(ip, port)}${ip === "::" ? " v4v6" : ""}${bindOptions}`;
+/** With one socket for both families, services would see IPv4 clients as ::ffff:192.0.2.1. */
+function listener(port: number, { ip }: IngressSettings, bindOptions = ""): string {
+  const addresses = ip === ALL_ADDRESSES ? [`0.0.0.0:${port}`, `[::]:${port} v6only`] : [hostPort(ip, port)];
+  return [`\nfrontend ${FRONTEND_PREFIX}${port}`, ...addresses.map((address) => `  bind ${address}${bindOptions}`)].join("\n");
 }
 
-export function* ownFrontends({ ports }: Plan, settings: IngressSettings, hasTable: boolean): Generator<string> {
-  const { httpPort, httpsPort, healthPort, accessLog } = settings;
+/** The start of a frontend for clients. Its later rules see their addresses as `src`, except for `tcp-request connection`. */
+export function frontend(port: number, settings: IngressSettings, mode: "http" | "tcp" = "tcp", bindOptions = ""): string {
+  const { proxyProtocol = [], accessLog } = settings;
+  return [
+    listener(port, settings, bindOptions),
+    ...proxyProtocol.map((range) => `  acl sends_proxy_header src ${range}`),
+    ...(proxyProtocol.length === 0 ? [] : ["  tcp-request connection expect-proxy layer4 if sends_proxy_header"]),
+    ...(accessLog === undefined ? [] : LOG_RULES[mode]),
+  ].join("\n");
+}
+
+export function* ownFrontends(plan: Plan, settings: IngressSettings, hasTable: boolean): Generator<string> {
+  const { httpPort, httpsPort, healthPort } = settings;
+  const { ports } = plan;
   const tls = ` ssl crt-list ${CERTIFICATE_LIST} strict-sni alpn h2,http/1.1`;
-  const logging = accessLog === undefined ? [] : ["  option httplog", "  capture request header host len 253"];
-  if (ports.has(httpPort)) yield* [frontend(httpPort, settings), ...logging, ...forwardingRules("http", settings), routingRules(settings)];
-  if (ports.has(httpsPort)) yield* [frontend(httpsPort, settings, tls), ...logging, ...forwardingRules("https", settings), routingRules(settings)];
-  if (!ports.has(healthPort)) return;
+  if (ports.has(httpPort)) yield* [frontend(httpPort, settings, "http"), ...forwardingRules("http", settings), routingRules(settings)];
+  if (ports.has(httpsPort)) yield* [frontend(httpsPort, settings, "http", tls), ...forwardingRules("https", settings), routingRules(settings)];
+  if (ports.has(healthPort)) yield healthFrontend(plan, settings, hasTable);
+}
+
+function healthFrontend({ ports }: Plan, settings: IngressSettings, hasTable: boolean): string {
   let reason = `str(readiness),map_str(${FLAGS_FILE})`;
   if (!hasTable) reason = "str(no routing table has been received)";
   if (!ownPorts(settings).every((port) => ports.has(port))) reason = "str(the HTTP or HTTPS port is unavailable)";
-  yield `${frontend(healthPort, settings)}
+  return `${listener(settings.healthPort, settings)}${settings.proxyProtocol?.length ? OPTIONAL_PROXY_HEADER : ""}
   no log
   option httpclose
   ${respond(200, "ok")} if { path /livez }
@@ -32,21 +60,27 @@ export function* ownFrontends({ ports }: Plan, settings: IngressSettings, hasTab
   ${respond(404, "this port has only /livez and /readyz")}`;
 }
 
-function forwardingRules(scheme: string, { trustedProxies }: IngressSettings): string[] {
-  const condition = trustedProxies.length === 0 ? "" : " unless trusted";
-  const defaults = { "x-forwarded-proto": scheme, "x-forwarded-port": "%[dst_port]" };
-  return [
-    ...trustedProxies.map((range) => `acl trusted src ${range}`),
-    ...FORWARDING_PREFIXES.map((prefix) => `http-request del-header ${prefix} -m beg${condition}`),
-    // CGI would turn this header into the variable HTTP_PROXY.
-    "http-request del-header proxy",
-    ...Object.entries(defaults).map(([name, value]) => `http-request set-header ${name} ${value} unless { req.fhdr(${name}) -m found }`),
-    "http-request set-header x-forwarded-host %[req.fhdr(host)]",
-    "http-request set-header x-forwarded-for %[src] unless { req.fhdr(x-forwarded-for) -m found }",
-    // A proxy appends its client's address to whatever that client has sent, so only the last address is reliable.
-    "http-request set-header x-real-ip %[req.hdr(x-forwarded-for,-1)]",
-  ].map((rule) => `  ${rule}`);
-}
+/** Some load balancers send the PROXY header in their health checks too, and others do not. It begins with PROXY, or with CR LF CR LF NUL. */
+const OPTIONAL_PROXY_HEADER = `
+  mode tcp
+  no log
+  no option idle-close-on-response
+  tcp-request inspect-delay 5s
+  tcp-request content accept if { req.len ge 5 }
+  use_backend health-with-header if { req.payload(0,5) -m bin 50524f5859 0d0a0d0a00 }
+  default_backend health-without-header
+
+backend health-with-header
+  mode tcp
+  server health unix@health-with-header.sock
+
+backend health-without-header
+  mode tcp
+  server health unix@health.sock
+
+frontend health
+  bind unix@health-with-header.sock mode 600 accept-proxy
+  bind unix@health.sock mode 600`;
 
 /**
  * After a reload, the old worker keeps its idle connections, because closing one could lose a request that is on its way. Its routes
@@ -60,5 +94,8 @@ backend ${SUCCESSOR}
 frontend from-old-workers
   bind unix@successor.sock mode 600
   no log
+  # HAProxy loads only the maps that its configuration names, and the access log may be off.
+  acl has_service be_name,map_str(${mapFile("services")}) -m found
+  http-request set-var(txn.client) req.hdr_ip(x-real-ip)
 ${routingRules(settings)}`;
 }

@@ -43,7 +43,7 @@ export async function openRig(t, settings = {}) {
   });
   const options = {
     ...{ directory, httpPort, httpsPort, healthPort, ip: LOOPBACK, advertiseHost: LOOPBACK, program: await findHaproxy(process.env.MESARCH_HAPROXY) },
-    ...{ connectTimeoutMs: 30_000, responseTimeoutMs: 600_000, trustedProxies: [], maxOldWorkers: 32, ...settings },
+    ...{ connectTimeoutMs: 30_000, responseTimeoutMs: 600_000, trustedProxies: [], maxOldWorkers: 32, maxHeaderSize: 65_536, ...settings },
     log: { info() {}, warn: (message, fields) => rig.warnings.push({ message, ...fields }) },
     now: () => rig.now,
   };
@@ -69,7 +69,7 @@ export async function openRig(t, settings = {}) {
 
     /** It responds with its name, and echoes after an upgrade. */
     async instance(name) {
-      const server = http.createServer({ keepAliveTimeout: 0 }, (request, response) => {
+      const server = http.createServer({ keepAliveTimeout: 0, maxHeaderSize: 1_048_576 }, (request, response) => {
         if (request.url === "/hold") rig.held.push(response);
         else if (request.url === "/headers") response.end(JSON.stringify(request.headers));
         else void text(request).then((body) => response.end(name + body));

@@ -1,0 +1,136 @@
+/** What the ingress accepts from clients and load balancers, and what it tells services about them. */
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import http2 from "node:http2";
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
+import tls from "node:tls";
+import test from "ava";
+import { freePorts } from "../../../src/cli/dev/free-ports.ts";
+import { eventually } from "../../support/eventually.ts";
+import { LOOPBACK, openRig, service } from "./rig.ts";
+
+const BALANCER = "127.0.0.2";
+const PROXY_V1 = "PROXY TCP4 203.0.113.9 198.51.100.1 40000 80\r\n";
+/** The signature, the command, TCP over IPv6, the length, the addresses 2001:db8::9 and 2001:db8::1, and the ports 40000 and 443. */
+const PROXY_V2 = Buffer.from(`0d0a0d0a000d0a515549540a2121002420010db8${"9".padStart(24, "0")}20010db8${"1".padStart(24, "0")}9c4001bb`, "hex");
+
+/** Sends the header, and then a request, over TLS if `ca` is given. Returns the whole response, which is empty after a reset. */
+async function send(port, { from = BALANCER, header = "", target = "a.test/headers", ca } = {}) {
+  const [host, path] = target.split("/");
+  const plain = connect({ host: LOOPBACK, port, localAddress: from });
+  await new Promise((resolve) => plain.write(header, resolve));
+  const socket = ca === undefined ? plain : tls.connect({ socket: plain, servername: host, ca });
+  socket.write(`GET /${path} HTTP/1.0\r\nhost: ${host}\r\n\r\n`);
+  return text(socket).catch(() => "");
+}
+
+const bodyOf = (response) => JSON.parse(response.split("\r\n\r\n")[1]);
+
+async function openSyslog(t) {
+  const syslog = createSocket("udp4").bind(0, LOOPBACK);
+  t.teardown(() => syslog.close());
+  await once(syslog, "listening");
+  const lines = [];
+  syslog.on("message", (line) => lines.push(String(line).trim()));
+  return { target: `${LOOPBACK}:${syslog.address().port}`, lineWith: (part) => eventually(part, () => lines.find((line) => line.includes(part))) };
+}
+
+test("the client is the last forwarded address that is not a trusted proxy", async (t) => {
+  const rig = await openRig(t, { trustedProxies: [BALANCER, "198.51.100.0/24", "2001:db8:1::/48"] });
+  await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+  const clientOf = async (list, localAddress = BALANCER) =>
+    JSON.parse(await rig.get("a.test/headers", { localAddress, headers: list && { "x-forwarded-for": list } }))["x-real-ip"];
+  const cases = [
+    ["192.0.2.1, 203.0.113.9, 198.51.100.7", "203.0.113.9"],
+    [["192.0.2.1, 203.0.113.9", "2001:db8:1::7", "198.51.100.7"], "203.0.113.9"],
+    ["198.51.100.9, 203.0.113.9", "203.0.113.9"],
+    ["203.0.113.9:40000, 198.51.100.7:40001", "203.0.113.9"],
+    ["2001:db8::9, 198.51.100.7", "2001:db8::9"],
+    ["[2001:db8::9]:40000", "2001:db8::9"],
+    ["198.51.100.9, 198.51.100.7", "198.51.100.9"],
+    ["192.0.2.1, unknown", BALANCER],
+    [undefined, BALANCER],
+  ];
+  for (const [list, client] of cases) t.is(await clientOf(list), client, String(list));
+  t.is(await clientOf("203.0.113.9, 198.51.100.7", LOOPBACK), LOOPBACK);
+});
+
+test("behind a proxy that names no port, the service gets the port that the client used", async (t) => {
+  const rig = await openRig(t, { trustedProxies: [BALANCER] });
+  await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+  const portOf = async (host, headers, localAddress = BALANCER) =>
+    JSON.parse(await rig.get(`${host}/headers`, { localAddress, headers }))["x-forwarded-port"];
+  t.is(await portOf("a.test", { "x-forwarded-proto": "https" }), "443");
+  t.is(await portOf("a.test", { "x-forwarded-proto": "http" }), "80");
+  t.is(await portOf("a.test:8443", { "x-forwarded-proto": "https" }), "8443");
+  t.is(await portOf("a.test", { "x-forwarded-proto": "https", "x-forwarded-port": "444" }), "444");
+  t.is(await portOf("a.test:8443", { "x-forwarded-proto": "https" }, LOOPBACK), String(rig.options.httpPort));
+});
+
+test("the PROXY protocol is accepted from the listed load balancers, and from nobody else", async (t) => {
+  const rig = await openRig(t, { proxyProtocol: [BALANCER] });
+  const { httpPort, httpsPort } = rig.options;
+  const certificate = rig.certificate("tls.test");
+  await rig.apply({ web: service(["a.test", "https://tls.test"], await rig.instance("web")) }, { "tls.test": certificate });
+  t.like(bodyOf(await send(httpPort, { header: PROXY_V1 })), {
+    "x-real-ip": "203.0.113.9",
+    "x-forwarded-for": "203.0.113.9",
+    "x-forwarded-port": "80",
+  });
+  const secure = await send(httpsPort, { header: PROXY_V2, target: "tls.test/headers", ca: certificate.chain });
+  t.like(bodyOf(secure), { "x-real-ip": "2001:db8::9", "x-forwarded-proto": "https", "x-forwarded-port": "443" });
+  t.like(bodyOf(await send(httpPort, { from: LOOPBACK })), { "x-real-ip": LOOPBACK });
+  t.notRegex(await send(httpPort, { from: LOOPBACK, header: PROXY_V1 }), /203\.0\.113\.9/);
+});
+
+test("with the PROXY protocol, health checks work with and without its header", async (t) => {
+  const rig = await openRig(t, { proxyProtocol: [BALANCER] });
+  await rig.apply({});
+  for (const header of ["", PROXY_V1, PROXY_V2]) t.regex(await send(rig.options.healthPort, { header, target: "lb/readyz" }), /^HTTP\/1.. 200 /);
+});
+
+test("the access log names the real client and the service of a request or TCP connection", async (t) => {
+  const { target, lineWith } = await openSyslog(t);
+  const rig = await openRig(t, { accessLog: target, proxyProtocol: ["127.0.0.3"], trustedProxies: [BALANCER] });
+  const [port] = await freePorts(1);
+  await rig.apply({ "/shop/db": service([port], await rig.instance("db")) });
+  await rig.apply({ "/shop/db": service([port], await rig.instance("db")), "/shop/web": service(["a.test"], await rig.instance("web")) });
+  const forwarded = { localAddress: BALANCER, headers: { "x-forwarded-for": "192.0.2.7" } };
+  await rig.get("a.test/page", forwarded);
+  await rig.get(`a.test/form?${"x".repeat(3_000)}`, { ...forwarded, method: "POST", body: "x" });
+  await rig.get("b.test/missing", forwarded);
+  t.regex(await lineWith("GET /page"), /: 192\.0\.2\.7:\d+ .* 200 .*\{a\.test\} "GET \/page HTTP\/1\.1" service=\/shop\/web$/);
+  t.regex(await lineWith("POST /form"), / service=\/shop\/web$/);
+  t.regex(await lineWith("GET /missing"), /: 192\.0\.2\.7:\d+ .* 404 .* service=-$/);
+  t.regex(await send(port, { from: "127.0.0.3", header: PROXY_V1, target: "db/" }), /db$/);
+  t.regex(await lineWith(`port-${port}`), /: 203\.0\.113\.9:40000 .* service=\/shop\/db$/);
+  await send(rig.options.httpPort, { from: LOOPBACK, header: "no request\r\n\r\n" });
+  t.regex(await lineWith("BADREQ"), /: 127\.0\.0\.1:\d+ .* 400 /);
+});
+
+test("64 KiB of headers reach the service over HTTP/1 and HTTP/2, and the limit is an option", async (t) => {
+  const cookies = (count) => Array.from({ length: count }, (_, index) => `c${index}=`.padEnd(360, "x"));
+  const rig = await openRig(t);
+  const certificate = rig.certificate("tls.test");
+  const services = { web: service(["a.test", "https://tls.test"], await rig.instance("web")) };
+  await rig.apply(services, { "tls.test": certificate });
+  const cookie = cookies(180).join("; ");
+  t.is(JSON.parse(await rig.get("a.test/headers", { headers: { cookie } })).cookie, cookie);
+  const options = { ca: certificate.chain, servername: "tls.test", maxSendHeaderBlockLength: 1_048_576 };
+  const session = http2.connect(`https://${LOOPBACK}:${rig.options.httpsPort}`, options);
+  t.teardown(() => session.destroy());
+  t.is(JSON.parse(await text(session.request({ ":authority": "tls.test", ":path": "/headers", cookie: cookies(180) }))).cookie, cookie);
+
+  const larger = { headers: { cookie: cookies(300).join("; ") } };
+  t.not(await rig.get("a.test", larger).catch(() => "reset"), "web");
+  const generous = await openRig(t, { maxHeaderSize: 131_072 });
+  await generous.apply(services);
+  t.is(await generous.get("a.test", larger), "web");
+});
+
+test("a service gets the address of an IPv6 client", async (t) => {
+  const rig = await openRig(t, { ip: "::1" });
+  await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+  t.like(JSON.parse(await rig.get("a.test/headers", { host: "::1" })), { "x-real-ip": "::1", "x-forwarded-for": "::1" });
+});
