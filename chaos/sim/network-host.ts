@@ -20,6 +20,7 @@ export class SimNetworkHost {
       endpoint: this.#endpoint,
       stored: this.membership,
       check: async () => {},
+      checkIsolation: async () => {},
       apply: async (membership) => {
         await new Promise<void>((resolve) => clock.after(APPLY_MS, resolve));
         this.membership = membership;

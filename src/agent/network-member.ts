@@ -1,5 +1,5 @@
 /** Applies the leader's updates of the cluster network to the host, one at a time, and reports what the host has (19.5). */
-import { membershipAfter } from "../core/agent/cluster-network.ts";
+import { completeUpdate, membershipAfter } from "../core/agent/cluster-network.ts";
 import type { Membership, NetworkHost } from "../core/interfaces/network-host.ts";
 import { RANGE_FULL, routeHash, settingsError, subnetText } from "../core/model/cluster-network.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
@@ -13,15 +13,19 @@ const REPAIR_INTERVAL_MS = 10_000;
 const PAUSE_MS = 100;
 /** How long a launch waits for the leader's first update, and for the subnet. A run must start within a minute. */
 const WAIT_MS = { update: 5_000, subnet: 45_000 };
+const NO_LABEL_KEY = "the leader runs an older version, which cannot add a host to an isolated network";
 
 export class NetworkMember {
   readonly #host: NetworkHost;
   readonly #clock: Clock;
   readonly #log: Pick<Logger, "info" | "warn">;
   #settings: NetworkSettings | undefined;
+  #labelKey: string | undefined;
   #wanted: Membership | undefined;
   #applied: Membership | undefined;
   #problem = "";
+  /** Undefined until it has been checked. */
+  #isolationProblem: string | undefined;
   /** The leader had no subnet for this agent, although its host could use one. */
   #isRangeFull = false;
   #session: { readonly send: (claim: NetworkClaim) => void; reported?: string } | undefined;
@@ -33,6 +37,7 @@ export class NetworkMember {
     this.#log = log;
     this.#wanted = host.stored;
     this.#settings = host.stored?.settings;
+    this.#labelKey = host.stored?.labelKey;
   }
 
   get isEnabled(): boolean {
@@ -40,10 +45,12 @@ export class NetworkMember {
   }
 
   /** `send` replies in the session of this update. */
-  receive(update: NetworkUpdate, send: (claim: NetworkClaim) => void): void {
+  receive(received: NetworkUpdate, send: (claim: NetworkClaim) => void): void {
+    const update = completeUpdate({ settings: this.#settings, labelKey: this.#labelKey }, received);
     // The settings become arguments of programs that run as root.
     if (update.settings !== undefined && settingsError(update.settings) !== undefined) return;
     this.#settings = update.settings;
+    this.#labelKey = update.labelKey;
     this.#wanted = membershipAfter(this.#wanted, update);
     this.#isRangeFull = update.assignment?.subnet === 0 && this.#problem === "";
     if (update.assignment === undefined) this.#session = update.settings && { send };
@@ -53,7 +60,7 @@ export class NetworkMember {
   /** Resolves when containers can join the network. Rejects with `invalid` if it is not enabled, and otherwise with `unavailable`. */
   async ready(signal: AbortSignal): Promise<void> {
     for (let waitedMs = 0; ; waitedMs += PAUSE_MS) {
-      if (this.#applied !== undefined && this.#applied.subnet === this.#wanted?.subnet) return;
+      if (this.#applied !== undefined && this.#applied.subnet === this.#wanted?.subnet && this.#isProtected(this.#applied)) return;
       if (this.#settings === undefined && waitedMs >= WAIT_MS.update) {
         throw new MesarchError("invalid", "the cluster network is not enabled", { remedy: "An admin can run: mesarch network enable" });
       }
@@ -86,9 +93,12 @@ export class NetworkMember {
   }
 
   async #synchronize(): Promise<void> {
-    const [settings, wanted, session] = [this.#settings, this.#wanted, this.#session];
+    const [settings, labelKey, wanted, session] = [this.#settings, this.#labelKey, this.#wanted, this.#session];
+    if (settings !== undefined && this.#isolationProblem !== "") this.#isolationProblem = await this.#findIsolationProblem();
     try {
       await this.#host.apply(wanted);
+      if (settings?.isIsolated === true && labelKey === undefined) throw new Error(NO_LABEL_KEY);
+      if (settings?.isIsolated === true && this.#isolationProblem !== "") throw new Error(this.#isolationProblem);
       if (wanted === undefined && settings !== undefined) await this.#host.check(settings);
       const hasJoined = wanted !== undefined && wanted.subnet !== this.#applied?.subnet;
       if (hasJoined) this.#log.info("joined the cluster network", { subnet: subnetText(wanted.subnet) });
@@ -100,14 +110,37 @@ export class NetworkMember {
       this.#applied = undefined;
       this.#problem = message;
     }
-    if (session === undefined || session !== this.#session || session.reported === this.#problem) return;
-    session.reported = this.#problem;
+    const report = JSON.stringify([this.#problem, this.#isolationProblem]);
+    if (session === undefined || session !== this.#session || session.reported === report) return;
+    session.reported = report;
     session.send(this.#claim());
+  }
+
+  /** Whether the membership has the isolation and the encryption that the leader has asked for. */
+  #isProtected({ settings }: Membership): boolean {
+    return (["isIsolated", "isEncrypted"] as const).every((flag) => settings[flag] === true || this.#settings?.[flag] !== true);
+  }
+
+  async #findIsolationProblem(): Promise<string> {
+    try {
+      await this.#host.checkIsolation();
+      return "";
+    } catch (error) {
+      return (error as Error).message;
+    }
   }
 
   #claim(): NetworkClaim {
     let routesDigest = 0;
     for (const [subnet, endpoint] of this.#wanted?.routes ?? []) routesDigest += routeHash(subnet, endpoint);
-    return { subnet: this.#wanted?.subnet ?? 0, endpoint: this.#host.endpoint, problem: this.#problem, routesDigest };
+    return {
+      subnet: this.#wanted?.subnet ?? 0,
+      endpoint: this.#host.endpoint,
+      problem: this.#problem,
+      routesDigest,
+      isolationProblem: this.#isolationProblem,
+      labelKey: this.#labelKey,
+      isEncrypted: this.#settings?.isEncrypted,
+    };
   }
 }

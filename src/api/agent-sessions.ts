@@ -349,8 +349,15 @@ function toInput({ session, parts }: Stream, body: NonNullable<AgentMessage["bod
     case "operationFinished":
       return { kind: "agentOperationFinished", session, uuid: body.value.uuid, warning: body.value.warning.slice(0, limits.statusMessageLength) };
     case "networkClaim": {
-      const { subnet, endpoint, routesDigest, problem } = body.value;
-      return { kind: "agentNetworkClaim", session, claim: { subnet, endpoint, routesDigest, problem: problem.slice(0, LONGEST_DOUBT) } };
+      const { subnet, endpoint, routesDigest, isEncrypted } = body.value;
+      const { problem, isolationProblem, publicKey, labelKey } = body.value;
+      const texts = {
+        problem: problem.slice(0, LONGEST_DOUBT),
+        isolationProblem: isolationProblem?.slice(0, LONGEST_DOUBT),
+        publicKey: publicKey?.slice(0, LONGEST_DOUBT),
+        labelKey: labelKey?.slice(0, LONGEST_DOUBT),
+      };
+      return { kind: "agentNetworkClaim", session, claim: { subnet, endpoint, routesDigest, isEncrypted, ...texts } };
     }
     case "preemption":
       return { kind: "agentPreemption", session, deadlineMs: body.value.deadlineMs };

@@ -11,12 +11,15 @@ const assigned = (subnet: number) => ({ settings, assignment: { subnet, isComple
 function start(t, stored?) {
   const [clock, stop] = [new ManualClock(), new AbortController()];
   t.teardown(() => stop.abort());
-  const seen = { claims: [], lost: [], applied: [], failure: "" };
+  const seen = { claims: [], lost: [], applied: [], failure: "", isolationProblem: "" };
+  const checkIsolation = async () => {
+    if (seen.isolationProblem !== "") throw new Error(seen.isolationProblem);
+  };
   const apply = async (membership) => {
     if (seen.failure !== "") throw new Error(seen.failure);
     seen.applied.push(membership?.subnet);
   };
-  const member = new NetworkMember({ endpoint: 1, stored, check: async () => {}, apply }, clock, { info() {}, warn() {} });
+  const member = new NetworkMember({ endpoint: 1, stored, check: async () => {}, checkIsolation, apply }, clock, { info() {}, warn() {} });
   member.run((subnet) => seen.lost.push(subnet), stop.signal).catch(() => {});
   const pass = async (ms: number) => {
     for (let passed = 0; passed <= ms; passed += 100) await turn().then(() => clock.advance(100));
@@ -60,4 +63,35 @@ test("19.5 a launch waits for a new agent's subnet, and fails with the reason if
   await launch;
   await receive(assigned(0));
   await t.throwsAsync(ready(), { message: /no free subnet/ });
+});
+
+const LABEL_KEY = "a".repeat(64);
+const isolated = { ...settings, isIsolated: true };
+
+test("19.7 an agent claims its stored protection until an update ends it explicitly", async (t) => {
+  const { seen, receive } = start(t, { settings: { ...isolated, isEncrypted: true }, subnet: FIRST, routes: new Map(), labelKey: LABEL_KEY });
+  await receive(assigned(0));
+  await receive({ settings });
+  await receive({ settings: { ...settings, isIsolated: false } });
+  t.like(seen.claims, [
+    { labelKey: LABEL_KEY, isEncrypted: true },
+    { labelKey: undefined, isEncrypted: true },
+  ]);
+});
+
+test("19.7 no container joins an isolated network on a host that cannot isolate it, or lacks the key", async (t) => {
+  const { seen, pass, receive, ready } = start(t);
+  seen.isolationProblem = "no nftables";
+  await receive({ settings });
+  await receive(assigned(FIRST));
+  await ready();
+  t.like(seen.claims, [{ problem: "", isolationProblem: "no nftables" }]);
+  await receive({ settings: isolated });
+  await t.throwsAsync(ready(), { code: "unavailable", message: /the leader runs an older version/ });
+  await receive({ settings: isolated, labelKey: LABEL_KEY });
+  await t.throwsAsync(ready(), { code: "unavailable", message: /no nftables/ });
+  seen.isolationProblem = "";
+  await pass(11_000);
+  await ready();
+  t.like(seen.claims.at(-1), { problem: "", isolationProblem: "" });
 });

@@ -1,4 +1,5 @@
 /** The agent's decisions about the cluster network (19.5). */
+import { sameContent } from "../../util/base/same-content.ts";
 import type { NetworkUpdate } from "../../wire/gen/mesarch/v1/network.ts";
 import type { Membership } from "../interfaces/network-host.ts";
 import { CLUSTER_NETWORK, contains, parseAddress, SUBNET_SIZE, subnetText } from "../model/cluster-network.ts";
@@ -6,11 +7,24 @@ import { orderKill } from "./launches.ts";
 import { type AgentState, livingIn } from "./state.ts";
 import type { Step } from "./step.ts";
 
-export function membershipAfter(before: Membership | undefined, { settings, assignment }: NetworkUpdate): Membership | undefined {
+/** Fills in what the update leaves unchanged, so that only an explicit `false` ends isolation or encryption (19.7). */
+export function completeUpdate(before: NetworkUpdate | undefined, update: NetworkUpdate): NetworkUpdate {
+  if (update.settings === undefined) return {};
+  const { range, port, mtu } = update.settings;
+  const isIsolated = update.settings.isIsolated ?? before?.settings?.isIsolated;
+  const isEncrypted = update.settings.isEncrypted ?? before?.settings?.isEncrypted;
+  const labelKey = isIsolated === true ? (update.labelKey ?? before?.labelKey) : undefined;
+  return { settings: { range, port, mtu, isIsolated, isEncrypted }, assignment: update.assignment, labelKey };
+}
+
+export function membershipAfter(before: Membership | undefined, update: NetworkUpdate): Membership | undefined {
+  const { settings, assignment, labelKey } = completeUpdate(before, update);
   if (settings === undefined || assignment?.subnet === 0) return undefined;
+  // An older leader forwards the settings without the key. The agent reports a problem until a newer one leads.
+  if (settings.isIsolated === true && labelKey === undefined) return before;
   if (assignment === undefined) {
     if (before?.settings.range !== settings.range) return undefined;
-    return before.settings.port === settings.port && before.settings.mtu === settings.mtu ? before : { ...before, settings };
+    return sameContent(before.settings, settings) && before.labelKey === labelKey ? before : { ...before, settings, labelKey };
   }
   const routes = new Map(assignment.isComplete ? [] : before?.routes);
   for (const [index, subnet] of assignment.subnets.entries()) {
@@ -18,7 +32,7 @@ export function membershipAfter(before: Membership | undefined, { settings, assi
     if (endpoint === 0) routes.delete(subnet);
     else routes.set(subnet, endpoint);
   }
-  return { settings, subnet: assignment.subnet, routes };
+  return { settings, subnet: assignment.subnet, routes, labelKey };
 }
 
 /** Kills the tasks with an address in the subnet. Their frameworks would otherwise send clients to another agent's containers. */

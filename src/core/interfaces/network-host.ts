@@ -19,6 +19,8 @@ export interface NetworkHost {
   readonly stored: Membership | undefined;
   /** Rejects if the host cannot join a network with these settings. */
   check(settings: NetworkSettings): Promise<void>;
+  /** Rejects if the host cannot isolate containers. */
+  checkIsolation(): Promise<void>;
   /** Stores the membership, and makes the kernel match it. Undefined leaves the network. Repeating it repairs what was removed. */
   apply(membership: Membership | undefined): Promise<void>;
 }

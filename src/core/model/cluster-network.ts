@@ -15,6 +15,7 @@ export const PROBE_ENDPOINT = "/network/probe";
 /** How many other agents one agent tests. */
 export const MAX_PATHS = 8;
 export const SUBNET_SIZE = 256;
+export const LABEL_KEY_BYTES = 32;
 /** A /12 has 4,096 subnets, which bounds the routes of a host and the size of an update. */
 const PREFIX_LENGTHS = { min: 12, max: 23 };
 const MTUS = { min: 576, max: 9_000 };
@@ -86,6 +87,10 @@ export function settingsError({ range, port, mtu }: NetworkSettings): string | u
   if (port < 1_024 || port > 65_535) return "the port must be from 1024 to 65535";
   if (mtu !== 0 && (mtu < MTUS.min || mtu > MTUS.max)) return `the MTU must be from ${MTUS.min} to ${MTUS.max}, or 0`;
   return rangeError(range);
+}
+
+export function isLabelKey(text: string | undefined): text is string {
+  return text?.length === 2 * LABEL_KEY_BYTES && /^[\da-f]+$/.test(text);
 }
 
 /** The digest of a routing table is the sum of these 32-bit hashes, so it can be updated route by route. */

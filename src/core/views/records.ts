@@ -119,7 +119,7 @@ export function statusView(tables: Tables, live?: LiveFacts, withOverview = fals
     warnings: warnings.map(({ message }) => message),
     overview: withOverview ? overviewOf(tables, warnings) : undefined,
     registryFormat: tables.meta?.format,
-    network: { settings: tables.meta?.network?.settings },
+    network: { settings: tables.meta?.network?.settings, supportsProtection: true },
     ...(jwtWarning && { jwtWarning }),
   };
 }

@@ -54,7 +54,7 @@ export class OwnCandidate {
     const { self, store, clock, lease } = this.#options;
     this.#deposals = this.#deposals.filter((at) => clock.now() - at < DEPOSAL_MEMORY_MS);
     const candidateKey = this.key;
-    this.#row = { ...self, formats: FORMATS, opensDefinitions: true, deposals: this.#deposals.length, reach: undefined };
+    this.#row = { ...self, formats: FORMATS, opensDefinitions: true, protectsNetwork: true, deposals: this.#deposals.length, reach: undefined };
     const queued = await store.enqueue(candidateKey, CandidateRecord.encode(this.#row).finish(), signal).catch((error: unknown) => {
       if (error instanceof LeaseLost) lease.lost();
       throw error;

@@ -418,6 +418,7 @@ function compatibilityOf(candidates: readonly KnownCandidate[], seal: TaskSeal |
     // A successor that cannot open them would deliver tasks without their secrets.
     canSeal: seal !== undefined && candidates.every(({ record }) => record.seal === seal.id),
     canSealDefinitions: seal !== undefined && candidates.every(({ record }) => record.seal === seal.id && record.opensDefinitions === true),
+    mastersWithoutProtection: candidates.filter(({ record }) => record.protectsNetwork !== true).map(({ record }) => record.master),
   };
 }
 

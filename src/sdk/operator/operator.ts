@@ -30,7 +30,7 @@ import { parseSignal } from "../../core/model/signals.ts";
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { callTimeout } from "../../wire/call-timeout.ts";
 import { DEFAULT_VXLAN_PORT } from "../../core/model/cluster-network.ts";
-import type { NetworkSettings } from "../../wire/gen/mesarch/v1/network.ts";
+import type { SetNetwork } from "../../wire/gen/mesarch/v1/network.ts";
 import type { Priority } from "../../core/model/priority.ts";
 import type { ResolveImageRequest, ResolveImageResponse } from "../../wire/gen/mesarch/v1/images.ts";
 
@@ -238,26 +238,41 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     return this.connection.command({ $case: "convertRegistry", value: {} }, options);
   }
 
-  /** Enables the cluster network, or changes its UDP port or MTU. Rejects with "conflict" if it is enabled with another range. */
+  /**
+   * Enables the cluster network, or changes its settings. Isolation and encryption stay as they are unless they are given.
+   * Rejects with "conflict" if it is enabled with another range, or, without `force`, if a host cannot isolate or encrypt.
+   */
   async enableNetwork(
-    settings: { readonly range: string; readonly port?: number | undefined; readonly mtu?: number | undefined },
+    settings: {
+      readonly range: string;
+      readonly port?: number | undefined;
+      readonly mtu?: number | undefined;
+      readonly isIsolated?: boolean | undefined;
+      readonly isEncrypted?: boolean | undefined;
+      readonly force?: boolean | undefined;
+    },
     options: CallOptions = {},
   ): Promise<string> {
-    const { range, port = DEFAULT_VXLAN_PORT, mtu = 0 } = objectOf("settings", settings);
-    return this.#setNetwork({ range, port, mtu }, options);
+    const { range, port = DEFAULT_VXLAN_PORT, mtu = 0, isIsolated, isEncrypted, force } = objectOf("settings", settings);
+    return this.#setNetwork({ settings: { range, port, mtu, isIsolated, isEncrypted }, force }, options);
   }
 
   /** Removes the cluster network from all agents, which kill the tasks in it. */
   async disableNetwork(options: CallOptions = {}): Promise<string> {
-    return this.#setNetwork(undefined, options);
+    return this.#setNetwork({}, options);
   }
 
-  async #setNetwork(settings: NetworkSettings | undefined, options: CallOptions): Promise<string> {
+  async #setNetwork(request: SetNetwork, options: CallOptions): Promise<string> {
     // An older leader would only report an unknown call.
-    if ((await this.status(options)).network === undefined) {
+    const { network } = await this.status(options);
+    if (network === undefined) {
       throw new MesarchError("refused", "the leader runs an older version, which has no cluster network", { remedy: "Upgrade all masters first." });
     }
-    return this.connection.command({ $case: "setNetwork", value: { settings } }, options);
+    if (network.supportsProtection !== true && (request.settings?.isIsolated ?? request.settings?.isEncrypted) !== undefined) {
+      const message = "the leader runs an older version, which cannot isolate or encrypt the network";
+      throw new MesarchError("refused", message, { remedy: "Upgrade all masters first." });
+    }
+    return this.connection.command({ $case: "setNetwork", value: request }, options);
   }
 
   /** Lets only the cluster's hosts and the `allowed` addresses or ranges reach private ports and the DNS of services. */

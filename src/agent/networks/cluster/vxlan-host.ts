@@ -23,6 +23,7 @@ import type { Firewall } from "../firewall/firewall.ts";
 import type { Forwarding } from "../firewall/forwarding.ts";
 import { readIptables, readNftables } from "../firewall/rulesets.ts";
 import { readRouteTable } from "../host-routes.ts";
+import { checkIsolation } from "../isolation/support.ts";
 import { findPlugin } from "../plugins.ts";
 import type { VerifiedListings } from "../tools.ts";
 import { BRIDGE_DEVICE, detectMtu, ensurePeers, ensureTunnel, listDevices, removeDevices } from "./devices.ts";
@@ -82,6 +83,10 @@ export class VxlanHost implements NetworkHost {
     detectMtu(await listDevices(), this.endpoint);
     const conflict = rangeConflict(range, await readRouteTable());
     if (conflict !== undefined) throw new Error(conflict);
+  }
+
+  checkIsolation(): Promise<void> {
+    return checkIsolation();
   }
 
   async apply(membership: Membership | undefined): Promise<void> {
@@ -179,8 +184,10 @@ function peersOf({ settings, subnet: own, routes }: Membership, ownEndpoint: num
 }
 
 async function readMembership(file: string): Promise<Membership | undefined> {
-  const { settings, subnet, routes } = JSON.parse(await readFile(file, "utf8")) as Omit<Membership, "routes"> & { routes: [number, number][] };
-  return settingsError(settings) === undefined ? { settings, subnet, routes: new Map(routes) } : undefined;
+  const { settings, subnet, routes, labelKey } = JSON.parse(await readFile(file, "utf8")) as Omit<Membership, "routes"> & {
+    routes: [number, number][];
+  };
+  return settingsError(settings) === undefined ? { settings, subnet, routes: new Map(routes), labelKey } : undefined;
 }
 
 async function requirePackage(name: string, programs: readonly string[], path: string): Promise<void> {

@@ -10,6 +10,7 @@ import type { NetworkSession } from "../state/network.ts";
 import type { AgentStream, MasterState } from "../state/state.ts";
 import type { Input } from "../step/input.ts";
 import type { Tx } from "../step/tx.ts";
+import { adoptedFrom, settingsUpdate } from "./protection.ts";
 import { assign, freeSubnet, isAwaitingClaims, store } from "./subnets.ts";
 
 const TURN_INTERVAL_MS = 20;
@@ -100,11 +101,14 @@ function visit(state: MasterState, tx: Tx, stream: AgentStream, turn: Turn): voi
   const isSupported = stream.greeting.supportsNetwork === true;
   if (stream.network === undefined || stream.network.settings !== settings) {
     stream.network = { settings };
-    if (isSupported) tell(tx, stream, { $case: "network", value: { settings } });
+    if (isSupported) tell(tx, stream, { $case: "network", value: settingsUpdate(state) });
   }
   if (settings === undefined) return store(state, tx, stream.agentId, undefined);
   const claim = isSupported ? stream.network.claim : OLDER_AGENT;
   if (claim === undefined) return;
+  const adopted = adoptedFrom(state, claim);
+  // This starts another round, with the new settings.
+  if (adopted !== undefined) return storeNetwork(state, tx, adopted);
   const range = parseRange(settings.range)!;
   assign(state, tx, stream.agentId, claim, range, () => {
     if (turn.isRangeFull) return 0;
@@ -117,8 +121,9 @@ function visit(state: MasterState, tx: Tx, stream: AgentStream, turn: Turn): voi
 }
 
 /** Returns its cost. An agent without a subnet gets no routes. */
-function sendAssignment({ tables: { agents } }: MasterState, tx: Tx, stream: AgentStream, session: NetworkSession): number {
-  const { settings, claim, sent } = session;
+function sendAssignment(state: MasterState, tx: Tx, stream: AgentStream, session: NetworkSession): number {
+  const { agents } = state.tables;
+  const { claim, sent } = session;
   const { version, digest, size } = agents.subnets;
   const { subnet } = agents.get(stream.agentId)!.network!;
   if (sent?.subnet === subnet && (subnet === 0 || sent.version === version)) return 0;
@@ -126,6 +131,6 @@ function sendAssignment({ tables: { agents } }: MasterState, tx: Tx, stream: Age
   if (sent === undefined && subnet !== 0 && claim!.subnet === subnet && claim!.routesDigest === digest) return 0;
   const known = sent?.subnet === subnet ? sent.version : undefined;
   const routes = subnet === 0 ? { isComplete: true, subnets: [], endpoints: [] } : agents.subnets.changesSince(known);
-  tell(tx, stream, { $case: "network", value: { settings, assignment: { subnet, ...routes } } });
+  tell(tx, stream, { $case: "network", value: { ...settingsUpdate(state), assignment: { subnet, ...routes } } });
   return size + routes.subnets.length * COST.sentRoute;
 }

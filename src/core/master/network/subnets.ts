@@ -7,6 +7,7 @@ import * as allocation from "../offers/allocation.ts";
 import * as notices from "../outbound/operator-events.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
+import { protectionProblem } from "./protection.ts";
 
 /** After a restore, a subnet that looks free may belong to an agent that has not reported yet. */
 export function isAwaitingClaims({ tables, leadership }: MasterState): boolean {
@@ -18,13 +19,15 @@ export function assign(state: MasterState, tx: Tx, agentId: string, claim: Netwo
   const isUsable = (address: number | undefined): boolean => address !== undefined && isRoutable(address) && !contains(range, address);
   const endpoint = [claim.endpoint, state.tables.agents.get(agentId)!.network?.endpoint].find(isUsable) ?? 0;
   let problem = claim.problem || (isUsable(claim.endpoint) ? "" : "its address is not a routable IPv4 address outside the range");
+  problem ||= protectionProblem(state.tables.meta!.network!.settings!, claim);
   let subnet = endpoint === 0 ? 0 : existingSubnet(state, agentId, claim.subnet, range);
   if (subnet === 0 && problem === "") {
     if (isAwaitingClaims(state)) return;
     subnet = findFree();
     if (subnet === 0) problem = RANGE_FULL;
   }
-  store(state, tx, agentId, { subnet, endpoint, problem, generation: state.leadership.generation });
+  const { isolationProblem, publicKey } = claim;
+  store(state, tx, agentId, { subnet, endpoint, problem, generation: state.leadership.generation, isolationProblem, publicKey });
 }
 
 /** A row of this generation overrules every claim. A row from a restored backup yields to a claim. Returns 0 if there is neither. */

@@ -65,6 +65,8 @@ export interface Compatibility {
   readonly canSeal: boolean;
   /** Whether they can also decrypt the definition of a confidential task. */
   readonly canSealDefinitions?: boolean;
+  /** The names of those that cannot lead an isolated or encrypted network (19.7). */
+  readonly mastersWithoutProtection?: readonly string[];
 }
 
 /** Which leadership a machine serves. */

@@ -1,66 +1,8 @@
 import test from "ava";
-import { membershipAfter } from "../../../../src/core/agent/cluster-network.ts";
-import type { Membership } from "../../../../src/core/interfaces/network-host.ts";
-import { NO_NETWORK_ATTRIBUTE, parseAddress, RANGE_FULL, routeHash } from "../../../../src/core/model/cluster-network.ts";
-import { AgentDouble } from "../kit/agent-double.ts";
-import { Scenario } from "../kit/scenario.ts";
+import { NO_NETWORK_ATTRIBUTE, RANGE_FULL } from "../../../../src/core/model/cluster-network.ts";
+import { Network, withTwoMembers } from "../kit/network-scenario.ts";
 
 const TWO_SUBNETS = "10.208.0.0/23";
-
-class Member extends AgentDouble {
-  membership: Membership | undefined;
-  problem = "";
-  isAsked = false;
-
-  override hear(message): void {
-    if (message.body.$case === "network") {
-      this.membership = membershipAfter(this.membership, message.body.value);
-      this.isAsked ||= message.body.value.assignment === undefined;
-    }
-    super.hear(message);
-  }
-}
-
-class Network extends Scenario {
-  readonly members: Member[] = [];
-
-  enable(range = "10.208.0.0/12", more = {}) {
-    return this.operator({ $case: "setNetwork", value: { settings: { range, port: 6051, mtu: 0, ...more } } });
-  }
-
-  join(fields: Partial<Member> = {}, ms = 2_000): Member {
-    const member = Object.assign(new Member(this, { supportsNetwork: true }), fields);
-    this.members.push(member);
-    member.connect();
-    this.pass(ms);
-    return member;
-  }
-
-  /** The agents answer the requests for claims meanwhile. */
-  pass(ms = 2_000): void {
-    for (let passed = 0; passed < ms; passed += 500) {
-      this.advance(500);
-      for (const [index, member] of this.members.entries()) {
-        if (!member.isAsked) continue;
-        member.isAsked = false;
-        const { subnet = 0, routes = [] } = member.membership ?? {};
-        const routesDigest = [...routes].reduce((sum, route) => sum + routeHash(...route), 0);
-        const claim = { subnet, endpoint: parseAddress("192.168.0.1")! + index, problem: member.problem, routesDigest };
-        this.step({ kind: "agentNetworkClaim", session: member.session, claim });
-      }
-    }
-  }
-
-  get updates() {
-    return this.said("agent").flatMap(({ message: { body } }) => (body.$case === "network" ? [body.value] : []));
-  }
-}
-
-function withTwoMembers(range?: string) {
-  const s = new Network();
-  s.enable(range);
-  return { s, a: s.join(), b: s.join() };
-}
 
 test("19.1 agents get nothing before the network is enabled, and lose everything when it is disabled", (t) => {
   const s = new Network();

@@ -42,7 +42,19 @@ export interface NetworkRecord {
   /** Below the registry's generation while agents may still claim subnets that a restored backup lacks (19.3). */
   generation: number;
   /** The key of the labels (section 25), which only masters and agents know. Absent until isolation is first enabled. */
-  labelKey?: string | undefined;
+  labelKey?:
+    | string
+    | undefined;
+  /** They outlast a disabled network. `settings` repeats those that are on (19.7). */
+  isolation?: ProtectionChoice | undefined;
+  encryption?: ProtectionChoice | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ProtectionChoice {
+  isOn: boolean;
+  /** The generation in which it was made. */
+  generation: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -56,6 +68,7 @@ export interface SubnetRecord {
   problem: string;
   /** As in NetworkClaim. */
   publicKey?: string | undefined;
+  isolationProblem?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -81,26 +94,43 @@ export interface NetworkAssignment {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-/** What the agent has. It is sent on request, and again whenever `problem` changes. */
+/** What the agent has. It is sent on request, and again whenever a problem or the public key changes. */
 export interface NetworkClaim {
   subnet: number;
   endpoint: number;
   problem: string;
   routesDigest: number;
   /** The host's WireGuard key, in base64. Absent if it cannot encrypt. */
-  publicKey?: string | undefined;
+  publicKey?:
+    | string
+    | undefined;
+  /** Why the host cannot isolate containers. Empty if it can, and absent from older agents. */
+  isolationProblem?:
+    | string
+    | undefined;
+  /** Present if the agent was last told to isolate (19.7). */
+  labelKey?: string | undefined;
+  isEncrypted?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
 /** Enables the network, or changes its port or MTU. Without `settings` it disables the network. */
 export interface SetNetwork {
-  settings?: NetworkSettings | undefined;
+  settings?:
+    | NetworkSettings
+    | undefined;
+  /** Turns isolation or encryption on even if a master or an agent cannot follow. */
+  force?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
 export interface NetworkStatus {
   /** Absent unless the network is enabled. */
-  settings?: NetworkSettings | undefined;
+  settings?:
+    | NetworkSettings
+    | undefined;
+  /** Absent from older masters, which ignore `is_isolated` and `is_encrypted` in a command. */
+  supportsProtection?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -248,7 +278,13 @@ export const NetworkSettings: MessageFns<NetworkSettings> = {
 };
 
 function createBaseNetworkRecord(): NetworkRecord {
-  return { settings: undefined, generation: 0, labelKey: undefined };
+  return {
+    settings: undefined,
+    generation: 0,
+    labelKey: undefined,
+    isolation: undefined,
+    encryption: undefined,
+  };
 }
 
 export const NetworkRecord: MessageFns<NetworkRecord> = {
@@ -261,6 +297,12 @@ export const NetworkRecord: MessageFns<NetworkRecord> = {
     }
     if (message.labelKey !== undefined) {
       writer.uint32(26).string(message.labelKey);
+    }
+    if (message.isolation !== undefined) {
+      ProtectionChoice.encode(message.isolation, writer.uint32(34).fork()).join();
+    }
+    if (message.encryption !== undefined) {
+      ProtectionChoice.encode(message.encryption, writer.uint32(42).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -289,6 +331,16 @@ export const NetworkRecord: MessageFns<NetworkRecord> = {
             message.labelKey = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) break;
+            message.isolation = ProtectionChoice.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) break;
+            message.encryption = ProtectionChoice.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -309,12 +361,80 @@ export const NetworkRecord: MessageFns<NetworkRecord> = {
       : undefined;
     message.generation = object.generation ?? 0;
     message.labelKey = object.labelKey ?? undefined;
+    message.isolation = (object.isolation !== undefined && object.isolation !== null)
+      ? ProtectionChoice.fromPartial(object.isolation)
+      : undefined;
+    message.encryption = (object.encryption !== undefined && object.encryption !== null)
+      ? ProtectionChoice.fromPartial(object.encryption)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseProtectionChoice(): ProtectionChoice {
+  return { isOn: false, generation: 0 };
+}
+
+export const ProtectionChoice: MessageFns<ProtectionChoice> = {
+  encode(message: ProtectionChoice, writer: Writer = new Writer()): Writer {
+    if (message.isOn !== false) {
+      writer.uint32(8).bool(message.isOn);
+    }
+    if (message.generation !== 0) {
+      writer.uint32(16).uint64(message.generation);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ProtectionChoice {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseProtectionChoice();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.isOn = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.generation = reader.uint64Number();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ProtectionChoice>): ProtectionChoice {
+    return ProtectionChoice.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ProtectionChoice>): ProtectionChoice {
+    const message = createBaseProtectionChoice();
+    message.isOn = object.isOn ?? false;
+    message.generation = object.generation ?? 0;
     return message;
   },
 };
 
 function createBaseSubnetRecord(): SubnetRecord {
-  return { subnet: 0, endpoint: 0, generation: 0, problem: "", publicKey: undefined };
+  return {
+    subnet: 0,
+    endpoint: 0,
+    generation: 0,
+    problem: "",
+    publicKey: undefined,
+    isolationProblem: undefined,
+  };
 }
 
 export const SubnetRecord: MessageFns<SubnetRecord> = {
@@ -333,6 +453,9 @@ export const SubnetRecord: MessageFns<SubnetRecord> = {
     }
     if (message.publicKey !== undefined) {
       writer.uint32(42).string(message.publicKey);
+    }
+    if (message.isolationProblem !== undefined) {
+      writer.uint32(82).string(message.isolationProblem);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -371,6 +494,11 @@ export const SubnetRecord: MessageFns<SubnetRecord> = {
             message.publicKey = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) break;
+            message.isolationProblem = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -391,6 +519,7 @@ export const SubnetRecord: MessageFns<SubnetRecord> = {
     message.generation = object.generation ?? 0;
     message.problem = object.problem ?? "";
     message.publicKey = object.publicKey ?? undefined;
+    message.isolationProblem = object.isolationProblem ?? undefined;
     return message;
   },
 };
@@ -571,7 +700,16 @@ export const NetworkAssignment: MessageFns<NetworkAssignment> = {
 };
 
 function createBaseNetworkClaim(): NetworkClaim {
-  return { subnet: 0, endpoint: 0, problem: "", routesDigest: 0, publicKey: undefined };
+  return {
+    subnet: 0,
+    endpoint: 0,
+    problem: "",
+    routesDigest: 0,
+    publicKey: undefined,
+    isolationProblem: undefined,
+    labelKey: undefined,
+    isEncrypted: undefined,
+  };
 }
 
 export const NetworkClaim: MessageFns<NetworkClaim> = {
@@ -590,6 +728,15 @@ export const NetworkClaim: MessageFns<NetworkClaim> = {
     }
     if (message.publicKey !== undefined) {
       writer.uint32(42).string(message.publicKey);
+    }
+    if (message.isolationProblem !== undefined) {
+      writer.uint32(82).string(message.isolationProblem);
+    }
+    if (message.labelKey !== undefined) {
+      writer.uint32(90).string(message.labelKey);
+    }
+    if (message.isEncrypted !== undefined) {
+      writer.uint32(96).bool(message.isEncrypted);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -628,6 +775,21 @@ export const NetworkClaim: MessageFns<NetworkClaim> = {
             message.publicKey = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) break;
+            message.isolationProblem = reader.string();
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) break;
+            message.labelKey = reader.string();
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) break;
+            message.isEncrypted = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -648,18 +810,24 @@ export const NetworkClaim: MessageFns<NetworkClaim> = {
     message.problem = object.problem ?? "";
     message.routesDigest = object.routesDigest ?? 0;
     message.publicKey = object.publicKey ?? undefined;
+    message.isolationProblem = object.isolationProblem ?? undefined;
+    message.labelKey = object.labelKey ?? undefined;
+    message.isEncrypted = object.isEncrypted ?? undefined;
     return message;
   },
 };
 
 function createBaseSetNetwork(): SetNetwork {
-  return { settings: undefined };
+  return { settings: undefined, force: undefined };
 }
 
 export const SetNetwork: MessageFns<SetNetwork> = {
   encode(message: SetNetwork, writer: Writer = new Writer()): Writer {
     if (message.settings !== undefined) {
       NetworkSettings.encode(message.settings, writer.uint32(10).fork()).join();
+    }
+    if (message.force !== undefined) {
+      writer.uint32(16).bool(message.force);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -676,6 +844,11 @@ export const SetNetwork: MessageFns<SetNetwork> = {
           case 1: {
             if (tag !== 10) break;
             message.settings = NetworkSettings.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.force = reader.bool();
             continue;
           }
         }
@@ -696,18 +869,22 @@ export const SetNetwork: MessageFns<SetNetwork> = {
     message.settings = (object.settings !== undefined && object.settings !== null)
       ? NetworkSettings.fromPartial(object.settings)
       : undefined;
+    message.force = object.force ?? undefined;
     return message;
   },
 };
 
 function createBaseNetworkStatus(): NetworkStatus {
-  return { settings: undefined };
+  return { settings: undefined, supportsProtection: undefined };
 }
 
 export const NetworkStatus: MessageFns<NetworkStatus> = {
   encode(message: NetworkStatus, writer: Writer = new Writer()): Writer {
     if (message.settings !== undefined) {
       NetworkSettings.encode(message.settings, writer.uint32(10).fork()).join();
+    }
+    if (message.supportsProtection !== undefined) {
+      writer.uint32(16).bool(message.supportsProtection);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -724,6 +901,11 @@ export const NetworkStatus: MessageFns<NetworkStatus> = {
           case 1: {
             if (tag !== 10) break;
             message.settings = NetworkSettings.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.supportsProtection = reader.bool();
             continue;
           }
         }
@@ -744,6 +926,7 @@ export const NetworkStatus: MessageFns<NetworkStatus> = {
     message.settings = (object.settings !== undefined && object.settings !== null)
       ? NetworkSettings.fromPartial(object.settings)
       : undefined;
+    message.supportsProtection = object.supportsProtection ?? undefined;
     return message;
   },
 };

@@ -656,7 +656,11 @@ export interface CandidateRecord {
   /** Names the key that it seals and opens secrets with (13.16). Empty: it has none. */
   seal: string;
   /** It can decrypt the `sealed_definition` of a task. */
-  opensDefinitions?: boolean | undefined;
+  opensDefinitions?:
+    | boolean
+    | undefined;
+  /** It can lead an isolated or encrypted network (19.7). */
+  protectsNetwork?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -4144,6 +4148,7 @@ function createBaseCandidateRecord(): CandidateRecord {
     http: undefined,
     seal: "",
     opensDefinitions: undefined,
+    protectsNetwork: undefined,
   };
 }
 
@@ -4185,6 +4190,9 @@ export const CandidateRecord: MessageFns<CandidateRecord> = {
     }
     if (message.opensDefinitions !== undefined) {
       writer.uint32(88).bool(message.opensDefinitions);
+    }
+    if (message.protectsNetwork !== undefined) {
+      writer.uint32(96).bool(message.protectsNetwork);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -4266,6 +4274,11 @@ export const CandidateRecord: MessageFns<CandidateRecord> = {
             message.opensDefinitions = reader.bool();
             continue;
           }
+          case 12: {
+            if (tag !== 96) break;
+            message.protectsNetwork = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -4292,6 +4305,7 @@ export const CandidateRecord: MessageFns<CandidateRecord> = {
     message.http = (object.http !== undefined && object.http !== null) ? Address.fromPartial(object.http) : undefined;
     message.seal = object.seal ?? "";
     message.opensDefinitions = object.opensDefinitions ?? undefined;
+    message.protectsNetwork = object.protectsNetwork ?? undefined;
     return message;
   },
 };
