@@ -6,12 +6,13 @@ import type { Candidate, Claim, Hold, Search } from "../state/claims.ts";
 import { hasConfirmationBacklog } from "../state/confirmation-backlog.ts";
 import { clusterClock, type MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
+import { planWithinBudget, type PricedPlan } from "./budget.ts";
 import { occupantsOf } from "./occupants.ts";
 import { admitsAgent, costOf, hostOf, isHostTaken } from "./placement.ts";
 import { canPreempt, preempt } from "./preemption.ts";
 import { forecastOf, isCurrent, rankedClaims } from "./ranking.ts";
 import { mayDisplace } from "./soft-holds.ts";
-import { countTasks, type Plan, planFor, Trial } from "./victims.ts";
+import { countTasks, type Plan, Trial } from "./victims.ts";
 
 /** In the units of `costOf`. */
 const STEP_BUDGET = 1_000;
@@ -126,9 +127,9 @@ function isRoomComing(state: MasterState, now: number, forecast: Forecast, claim
   return surplus !== undefined && takeFor(surplus, claim.need) !== undefined;
 }
 
-function planOn(state: MasterState, now: number, forecast: Forecast, claim: Claim, agentId: string, count: number): Plan | undefined {
+function planOn(state: MasterState, now: number, forecast: Forecast, claim: Claim, agentId: string, count: number): PricedPlan | undefined {
   const agent = admitsAgent(state, now, claim, agentId) ? forecast.on(agentId, claim) : undefined;
-  const plan = agent && planFor(agent, occupantsOf(state, now, agentId), claim.need, count);
+  const plan = agent && planWithinBudget(state, now, claim, agent, occupantsOf(state, now, agentId), count);
   const hold = state.claims.holds.get(agentId);
   return plan !== undefined && (hold === undefined || mayReplace(state, forecast, claim, hold, plan)) ? plan : undefined;
 }
@@ -190,6 +191,7 @@ function serve(state: MasterState, tx: Tx, claim: Claim, sorted: readonly Candid
     const most = claim.message.onePerHost === true ? 1 : Math.min(ids.length, MAX_TASKS_PER_HOLD);
     const found = largestPlan(state, tx.now, claim, agentId, { victims, share, most, budget });
     if (found === undefined || !preempt(state, tx, claim, { agentId, ids: ids.splice(0, found.count) }, found.plan)) continue;
+    state.claims.charges.add(claim.frameworkId, agentId, found.plan.debits, found.plan.resources, tx.now);
     budget.left -= 10 * countTasks(found.plan.victims);
     claim.searchAt = tx.now;
   }
@@ -205,12 +207,18 @@ interface Bounds {
 }
 
 /** The agent may have changed since it was examined, so it is planned again. */
-function largestPlan(state: MasterState, now: number, claim: Claim, agentId: string, bounds: Bounds): { plan: Plan; count: number } | undefined {
+function largestPlan(
+  state: MasterState,
+  now: number,
+  claim: Claim,
+  agentId: string,
+  bounds: Bounds,
+): { plan: PricedPlan; count: number } | undefined {
   const { victims, share, most, budget } = bounds;
   const forecast = forecastOf(state);
   budget.left -= costOf(state, claim, agentId);
   if (isHostTaken(state, claim, agentId) || isRoomComing(state, now, forecast, claim, agentId)) return undefined;
-  let found: { plan: Plan; count: number } | undefined;
+  let found: { plan: PricedPlan; count: number } | undefined;
   for (let count = 1; count <= most && (count === 1 || budget.left > -STEP_BUDGET); count++) {
     const plan = planOn(state, now, forecast, claim, agentId, count);
     budget.left -= count * costOf(state, claim, agentId);

@@ -89,7 +89,7 @@ export function countTasks(occupants: readonly Occupant[]): number {
 
 type Shortfall = readonly (readonly [name: string, amount: number])[];
 
-function shortfall(usable: Resources, { exact, general }: Need, count: number): Shortfall {
+export function shortfall(usable: Resources, { exact, general }: Need, count: number): Shortfall {
   const wanted = exact.add(general);
   const available = exact.hasTraits ? usable : generalPurpose(usable);
   const amounts = wanted.entries.map(({ name }) => [name, count * wanted.scalar(name) - available.scalar(name)] as const);

@@ -6,6 +6,7 @@ import type { RoleConstraints } from "../../model/offer-constraints.ts";
 import type { Priority } from "../../model/priority.ts";
 import type { SubscriptionId } from "../step/input.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
+import { PreemptionCharges } from "./preemption-charges.ts";
 
 /** Similar waiting tasks of one framework. Times are monotonic milliseconds. */
 export interface Claim {
@@ -84,6 +85,7 @@ export class Claims {
   readonly stalls: Map<string, Stall> = new Map();
   /** By agent id: the last task that has ended there since the last allocation. */
   readonly freed: Map<string, TaskRecord> = new Map();
+  readonly charges: PreemptionCharges = new PreemptionCharges();
   /** The active claims, best first. Undefined if they must be sorted again. */
   ranking: readonly Claim[] | undefined;
   /** By this time, the claims made to earlier leaders have expired. */

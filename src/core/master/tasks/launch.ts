@@ -132,6 +132,7 @@ export function book(
   if (wanted.hasTraits) raiseFormat(state, tx, RESOURCES_FORMAT);
   tx.put(...changes);
   grant.resources = rest;
+  state.claims.charges.refund(grant.frameworkId, grant.agentId, wanted);
   for (const { record, resources } of all) {
     state.allocator.convertOffer(grant.frameworkId, grant.role, grant.agentId, resources);
     delivery.launch(state, tx, record);
