@@ -23,6 +23,11 @@ const MIN_COPY_TIMEOUT_MS = 60_000;
 const MAX_COPY_TIMEOUT_MS = 3_600_000;
 /** The text is part of every heartbeat between masters. */
 const MAX_PROBLEM_LENGTH = 500;
+/**
+ * The command comes in a variable, because every user of the host can read arguments. Its output goes to the standard error, which
+ * may have any length.
+ */
+const RUN_COPY = 'exec >&2; eval "unset BACKUP_COPY; $BACKUP_COPY"';
 
 export interface ScheduleOptions {
   readonly config: BackupConfig & { readonly name: string; readonly backupDir: string };
@@ -132,9 +137,8 @@ export class BackupSchedule {
     // The limit keeps a hanging command from delaying the next backup by more than a minute.
     const timeoutMs = Math.max(MIN_COPY_TIMEOUT_MS, Math.min(MAX_COPY_TIMEOUT_MS, Math.round(this.#dueAt - clock.now())));
     try {
-      // Unlike the standard output, the standard error may have any length.
-      const args = ["-c", `exec >&2; ${this.#script}`, "backup-copy", path];
-      await runProgram("/bin/sh", args, { timeoutMs, env: userEnvironment(), signal, clock });
+      const env = { ...userEnvironment(), BACKUP_COPY: this.#script };
+      await runProgram("/bin/sh", ["-c", RUN_COPY, "backup-copy", path], { timeoutMs, env, signal, clock });
       this.#isCopied = true;
       this.#copyFailure = undefined;
       log.info("a backup was copied", { path });

@@ -171,6 +171,15 @@ test("the copy command keeps its quotes and variables, must use the file, and is
   t.is(backupOptions.backupCopy.show("secret"), "…");
 });
 
+test("the copy command is not in the process list, nor in the environment of its programs", async (t) => {
+  const { root, after, status } = await setUp(t, 'password=hunter2; ps -ww -o args= -p $$ > seen; env >> seen; cp "$1" copy');
+  await after(0);
+  t.is(status().state, "ok");
+  t.regex(readFileSync(join(root, "seen"), "utf8"), /backup-copy/);
+  t.notRegex(readFileSync(join(root, "seen"), "utf8"), /hunter2/);
+  t.is(readFileSync(join(root, "copy"), "utf8"), "data");
+});
+
 test("a directory that the master's unit cannot keep is refused", async (t) => {
   const host = { record: { daemons: ["master"], init: "systemd" } };
   for (const backupDir of ["/tmp", "/run/backups", "/home/ann/b", "/srv/../root/b"])
