@@ -70,7 +70,7 @@ async function withResolvedImages(
     if (request === undefined || context.tags === undefined) return;
     // Services with the same tag get the same image, even during a push.
     const key = JSON.stringify([request.reference, request.credentials]);
-    if (!resolutions.has(key)) resolutions.set(key, context.tags.resolve(request, user.principal, deadline.signal));
+    if (!resolutions.has(key)) resolutions.set(key, context.tags.resolve(request, user.project?.owner ?? user.principal, deadline.signal));
     const found = await resolutions.get(key)!;
     // A service that has a digest must not be reported as unchanged without a warning.
     const isUnanswered = (found.digest ?? found.error) === undefined && deployed?.imageDigest !== undefined;

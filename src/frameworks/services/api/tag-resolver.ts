@@ -3,6 +3,7 @@ import { isDigest } from "../../../core/model/image-reference.ts";
 import type { Clock, OperatorClient } from "../../../sdk/index.ts";
 import { abortable, anySignal, delay } from "../../../util/async/abort.ts";
 import { toMesarchError } from "../../../util/base/errors.ts";
+import { type Consumer, Shares } from "../../../util/base/shares.ts";
 import type { TagRequest } from "../machine/views/image-requests.ts";
 
 /** It has no field if the agents read the image from an archive, or run no containers. */
@@ -19,7 +20,7 @@ export interface Resolution {
 const HEDGE_MS = 1_500;
 /** Agents can differ in their credentials and routes, so a failure is confirmed by a second one. */
 const MAX_REGISTRY_ERRORS = 2;
-const MAX_OPEN = { total: 32, perCaller: 16 } as const;
+const MAX_OPEN = { capacity: 64, perCaller: 16 } as const;
 
 export function unasked(error: string): Resolution {
   return { error, isUnreachable: true, isUnasked: true };
@@ -28,7 +29,7 @@ export function unasked(error: string): Resolution {
 export class TagResolver {
   readonly #operator: Pick<OperatorClient, "resolveImage">;
   readonly #clock: Clock;
-  readonly #open = new Set<{ readonly caller: string }>();
+  readonly #open = new Shares(MAX_OPEN.capacity, MAX_OPEN.perCaller);
 
   constructor(operator: Pick<OperatorClient, "resolveImage">, clock: Clock) {
     this.#operator = operator;
@@ -37,16 +38,14 @@ export class TagResolver {
 
   /** Never rejects. `deadline` fires when the time is up. */
   async resolve(request: TagRequest, caller: string, deadline: AbortSignal): Promise<Resolution> {
-    const own = [...this.#open].filter((other) => other.caller === caller);
-    if (this.#open.size >= MAX_OPEN.total || own.length >= MAX_OPEN.perCaller) return unasked("too many tags are being resolved");
-    const entry = { caller };
+    const consumer: Consumer = { key: caller, tier: "user" };
+    if (!this.#open.tryAcquire(consumer)) return unasked("too many tags are being resolved");
     const done = new AbortController();
     using combined = anySignal([deadline, done.signal]);
-    this.#open.add(entry);
     try {
       return await this.#askInTurn(request, combined.signal);
     } finally {
-      this.#open.delete(entry);
+      this.#open.release(consumer);
       done.abort();
     }
   }

@@ -44,3 +44,12 @@ test("one caller cannot use up the resolutions, and its own end at the deadline"
   t.true((await Promise.all(open)).every(({ isUnreachable }) => isUnreachable));
   t.like(await resolve(["good"]), { digest });
 });
+
+test("several callers together leave room for another", async (t) => {
+  const { resolve } = setUp();
+  const deadline = new AbortController();
+  const open = ["a", "b", "c", "d", "e", "f"].flatMap((caller) => Array.from({ length: 16 }, () => resolve(["stalled"], caller, deadline.signal)));
+  t.like(await resolve(["good"], "bob"), { digest });
+  deadline.abort();
+  await Promise.all(open);
+});
