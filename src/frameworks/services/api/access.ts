@@ -114,7 +114,10 @@ export async function applyAs(
     if (ownersAffectedBy(services.queries, definitions).some(({ principal }) => !authorized.has(principal))) {
       throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });
     }
-    names.checkFree(definitions.apps.map(({ id }) => id));
+    names.checkFree(
+      definitions.apps.map(({ id }) => id),
+      own.principal,
+    );
     return services.apply(definitions, { ...options, ...checked, owner: checked.renewedOwner ?? own }, fromBackup);
   });
   return { ...result, warnings: [...result.warnings, ...names.warningsOf(definitions.apps.map(({ id }) => id))] };

@@ -36,7 +36,12 @@ export async function chooseRemoval(
 }
 
 /** The id is checked like that of a new service, because another tenant may have taken its group meanwhile. */
-export async function restoreAs(context: ApiContext, user: User, { app, version }: RemovalRecord, options: ChangeOptions): Promise<ChangeResult> {
+export async function restoreAs(
+  context: ApiContext,
+  user: User,
+  { app, version, owner: { principal } }: RemovalRecord,
+  options: ChangeOptions,
+): Promise<ChangeResult> {
   const { services, names } = context;
   const targets = ownersAffectedBy(services.queries, { apps: [app], groups: [] }).map((owner) => ({ owner }));
   if ((await user.may("change", targets)).includes(false)) {
@@ -44,7 +49,7 @@ export async function restoreAs(context: ApiContext, user: User, { app, version 
   }
   // The owner gets the volumes back even if an uploaded image was lost, and can then upload another.
   return changeAs({ ...context, uploads: undefined }, user, [app.id], options, (checked) => {
-    names.checkFree([app.id]);
+    names.checkFree([app.id], principal);
     return services.restore(app.id, version, checked);
   });
 }

@@ -10,6 +10,7 @@ import type { InstanceView, OrphanView } from "../views.ts";
 import { AliasIndex } from "./alias-index.ts";
 import { AnswerLog } from "./answer-log.ts";
 import { type Claim, holderOf, mesosDnsLabel } from "./mesos-dns-names.ts";
+import { baseNameOf, impliedGroupsOf } from "./name-conflicts.ts";
 import { NameTree } from "./name-tree.ts";
 import { OrphanNames } from "./orphan-names.ts";
 
@@ -54,6 +55,8 @@ export class ServiceNames {
   readonly #ids = new Map<string, string>();
   /** By their label in Mesos-DNS. */
   readonly #idsByLabel = new Map<string, Set<string>>();
+  /** The services whose name is also one of another id: `/shop/web/0` is listed under `web.shop`. */
+  readonly #idsByBase = new Map<string, Set<string>>();
   readonly #tree = new NameTree();
   readonly #aliases = new AliasIndex();
   readonly #orphanNames = new OrphanNames();
@@ -68,15 +71,35 @@ export class ServiceNames {
     });
   }
 
-  /** Throws "conflict" if one of these services would take the name of another, as `/web.shop` would that of `/shop/web`. */
-  checkFree(ids: readonly string[]): void {
+  /**
+   * Throws "conflict" if one of these services would take the name of another, as `/web.shop` would that of `/shop/web`.
+   * `creator` is the owner of those that are new.
+   */
+  checkFree(ids: readonly string[], creator: string): void {
     const claimed = new Map<string, string>();
     for (const id of ids) {
       const name = taskName(id);
       const holder = claimed.get(name) ?? this.#idOf(name) ?? id;
       if (holder !== id) throw new MesarchError("conflict", `${id} would have the same DNS name as ${holder}`, { remedy: "Choose another id." });
       claimed.set(name, id);
+      if (this.#idOf(name) !== undefined || !this.#overlapsOtherTenant(id, creator)) continue;
+      throw new MesarchError("conflict", `the DNS names of ${id} would overlap with those of another owner's service or group`, {
+        remedy: "Choose another id.",
+      });
     }
+  }
+
+  /** The number of instances and the primary check can change later, so they do not matter here. */
+  #overlapsOtherTenant(id: string, principal: string): boolean {
+    const { queries } = this.#services;
+    const name = taskName(id);
+    const own = [principal, tenantOf(id, { principal }, (group) => queries.groupOwner(group))];
+    const base = baseNameOf(name);
+    const relatives = [base === undefined ? undefined : this.#idOf(base), ...(this.#idsByBase.get(name) ?? [])];
+    const labels = own.map(tenantLabel);
+    const isForeign = (other: string | undefined): boolean =>
+      other !== undefined && queries.definition(other) !== undefined && !this.#tenantsOf(other).some((label) => labels.includes(label));
+    return relatives.some(isForeign) || impliedGroupsOf(id, name).some((group) => !own.includes(queries.groupOwner(group)?.principal ?? principal));
   }
 
   lookUp(name: string): NameEntry {
@@ -133,6 +156,8 @@ export class ServiceNames {
     this.#idsByLabel.set(label, (this.#idsByLabel.get(label) ?? new Set<string>()).add(id));
     if (this.#idOf(name) === undefined) this.#ids.set(name, id);
     this.#tree.add(name);
+    const base = baseNameOf(name);
+    if (base !== undefined) this.#idsByBase.set(base, (this.#idsByBase.get(base) ?? new Set<string>()).add(id));
   }
 
   #remove(id: string): void {
@@ -142,6 +167,9 @@ export class ServiceNames {
     const ids = this.#idsByLabel.get(label);
     ids?.delete(id);
     if (ids?.size === 0) this.#idsByLabel.delete(label);
+    const base = baseNameOf(name) ?? "";
+    this.#idsByBase.get(base)?.delete(id);
+    if (this.#idsByBase.get(base)?.size === 0) this.#idsByBase.delete(base);
     if (this.#idOf(name) !== undefined) return;
     this.#ids.delete(name);
     this.#tree.delete(name);

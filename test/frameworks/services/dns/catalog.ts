@@ -17,7 +17,7 @@ export class Catalog {
     const ports = [{ name: "http_api", protocol: "tcp", hostPort: 31_000 }];
     const instance = { index: 0, phase: "running", isReady, hold, hostAddress, addresses: [], ports };
     const createdAt = isReleased ? undefined : new Date(this.#created).toISOString();
-    this.names.checkFree([id]);
+    this.names.checkFree([id], principal);
     this.#services.set(id, { owner: { principal }, app: { networks: [], aliases }, instance, createdAt });
     this.#listener({ type: "service", change: "defined", id });
     return hostAddress;
