@@ -1,4 +1,4 @@
-/** `mesarch network`: enables, shows and disables the network that connects containers across hosts, and restricts access to ports. */
+/** `mesarch network`: manages the network that connects containers across hosts, and restricts access to ports. */
 import { DEFAULT_VXLAN_PORT, rangeError } from "../../core/model/cluster-network.ts";
 import { allowedError } from "../../core/model/host-access.ts";
 import { MesarchError } from "../../util/base/errors.ts";
@@ -6,9 +6,10 @@ import type { AgentNetwork } from "../../wire/gen/mesarch/v1/network.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
 import { defaultRange } from "../cluster-network.ts";
 import type { Define } from "../commands.ts";
-import { integer, text, type Values } from "../config/declare.ts";
+import { integer, onOff, text, type Values } from "../config/declare.ts";
 import { confirm } from "../confirm.ts";
 import { UsageError } from "../config/usage-error.ts";
+import { describeProtection, encryptNetwork, type SwitchFlags } from "../network/switches.ts";
 import type { Kind } from "../output/render.ts";
 
 const enableOptions = {
@@ -19,7 +20,11 @@ const enableOptions = {
   }),
   port: integer({ doc: `UDP port between the agents; default: unchanged, or ${DEFAULT_VXLAN_PORT}`, min: 1_024, max: 65_535 }),
   mtu: integer({ doc: "MTU of new containers; 0: 50 below that of each host, and at most 1450; default: unchanged, or 0", min: 0, max: 9_000 }),
+  isolate: onOff({ doc: "Also isolate projects from each other; on a network in use, prefer mesarch network isolate", default: false }),
+  encrypt: onOff({ doc: "Also encrypt the traffic between hosts", default: false }),
 };
+
+const FORCE_HELP = "turn it on even if some hosts cannot follow; they get no new containers in the network";
 
 const subnets: Kind<AgentNetwork & { readonly agentId: string; readonly hostname: string | undefined }> = {
   name: "Subnet",
@@ -38,6 +43,13 @@ export const define: Define = (command, io) => {
 
   const enable = command.command("enable").description("give every agent the network cluster, or change its port or MTU");
   clientCommand(enable, undefined, enableOptions).action(() => withClient(enable, io, enableNetwork, enableOptions));
+
+  const encrypt = command.command("encrypt").description("encrypt the traffic between hosts with WireGuard");
+  clientCommand(encrypt)
+    .option("--off", "send it as plain text again")
+    .option("--force", FORCE_HELP)
+    .option("-y, --yes", "do not ask for confirmation")
+    .action((flags: SwitchFlags) => withClient(encrypt, io, (client) => encryptNetwork(client, flags)));
 
   const disable = command.command("disable").description("remove the network from all agents, and kill the tasks that use it");
   clientCommand(disable)
@@ -71,7 +83,7 @@ async function restrictAccess(client: Client, given: readonly string[] | undefin
 async function listSubnets(client: Client): Promise<void> {
   const settings = (await client.operator.status()).network?.settings;
   if (settings === undefined) client.note("the cluster network is not enabled; an admin can run: mesarch network enable");
-  else client.note(`range ${settings.range}, UDP port ${settings.port}, MTU ${settings.mtu || "automatic"}`);
+  else client.note(`range ${settings.range}, UDP port ${settings.port}, MTU ${settings.mtu || "automatic"}; ${describeProtection(settings)}`);
   const access = await client.operator.hostAccess();
   if (access?.isRestricted === true) client.note(`private ports accept only ${["the cluster's hosts", ...access.allowed].join(", ")}`);
   const agents = settings === undefined ? [] : await client.operator.agents();
@@ -84,6 +96,7 @@ async function enableNetwork(client: Client, given: Values<typeof enableOptions>
   const present = (await client.operator.status()).network?.settings;
   const range = given.range ?? present?.range ?? (await defaultRange());
   if (range === undefined) throw new MesarchError("invalid", "no default range is free on this host", { remedy: "Choose one with --range." });
-  const message = await client.operator.enableNetwork({ range, port: given.port ?? present?.port, mtu: given.mtu ?? present?.mtu });
+  const protection = { isIsolated: given.isolate || undefined, isEncrypted: given.encrypt || undefined };
+  const message = await client.operator.enableNetwork({ range, port: given.port ?? present?.port, mtu: given.mtu ?? present?.mtu, ...protection });
   await client.done("enable", "network", message);
 }

@@ -9,6 +9,7 @@ import { colors, type Colors } from "../output/color.ts";
 import type { Define } from "../commands.ts";
 import type { Io } from "../io.ts";
 import { Exit, exitCodeOf, explain } from "../exit-codes.ts";
+import { describeProtection } from "../network/switches.ts";
 import { describeBackups } from "../output/backups.ts";
 import { age, measuredSize } from "../output/render.ts";
 import { needsAttention, readWorkloads, withOutput, workloadLines, type Workloads } from "../workload-health.ts";
@@ -91,6 +92,7 @@ export function screen(status: Status, pc: Colors, workloads: Workloads = {}): s
     ["Frameworks", `${status.frameworksActive} active, ${status.frameworksKnown} known`],
     ["Tasks", tasks.length === 0 ? "none" : printable(tasks.join(", "))],
     ["Store", status.storeUsedBytes === 0 ? "size unknown" : `${measuredSize(status.storeUsedBytes)}${used}`],
+    ...networkLines(status.network?.settings),
     ...backupLines(status.backups),
     ...(status.uiUrl === undefined ? [] : [["Web UI", printable(status.uiUrl)] satisfies [string, string]]),
     ...(status.open === undefined ? [] : [["Security", pc.yellow(printable(status.open))] satisfies [string, string]]),
@@ -99,6 +101,10 @@ export function screen(status: Status, pc: Colors, workloads: Workloads = {}): s
     ...workloadLines(workloads, pc),
   ];
   return lines.map(([name, value]) => `${pc.bold(name.padEnd(11))} ${value}\n`).join("");
+}
+
+function networkLines(settings: NonNullable<Status["network"]>["settings"]): [string, string][] {
+  return settings === undefined ? [] : [["Network", `${printable(settings.range)}, ${describeProtection(settings)}`]];
 }
 
 function backupLines(backups: Status["backups"]): [string, string][] {

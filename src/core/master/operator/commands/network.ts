@@ -31,7 +31,10 @@ export const setNetwork: CommandEntry<"setNetwork"> = {
       isEncrypted: settings.isEncrypted === true && before?.isEncrypted !== true,
     });
     if (obstacles !== undefined && force !== true) {
-      return refuse("conflict", `not every host can follow (${obstacles}); upgrade or repair these hosts first, or add --force`);
+      return refuse(
+        "conflict",
+        `not every host can follow (${obstacles}); upgrade or repair them first, or use --force with mesarch network isolate or encrypt`,
+      );
     }
     // A restored backup may be older than the network, whose subnets the agents then still have.
     const generation = network?.generation ?? (lastEpochBefore === undefined ? current : 0);
