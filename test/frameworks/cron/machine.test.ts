@@ -309,3 +309,13 @@ test("a job that could only fail at launch is refused, unless its task is alread
   const portMappings = [0, 65_535].map((hostPort, i) => ({ hostPort, containerPort: 80 + i }));
   t.is(cluster.apply({ name: "b", container: { image: "i", networkInfos: [{ name: "n", portMappings }] } }), "created");
 });
+
+test("two large principals leave jobs for a third", (t) => {
+  const cluster = new SimulatedCluster({ maxJobs: 40, maxJobsPerPrincipal: 20 });
+  const add = (principal: string, count: number): void => {
+    for (let i = 0; i < count; i += 1) cluster.apply({ name: `${principal}-${i}` }, principal);
+  };
+  add("eve", 20);
+  t.throws(() => add("bob", 20), { code: "exhausted", message: /keeps the rest for principals with fewer jobs/ });
+  t.notThrows(() => add("ann", 2));
+});

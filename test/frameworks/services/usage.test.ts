@@ -47,3 +47,27 @@ test("the records of instances stop at their owner's limit, and other owners con
   cluster.run(10_000);
   t.is(cluster.service("/theirs").status, "running");
 });
+
+test("two large owners leave part of the framework's capacity to a third", (t) => {
+  const capacity = { objects: 100, instances: 100, bytes: 1e6, everyHost: 1 };
+  const cluster = new SimulatedCluster(1, { capacity, capacityPerOwner: { ...capacity, instances: 50 } });
+  const apply = (principal: string, instances: number) => cluster.apply({ id: principal, instances }, { owner: { principal }, force: true });
+  apply("alice", 50);
+  t.throws(() => apply("bob", 41), { code: "exhausted", message: /keeps the rest for smaller owners/ });
+  apply("bob", 40);
+  t.notThrows(() => apply("carol", 5));
+  t.notThrows(() => apply("alice", 49));
+});
+
+test("two large owners leave routes for a third", (t) => {
+  const cluster = new SimulatedCluster();
+  const publish = (principal: string, count: number): void => {
+    for (let i = 0; i < count / 25; i++) {
+      const routes = Array.from({ length: 25 }, (_, j) => ({ host: `h${i}.${principal}.example`, path: `/p${j}` }));
+      cluster.apply({ id: `${principal}${i}`, instances: 0, routes }, { owner: { principal }, isAdmin: true });
+    }
+  };
+  publish("alice", 2_500);
+  t.throws(() => publish("bob", 2_500), { code: "exhausted", message: /^\/bob80: .* the owner's share/ });
+  t.notThrows(() => publish("carol", 250));
+});

@@ -5,6 +5,7 @@
  * typical entries. Once its owner is at the limit, a job keeps only the history that fits its reservation, and one run at a time.
  */
 import { MesarchError, storeLimits } from "../../../sdk/index.ts";
+import { reserveFor } from "../../../util/base/reserve.ts";
 import { Accounts, recordBytes } from "../../common/accounts.ts";
 import { type DefinitionRecord, type HistoryEntry, keys } from "./records.ts";
 import type { Settings } from "./settings.ts";
@@ -58,7 +59,7 @@ export class Usage {
   /** Whether a job that already has a run may get another. There is room for two runs for each allowed job. */
   hasRoomForRun(principal: string): boolean {
     const { maxJobs, maxJobsPerPrincipal } = this.#settings;
-    if (this.#accounts.total.runs >= 2 * maxJobs) return false;
+    if (this.#accounts.total.runs >= 2 * maxJobs || this.#takesReserve(principal, "runs", 1, 2 * maxJobs)) return false;
     return principal === "" || (this.#accounts.of(principal).runs < 2 * maxJobsPerPrincipal && this.#fitsShare(principal, 0));
   }
 
@@ -82,12 +83,20 @@ export class Usage {
     const growth = jsonBytes(after) + reservedForRuns(after) - (before === undefined ? 0 : jsonBytes(before) + reservedForRuns(before));
     if (growth > 0 && this.#accounts.total.bytes + growth > maxBytes) throw tooManyBytes("cron", maxBytes);
     this.#checkShare(principal, growth);
+    if (this.#takesReserve(principal, "jobs", Number(before === undefined), maxJobs) || this.#takesReserve(principal, "bytes", growth, maxBytes)) {
+      throw exhausted("cron is nearly full, and keeps the rest for principals with fewer jobs");
+    }
   }
 
   /** Throws "exhausted" if the arguments and the idempotency key of a run fit neither the job's reservation nor its owner's limit. */
   checkRequest(job: Job, request: object): void {
     const room = this.#charges.get(job)!.historyRoom - (historySizes(job).at(-1) ?? 0);
     this.#checkShare(job.definition.owner.principal, WAITING_RUN_BYTES + jsonBytes(request) - Math.max(0, room));
+  }
+
+  #takesReserve(principal: string, kind: "jobs" | "bytes" | "runs", growth: number, capacity: number): boolean {
+    const free = capacity - this.#accounts.total[kind] - growth;
+    return principal !== "" && growth > 0 && free < reserveFor(this.#accounts.of(principal)[kind] + growth, capacity);
   }
 
   #checkShare(principal: string, growth: number): void {

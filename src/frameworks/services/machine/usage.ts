@@ -1,10 +1,12 @@
 /** Counts what each owner stores and runs, so that one owner cannot take all of the framework's capacity. */
 import { MesarchError } from "../../../sdk/index.ts";
+import { reserveFor } from "../../../util/base/reserve.ts";
 import { Accounts, recordBytes } from "../../common/accounts.ts";
 import { Counter } from "./indexes.ts";
 import type { Capacity, Settings } from "./settings.ts";
 
 const NOTHING: Capacity = { objects: 0, instances: 0, bytes: 0, everyHost: 0 };
+const KINDS = ["objects", "instances", "bytes", "everyHost"] as const;
 const NAMES: Readonly<Record<keyof Capacity, string>> = {
   objects: "services, groups and secrets",
   instances: "instances",
@@ -68,11 +70,22 @@ export class Usage {
         return `${holder} may store at most ${recordBytesPerOwner} bytes, including the records of instances, volumes and removed services`;
       }
     }
-    return exceededLimit(this.#accounts.total, growth.#accounts.total, capacity, "the services framework");
+    return exceededLimit(this.#accounts.total, growth.#accounts.total, capacity, "the services framework") ?? this.#reserveTakenBy(growth, capacity);
+  }
+
+  #reserveTakenBy(growth: Usage, capacity: Capacity): string | undefined {
+    for (const [principal, amounts] of growth.#accounts.byOwner) {
+      const kind = KINDS.find((each) => {
+        const free = capacity[each] - this.#accounts.total[each] - growth.#accounts.total[each];
+        return principal !== "" && amounts[each] > 0 && free < reserveFor(this.#accounts.of(principal)[each] + amounts[each], capacity[each]);
+      });
+      if (kind !== undefined) return `the services framework has nearly ${capacity[kind]} ${NAMES[kind]}, and keeps the rest for smaller owners`;
+    }
+    return undefined;
   }
 }
 
 function exceededLimit(used: Capacity, growth: Capacity, limit: Capacity, holder: string): string | undefined {
-  const kind = (["objects", "instances", "bytes", "everyHost"] as const).find((each) => growth[each] > 0 && used[each] + growth[each] > limit[each]);
+  const kind = KINDS.find((each) => growth[each] > 0 && used[each] + growth[each] > limit[each]);
   return kind && `${holder} may have at most ${limit[kind]} ${NAMES[kind]}`;
 }

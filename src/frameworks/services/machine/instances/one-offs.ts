@@ -3,6 +3,7 @@
  * most once, and the next term recognizes a running one by its task id.
  */
 import { exitStatus, MesarchError, type TaskChange, taskStateName } from "../../../../sdk/index.ts";
+import { reserveFor } from "../../../../util/base/reserve.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { type App, roleOf } from "../../definitions/app.ts";
 import { oneOffTaskOf } from "../../launch/one-off.ts";
@@ -101,7 +102,7 @@ function drop(state: State, taskId: string): void {
 
 function checkCount({ instances: { oneOffs } }: State, principal: string): void {
   const owned = [...oneOffs.values()].filter(({ service }) => service.record.owner.principal === principal);
-  if (owned.length < MAX_PER_OWNER && oneOffs.size < MAX_TOTAL) return;
+  if (owned.length < MAX_PER_OWNER && oneOffs.size < MAX_TOTAL - reserveFor(owned.length, MAX_TOTAL)) return;
   throw new MesarchError("exhausted", `one owner may have ${MAX_PER_OWNER} one-off commands at a time, and all owners ${MAX_TOTAL}`, {
     remedy: "Wait for some to end, or stop them with mesarch task kill.",
   });

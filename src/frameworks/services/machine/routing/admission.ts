@@ -1,5 +1,6 @@
 /** Decides whether the routes of one command may be published. It changes no state. */
 import { MesarchError, sameContent } from "../../../../sdk/index.ts";
+import { reserveFor } from "../../../../util/base/reserve.ts";
 import type { App } from "../../definitions/app.ts";
 import { ANY_HOST, claimedName, type Route, routeKey, routesOf } from "../../definitions/routes.ts";
 import type { ChangeOptions } from "../../views.ts";
@@ -95,7 +96,9 @@ export class RouteAdmission {
     if (routesOfHost >= MAX_ROUTES_PER_HOST) return `the limit of ${MAX_ROUTES_PER_HOST} routes for a host`;
     if (principal !== "" && (this.#counts.get(principal) ?? 0) >= MAX_ROUTES_PER_OWNER)
       return `the limit of ${MAX_ROUTES_PER_OWNER} routes for an owner`;
-    return this.#total >= MAX_ROUTES ? `the limit of ${MAX_ROUTES} routes` : undefined;
+    if (this.#total >= MAX_ROUTES) return `the limit of ${MAX_ROUTES} routes`;
+    const reserve = principal === "" ? 0 : reserveFor(this.#counts.get(principal) ?? 0, MAX_ROUTES);
+    return this.#total >= MAX_ROUTES - reserve ? `the owner's share of the cluster's ${MAX_ROUTES} routes, which are nearly used up` : undefined;
   }
 
   #checkCertificate({ principal, route: { host, tls } }: Candidate): void {
