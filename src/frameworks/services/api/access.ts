@@ -198,7 +198,7 @@ async function commandAs(
       run({ ...options, ...rights, authorized: planned, renewedOwner, withoutImageVolumes, deferLaunchCheck: () => {} });
     // A dry run precedes the upload of the images.
     const uploads = options.dryRun === true ? undefined : context.uploads;
-    const result = await (uploads?.withImagesOf(planned.changes, project?.owner ?? user.principal, commit) ?? commit());
+    const result = await (uploads?.withImagesOf(planned.changes, project?.owner ?? user.principal, project?.id, commit) ?? commit());
     return { ...result, changes: result.changes.map((change) => (redacted.has(change.id) ? redactChange(change) : change)) };
   } catch (error) {
     throw await withoutHiddenNames(context.services.queries, user, error, written);

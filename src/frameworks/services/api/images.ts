@@ -33,7 +33,7 @@ export const imageRoutes: Routes<ApiContext> = {
   },
   [`PUT ${IMAGES_PATH}/manifests/:digest`]: async (context, request, digest) => {
     const owner = await uploaderOf(context, request);
-    return json(await uploadsOf(context).putManifest(owner, digest, request.body));
+    return json(await uploadsOf(context).putManifest(owner, digest, request.body, resolveId(request.query.get("service")!)));
   },
   [`POST ${JOB_IMAGES_PATH}`]: async (context, request) => {
     if (request.headers[CLIENT_HEADER] === undefined || !(await isCron(context, request.user))) {

@@ -1,4 +1,5 @@
 /** Decides which images an upload displaces. */
+import { reserveFor } from "../../../util/base/reserve.ts";
 import { type Blob, totalSize } from "./blobs.ts";
 import type { OwnerStore } from "./owner-store.ts";
 
@@ -7,6 +8,8 @@ export interface Limits {
   readonly bytes: number;
   /** The free space above the reserve. */
   readonly diskBytes: number;
+  /** `diskBytes` and the blobs of all owners. Its end is kept for small owners. Default: nothing is kept. */
+  readonly sharedBytes?: number | undefined;
 }
 
 export interface Demand {
@@ -18,7 +21,7 @@ export interface Demand {
 }
 
 export type Room = { readonly removals: readonly string[] } | { readonly exceeds: Excess };
-export type Excess = "bytes" | "count" | "disk";
+export type Excess = "bytes" | "count" | "disk" | "share";
 type Contents = Pick<OwnerStore, "blobs" | "images">;
 
 export const MAX_IMAGES_PER_OWNER = 1_000;
@@ -81,5 +84,6 @@ function needOf(store: Contents, blobs: readonly Blob[]): Need {
 function excess({ bytes, diskBytes, blobs, images }: Need, limits: Limits): Excess | undefined {
   if (bytes > limits.bytes) return "bytes";
   if (blobs > MAX_BLOBS_PER_OWNER || images > MAX_IMAGES_PER_OWNER) return "count";
-  return diskBytes > limits.diskBytes ? "disk" : undefined;
+  if (diskBytes > limits.diskBytes) return "disk";
+  return diskBytes > limits.diskBytes - reserveFor(bytes, limits.sharedBytes ?? 0) ? "share" : undefined;
 }

@@ -6,15 +6,17 @@ import { MesarchError } from "../../../sdk/index.ts";
 import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
 import { Semaphore } from "../../../util/async/semaphore.ts";
 import { printable } from "../../../util/base/printable.ts";
+import { reserveFor } from "../../../util/base/reserve.ts";
 import { formatBytes } from "../../../util/base/units.ts";
 import { imageReferencesOf, onlyFills } from "../definitions/image-references.ts";
 import type { ServiceChange } from "../views.ts";
-import { type Blob, blobOf, blobsOfManifest, MAX_MANIFEST_BYTES } from "./blobs.ts";
+import { type Blob, blobOf, blobsOfManifest, MAX_MANIFEST_BYTES, totalSize } from "./blobs.ts";
 import { type Entry, type ImageId, PENDING_MS } from "./catalog.ts";
 import type { Coordinator } from "./coordinator.ts";
 import type { OwnerStore } from "./owner-store.ts";
-import { type Excess, excessOf, findRoom, MAX_BLOBS_PER_OWNER, MAX_IMAGES_PER_OWNER } from "./room.ts";
-import { imageKey, type Survey } from "./uses.ts";
+import { ProjectImages } from "./project-images.ts";
+import { type Excess, excessOf, findRoom, type Limits, MAX_BLOBS_PER_OWNER, MAX_IMAGES_PER_OWNER } from "./room.ts";
+import { imageKey, type ImageUse, type Survey } from "./uses.ts";
 
 export interface Part extends Blob {
   readonly offset: number;
@@ -36,6 +38,7 @@ export class Uploads {
   readonly #parts: Semaphore = new Semaphore(MAX_CONCURRENT_PARTS);
   /** An owner's steps run one at a time, so that two of them cannot both take the last room. */
   readonly #owners: KeyedQueue = new KeyedQueue();
+  readonly #projects: ProjectImages = new ProjectImages();
 
   constructor(coordinator: Coordinator, bytesPerOwner: number) {
     this.coordinator = coordinator;
@@ -59,6 +62,9 @@ export class Uploads {
         const bytes = part.isCompressed ? await inflate(part.bytes) : part.bytes;
         if (part.offset + bytes.length > part.size) throw new MesarchError("invalid", "the part ends beyond the size of its blob");
         await this.coordinator.replica.disk.requireRoom(bytes.length);
+        // Other blobs may have been begun with the same room.
+        const { diskBytes, sharedBytes = 0 } = await this.#limitsOf(owner);
+        if (bytes.length > diskBytes - reserveFor(totalSize(store.blobs.values()), sharedBytes)) throw this.#refusal("share");
         await store.write(part, part.offset, bytes);
       } finally {
         this.#parts.release();
@@ -66,7 +72,7 @@ export class Uploads {
     });
   }
 
-  putManifest(owner: string, digest: string, manifest: Uint8Array): Promise<StoredImage> {
+  putManifest(owner: string, digest: string, manifest: Uint8Array, serviceId: string): Promise<StoredImage> {
     const { coordinator } = this;
     return this.#step(owner, async (store) => {
       const blobs = blobsOfManifest(manifest);
@@ -75,34 +81,44 @@ export class Uploads {
       store.requireComplete(blobs);
       if (!store.images.has(digest)) {
         store.claim(blobs);
-        if (coordinator.replica.disk.owners.values().reduce((sum, { images }) => sum + images.size, 0) >= MAX_IMAGES) {
-          throw new MesarchError("exhausted", `the cluster has ${MAX_IMAGES} uploaded images`, { remedy: "Use an image registry." });
+        const total = coordinator.replica.disk.owners.values().reduce((sum, { images }) => sum + images.size, 0);
+        if (total >= MAX_IMAGES - reserveFor(store.images.size, MAX_IMAGES)) {
+          throw new MesarchError("exhausted", `the cluster has ${total} of at most ${MAX_IMAGES} uploaded images`, {
+            remedy: "Use an image registry.",
+          });
         }
         await this.#makeRoom(owner, store, [own]);
       }
       // The claim comes first, because it ends an earlier removal of this image.
       coordinator.claim({ owner, digest });
       await store.addImage(manifest, coordinator.replica.now());
+      this.#projects.record({ owner, digest }, serviceId);
       return coordinator.stored({ owner, digest });
     });
   }
 
   /**
    * Runs a change if its owners have the uploaded images that it names. Those that a service names already are not checked, so it can
-   * always be scaled and restarted. `creator` is the owner of new services.
+   * always be scaled and restarted. `creator` is the owner of new services. `project` is that of a deploy token.
    */
-  async withImagesOf<T>(changes: readonly ServiceChange[], creator: string, run: () => Promise<T>): Promise<T> {
+  async withImagesOf<T>(changes: readonly ServiceChange[], creator: string, project: string | undefined, run: () => Promise<T>): Promise<T> {
     const images: ImageId[] = [];
     let survey: Survey | undefined;
-    const isInUse = async (image: ImageId): Promise<boolean> => (survey ??= await this.coordinator.review()).uses.has(imageKey(image));
+    const usesOf = async (image: ImageId): Promise<readonly ImageUse[]> =>
+      (survey ??= await this.coordinator.review()).uses.get(imageKey(image)) ?? [];
     for (const { id, owner: existing, before, after } of changes) {
       const known = imageReferencesOf(before ?? {});
       for (const reference of imageReferencesOf(after ?? {}).filter(isUploadedImage)) {
         const image = { owner: existing?.principal ?? creator, digest: uploadedDigestOf(reference) ?? "" };
+        if (project !== undefined && !known.includes(reference) && this.#projects.isForeign(image, await usesOf(image), project)) {
+          throw new MesarchError("refused", `${id}: a deploy token may not use an image that was uploaded for another project`, {
+            remedy: "Apply the file that builds the image or names its archive, which uploads it for this project.",
+          });
+        }
         if (await this.coordinator.claimIfPresent(image)) images.push(image);
         else if (known.includes(reference)) continue;
         // A new mount of a filled directory has the same `fillFrom` as the others.
-        else if (!onlyFills(after!, image.digest) || !(await isInUse(image))) throw absentImage(id, reference, image);
+        else if (!onlyFills(after!, image.digest) || (await usesOf(image)).length === 0) throw absentImage(id, reference, image);
       }
     }
     const result = await run();
@@ -119,7 +135,7 @@ export class Uploads {
   async #makeRoom(owner: string, store: OwnerStore, blobs: readonly Blob[]): Promise<Entry[]> {
     const { coordinator } = this;
     const { replica, catalog } = coordinator;
-    const limits = { bytes: this.bytesPerOwner, diskBytes: await replica.disk.room() };
+    const limits = await this.#limitsOf(owner);
     if (excessOf(store, blobs, limits) === undefined) return [];
     const since = catalog.claims;
     await coordinator.review();
@@ -134,7 +150,20 @@ export class Uploads {
     return removed;
   }
 
+  /** The owner "" of an open cluster shares the disk with no other. */
+  async #limitsOf(owner: string): Promise<Limits> {
+    const { disk } = this.coordinator.replica;
+    const diskBytes = await disk.room();
+    const stored = disk.owners.values().reduce((sum, { blobs }) => sum + totalSize(blobs.values()), 0);
+    return { bytes: this.bytesPerOwner, diskBytes, sharedBytes: owner === "" ? 0 : Math.max(0, diskBytes + stored) };
+  }
+
   #refusal(excess: Excess): MesarchError {
+    if (excess === "share") {
+      return new MesarchError("exhausted", "the disk for uploaded images is nearly full, and the rest is kept for owners with fewer images", {
+        remedy: "See mesarch service images. Remove or purge services that you do not need, or ask an operator for a larger disk.",
+      });
+    }
     if (excess === "disk") return this.coordinator.replica.disk.fullError();
     const limit = excess === "bytes" ? formatBytes(this.bytesPerOwner) : `${MAX_IMAGES_PER_OWNER} images or ${MAX_BLOBS_PER_OWNER} layers`;
     return new MesarchError("exhausted", `the owner's uploaded images would exceed ${limit}, even without those of earlier versions`, {
