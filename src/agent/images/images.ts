@@ -19,7 +19,7 @@ import { keptBlobs, withoutBlobLabels } from "./kept-blobs.ts";
 import { PeerSource } from "./peer-source.ts";
 import { readConfigFile } from "./manifest.ts";
 import { hasRevision, imageLabels, type KnownImage, knownImage, pull, type PullOptions, storeImage } from "./pull.ts";
-import { nameOf, type Reference } from "../../core/model/image-reference.ts";
+import { DOCKER_HUB, nameOf, parseReference, type Reference } from "../../core/model/image-reference.ts";
 import { readSandboxCredentials } from "./sandbox-credentials.ts";
 import { SharedWork } from "../util/shared-work.ts";
 import { Sources, type SourcesOptions } from "./sources.ts";
@@ -146,10 +146,13 @@ class ContainerdImages implements Images {
     return reference.kind === "registry" && !isUpload(reference) ? this.#sources.resolve(reference, credentials, signal) : undefined;
   }
 
-  async *readBlob({ image: name, proof, digest, offset }: BlobRequest, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
+  async *readBlob({ image: name, proof, agentProof, digest, offset }: BlobRequest, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
     const image = (await this.#host.isUsed()) ? await this.#withContainerd((containerd) => findImage(containerd, name), signal) : undefined;
     if (image === undefined || !provesAccess(image.labels, proof) || !keptBlobs(image.labels).includes(digest))
       throw new MesarchError("not_found", "this agent does not have that blob");
+    // The image may have been pulled with this agent's credentials, which are only for the tasks that may run here.
+    const ownProof = await this.#sources.agentProof(parseReference(name, DOCKER_HUB));
+    if (ownProof !== "" && ownProof !== agentProof) throw new MesarchError("not_found", "this agent has other credentials for that image");
     for (let at = offset; ; at += BLOB_CHUNK_BYTES) {
       const chunk = await this.#withContainerd((containerd) => containerd.read(digest, at, BLOB_CHUNK_BYTES), signal);
       if (chunk.length > 0) yield chunk;
@@ -290,7 +293,16 @@ class ContainerdImages implements Images {
     const [digest, peers] = [digestIn(request.reference), request.pin?.peers ?? []];
     const fromPeers =
       readPeer !== undefined && labels.repository !== undefined && digest !== undefined && peers.length > 0
-        ? new PeerSource({ image: name, proof: labels.proof!, digest, peers, readPeer, registry: source, clock: this.#clock })
+        ? new PeerSource({
+            image: name,
+            proof: labels.proof!,
+            agentProof: await this.#sources.agentProof(reference).catch(() => ""),
+            digest,
+            peers,
+            readPeer,
+            registry: source,
+            clock: this.#clock,
+          })
         : undefined;
     const scope = await privateScope(reference, request);
     const pullImage = (combined: AbortSignal): Promise<KnownImage> =>

@@ -6,7 +6,7 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { type Descriptor, digestOf } from "./manifest.ts";
 import { MAX_DOCUMENT_BYTES, type Source } from "./source.ts";
 
-export interface PeerSourceOptions extends Pick<BlobRequest, "image" | "proof"> {
+export interface PeerSourceOptions extends Pick<BlobRequest, "image" | "proof" | "agentProof"> {
   /** The digest that the image is pinned to. */
   readonly digest: string;
   readonly peers: readonly string[];
@@ -50,13 +50,13 @@ export class PeerSource implements Source {
 
   /** The next source continues where the last one stopped. */
   async *read(blob: Descriptor, offset: number, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
-    const { image, proof, readPeer, registry } = this.#options;
+    const { image, proof, agentProof, readPeer, registry } = this.#options;
     let position = offset;
     for (const peer of this.#peers) {
       if (position === blob.size) return;
       this.#suppliers.set(blob.digest, peer);
       try {
-        for await (const chunk of readPeer(peer, { image, proof, digest: blob.digest, offset: position }, signal)) {
+        for await (const chunk of readPeer(peer, { image, proof, agentProof, digest: blob.digest, offset: position }, signal)) {
           if (position + chunk.length > blob.size) break;
           position += chunk.length;
           yield chunk;
@@ -80,10 +80,10 @@ export class PeerSource implements Source {
   }
 
   async #readDocument(peer: string, digest: string, signal: AbortSignal): Promise<Uint8Array> {
-    const { image, proof, readPeer } = this.#options;
+    const { image, proof, agentProof, readPeer } = this.#options;
     const chunks: Uint8Array[] = [];
     let size = 0;
-    for await (const chunk of readPeer(peer, { image, proof, digest, offset: 0 }, signal)) {
+    for await (const chunk of readPeer(peer, { image, proof, agentProof, digest, offset: 0 }, signal)) {
       size += chunk.length;
       if (size > MAX_DOCUMENT_BYTES) break;
       chunks.push(chunk);

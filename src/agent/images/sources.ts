@@ -73,6 +73,16 @@ export class Sources {
     return digest !== undefined && isDigest(digest) ? digest : digestOf(await source.document(undefined, signal));
   }
 
+  /** Identifies the agent's own credentials for the repository, or is empty if it has none. A helper's tokens change, so its name counts. */
+  async agentProof(reference: Reference): Promise<string> {
+    if (reference.kind !== "registry" || isUpload(reference)) return "";
+    const config = (await this.#options.credentials?.()) ?? "{}";
+    const logins = (await this.#endpointsOf(reference))
+      .flatMap(({ name, repository }) => [findEntry(config, name, repository)?.credentials ?? [], findHelper(config, name) ?? []])
+      .flat();
+    return logins.length === 0 ? "" : digestOf(Buffer.from(JSON.stringify([reference.repository, logins])));
+  }
+
   async #openUpload(reference: Reference, owner: string): Promise<UploadedSource> {
     const { services, clock } = this.#options;
     if (services === undefined) throw new MesarchError("refused", "this agent cannot read uploaded images");

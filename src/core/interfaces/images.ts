@@ -25,6 +25,8 @@ export interface BlobRequest {
   readonly image: string;
   /** The digest of the task's credentials, which must give access to the image. */
   readonly proof: string;
+  /** Identifies the calling agent's own credentials for the repository. An agent that has some serves only agents with the same. */
+  readonly agentProof: string;
   readonly digest: string;
   readonly offset: number;
 }

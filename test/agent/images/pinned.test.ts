@@ -118,6 +118,20 @@ test.skipIf(Images.missing)("6.10: a peer serves a private image only for the sa
   await t.throwsAsync(target.rootFor("cached", reference, { ...pin, user }), { code: "not_found" });
 });
 
+test.skipIf(Images.missing)("6.10: a peer serves what its own credentials have pulled only to an agent with the same", async (t) => {
+  await using registry = await SmallRegistry.serve(await named("private"));
+  const config = requireLogin(registry);
+  const credentials = async (): Promise<string> => config;
+  await using source = await ImageWorld.make({ credentials });
+  await using other = await withPeers();
+  await using equal = await ImageWorld.make({ credentials, readPeer: peerBlobReader(undefined) });
+  const { digest } = await source.rootFor("owner", `${registry.address}/app`, OPEN);
+  const [reference, pin] = [`${registry.address}/app@${digest}`, pinned(await serve(t, source.images))];
+  await t.throwsAsync(other.rootFor("tenant", reference, { ...pin, user }), { code: "refused" });
+  registry.intercept = (_request, response) => Boolean(response.writeHead(404).end());
+  t.like(await equal.rootFor("tenant", reference, { ...pin, user }), { config: { command: ["private"] } });
+});
+
 test.skipIf(Images.missing)("6.10: an image cannot obtain the kept blobs of a private one by naming their digests", async (t) => {
   await using world = await ImageWorld.make();
   const image = buildImage([await makeLayer("echo confidential > file")]);

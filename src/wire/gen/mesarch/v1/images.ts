@@ -59,6 +59,8 @@ export interface ReadImageBlobRequest {
   /** An index, manifest, configuration or layer of that image. */
   digest: string;
   offset: number;
+  /** Identifies the calling agent's own credentials for the image's repository. Empty if it has none. */
+  agentProof: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -187,7 +189,7 @@ export const ResolveImageResponse: MessageFns<ResolveImageResponse> = {
 };
 
 function createBaseReadImageBlobRequest(): ReadImageBlobRequest {
-  return { image: "", proof: "", digest: "", offset: 0 };
+  return { image: "", proof: "", digest: "", offset: 0, agentProof: "" };
 }
 
 export const ReadImageBlobRequest: MessageFns<ReadImageBlobRequest> = {
@@ -203,6 +205,9 @@ export const ReadImageBlobRequest: MessageFns<ReadImageBlobRequest> = {
     }
     if (message.offset !== 0) {
       writer.uint32(32).uint64(message.offset);
+    }
+    if (message.agentProof !== "") {
+      writer.uint32(42).string(message.agentProof);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -236,6 +241,11 @@ export const ReadImageBlobRequest: MessageFns<ReadImageBlobRequest> = {
             message.offset = reader.uint64Number();
             continue;
           }
+          case 5: {
+            if (tag !== 42) break;
+            message.agentProof = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -255,6 +265,7 @@ export const ReadImageBlobRequest: MessageFns<ReadImageBlobRequest> = {
     message.proof = object.proof ?? "";
     message.digest = object.digest ?? "";
     message.offset = object.offset ?? 0;
+    message.agentProof = object.agentProof ?? "";
     return message;
   },
 };
