@@ -9,13 +9,14 @@
  *     public port 5432     frontend port-5432             → tcp-5432 → its servers
  */
 import { hostPort } from "../core/model/host-port.ts";
-import type { Pool, RoutingTable } from "../frameworks/routing/table.ts";
+import { type Backend, type HttpRoute, isProtected, type Pool, type RoutingTable } from "../frameworks/routing/table.ts";
 import { memoized } from "../util/base/memoized.ts";
+import { allowValue, type PlacedRoute, routeMaps } from "./route-maps.ts";
 import { pemOf } from "./valid-table.ts";
 
 export const MIN_SPARE_SLOTS = 64;
 /** Entries are added in this order and deleted in reverse, so that a known host always has its routes. */
-export const MAPS = ["routes", "hosts", "challenges", "services"] as const;
+export const MAPS = ["protected", "reserved", "instances", "routes", "hosts", "challenges", "services", "ports"] as const;
 
 export interface Layout {
   /** All ports that the worker listens on. */
@@ -31,6 +32,7 @@ export interface PlannedBackend {
   readonly serviceId: string;
   /** address:port, by server name. */
   readonly servers: ReadonlyMap<string, string>;
+  readonly isH2c?: boolean;
 }
 
 export interface Plan extends Layout {
@@ -48,9 +50,8 @@ export const slotBackend = (slot: number): string => `slot-${slot}`;
 export const tcpBackend = (port: number): string => `tcp-${port}`;
 export const instanceOf = (server: string): string => server.split("_", 1)[0]!;
 
-const serversOf = memoized(
-  ({ backends }: Pool) => new Map(backends.map(({ id, address, port }) => [`${id}_${address}_${port}`, hostPort(address, port)])),
-);
+const serverName = ({ id, address, port }: Backend): string => `${id}_${address}_${port}`;
+const serversOf = memoized(({ backends }: Pool) => new Map(backends.map((each) => [serverName(each), hostPort(each.address, each.port)])));
 
 export function poolsOf({ services }: RoutingTable): Pool[] {
   return [...services.values()].flatMap(({ pools }) => pools);
@@ -67,31 +68,42 @@ export function planFor(table: RoutingTable, { ports, tcpPorts, slotCount, slots
   const slots = new Map(taken);
   const backends = new Map<string, PlannedBackend>();
   const primaries = new Set<string>();
-  const routes = new Map<string, string>();
-  const hosts = new Map<string, string>();
+  const placed: PlacedRoute[] = [];
+  const allowed = new Map<string, string>();
+  const instances = new Map<string, string>();
   let isComplete = true;
   for (const [serviceId, { pools }] of table.services) {
     for (const pool of pools) {
       const backend = { serviceId, servers: serversOf(pool) };
       for (const port of pool.tcpPorts) if (tcpPorts.has(port)) backends.set(tcpBackend(port), backend);
       if (pool.isPrimary === true) for (const port of pool.tcpPorts) primaries.add(tcpBackend(port));
-      if (pool.httpRoutes.length === 0) continue;
+      for (const port of pool.tcpPorts)
+        if (tcpPorts.has(port) && pool.allowByPort?.[port]) allowed.set(String(port), allowValue(pool.allowByPort[port]));
       const key = `${serviceId} ${pool.name}`;
+      const place = (routes: readonly HttpRoute[], backend?: string): void =>
+        void placed.push(...routes.map((route) => ({ route, backend, poolKey: key })));
+      if (pool.httpRoutes.every(({ redirect }) => redirect !== undefined)) {
+        place(pool.httpRoutes);
+        continue;
+      }
       const slot = slots.get(key) ?? slots.size;
       if (slot === slotCount) {
         isComplete = false;
+        // Their requests must not fall back to another route.
+        place(pool.httpRoutes.filter(isProtected));
         continue;
       }
       slots.set(key, slot);
-      backends.set(slotBackend(slot), backend);
-      for (const { host, path, tls } of pool.httpRoutes) {
-        routes.set(path === "/" ? `${host}/` : `${host}${path}/`, slotBackend(slot));
-        hosts.set(host, tls ? "https" : "http");
-      }
+      const isH2c = pool.httpRoutes.some(({ h2c }) => h2c);
+      const isSticky = pool.httpRoutes.some(({ sticky }) => sticky);
+      backends.set(slotBackend(slot), { ...backend, isH2c });
+      if (isSticky) for (const each of pool.backends) instances.set(`${slotBackend(slot)}/${each.id}`, serverName(each));
+      place(pool.httpRoutes, slotBackend(slot));
     }
   }
   const challenges = new Map(table.challenges.entries().map(([token, body]) => [`/.well-known/acme-challenge/${token}`, body]));
   const services = new Map(backends.entries().map(([name, { serviceId }]) => [name, serviceId.replaceAll(/[^\w./-]/g, "_")]));
   const certificates = new Map(table.certificates.entries().map(([host, certificate]) => [host, pemOf(certificate)]));
-  return { ports, tcpPorts, slotCount, slots, backends, primaries, maps: { routes, hosts, challenges, services }, certificates, isComplete };
+  const maps = { ...routeMaps(placed), instances, challenges, services, ports: allowed };
+  return { ports, tcpPorts, slotCount, slots, backends, primaries, maps, certificates, isComplete };
 }

@@ -2,7 +2,8 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ServedTable } from "../frameworks/routing/kept-routes.ts";
-import type { RoutingTable } from "../frameworks/routing/table.ts";
+import type { RoutedService, RoutingTable } from "../frameworks/routing/table.ts";
+import { fromWire, toWire } from "../frameworks/routing/wire-form.ts";
 import { systemClock } from "../util/async/clock.ts";
 import { inTurns } from "../util/async/in-turns.ts";
 import { replaceFile } from "../util/files/replace-file.ts";
@@ -31,7 +32,8 @@ export async function saveTable(directory: string, table: ServedTable): Promise<
   const lines: Buffer[] = [];
   for (const [kind, entries] of Object.entries(sectionsOf(table))) {
     await inTurns<[string, unknown]>(systemClock, TURN_MS, entries ?? [], ([key, value]) => {
-      lines.push(Buffer.from(`${JSON.stringify({ kind, key, value })}\n`));
+      const stored = kind === "services" ? toWire(value as RoutedService) : value;
+      lines.push(Buffer.from(`${JSON.stringify({ kind, key, value: stored })}\n`));
     });
   }
   await replaceFile(join(directory, TABLE_FILE), Buffer.concat(lines), { mode: 0o600, isDurable: true });
@@ -45,7 +47,8 @@ export async function loadTable(directory: string): Promise<ServedTable | undefi
   const sections = new Map<string, Map<string, unknown>>();
   await inTurns(systemClock, TURN_MS, text.split("\n").filter(Boolean), (line) => {
     const { kind, key, value } = JSON.parse(line) as { kind: string; key: string; value: unknown };
-    sections.set(kind, (sections.get(kind) ?? new Map<string, unknown>()).set(key, value));
+    const entry = kind === "services" ? fromWire(value as RoutedService) : value;
+    sections.set(kind, (sections.get(kind) ?? new Map<string, unknown>()).set(key, entry));
   }).catch(() => {
     // The parser's message could quote a private key.
     throw new Error(`${path} is damaged`);

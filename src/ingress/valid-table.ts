@@ -3,12 +3,24 @@
  * values that pass these checks are written to a file or a command. Service ids and pool names are never written.
  */
 import { isIP } from "node:net";
-import type { Backend, Certificate, HttpRoute, Pool, RoutedService, RoutingTable } from "../frameworks/routing/table.ts";
+import { MAX_RANGES, parseRange } from "../frameworks/routing/address-ranges.ts";
+import {
+  type Backend,
+  type Certificate,
+  DIGEST_BYTES,
+  type HttpRoute,
+  MAX_USERS,
+  type Pool,
+  type RoutedService,
+  type RoutingTable,
+} from "../frameworks/routing/table.ts";
 import { memoized } from "../util/base/memoized.ts";
 
 const HOST = /^(?:\*\.)?[a-z0-9_][a-z0-9_.-]{0,252}$/;
 const PATH = /^\/[\w.~/-]{0,1024}$/;
 const TOKEN = /^[\w.-]{1,1024}$/;
+const REDIRECT = /^(?:https?:\/\/)?[a-z0-9][a-z0-9.-]{0,252}(?::\d{1,5})?$/;
+const KEY = /^[A-Za-z0-9+/]{43}=$/;
 const PEM_LINE = /^(?:[A-Za-z0-9+/=]{1,80}|-----(?:BEGIN|END) [A-Z ]{1,40}-----)$/;
 
 const isPort = (port: number): boolean => Number.isInteger(port) && port > 0 && port <= 65_535;
@@ -19,6 +31,19 @@ const isPem = memoized((certificate: Certificate): boolean =>
     .every((line) => PEM_LINE.test(line)),
 );
 
+const areRanges = (ranges: readonly string[]): boolean => ranges.length <= MAX_RANGES && ranges.every((range) => parseRange(range) !== undefined);
+const isDigest = (digest: string): boolean => digest.length === 2 * DIGEST_BYTES && /^[0-9A-F]+$/.test(digest);
+
+function hasValidFeatures({ allow = [], users, redirect, except = [] }: HttpRoute): boolean {
+  if (users !== undefined && !(KEY.test(users.key) && users.digests.length <= MAX_USERS && users.digests.every(isDigest))) return false;
+  return areRanges(allow) && (redirect === undefined || REDIRECT.test(redirect)) && except.every((name) => HOST.test(name));
+}
+
+/** Leaving the route out would pass its requests to a shorter path or a wildcard. */
+function closedIfInvalid(route: HttpRoute): HttpRoute {
+  return hasValidFeatures(route) ? route : { host: route.host, path: route.path, tls: route.tls, h2c: route.h2c, allow: [] };
+}
+
 /** For a server whose address is all zeros, HAProxy would connect to its own address. */
 function isBackend({ id, address, port }: Backend): boolean {
   return /^[0-9a-f]{32}$/.test(id) && isIP(address) !== 0 && !address.includes("%") && /[^0.:]/.test(address) && isPort(port);
@@ -27,12 +52,15 @@ function isBackend({ id, address, port }: Backend): boolean {
 /** Returns the same object if all of it is valid. */
 const validService = memoized((service: RoutedService): RoutedService => {
   const isValid = (pool: Pool): boolean => pool.httpRoutes.every(isRoute) && pool.tcpPorts.every(isPort) && pool.backends.every(isBackend);
-  if (service.pools.every(isValid)) return service;
+  const hasValidParts = ({ httpRoutes, allowByPort = {} }: Pool): boolean =>
+    httpRoutes.every(hasValidFeatures) && Object.values(allowByPort).every(areRanges);
+  if (service.pools.every((pool) => isValid(pool) && hasValidParts(pool))) return service;
   return {
-    pools: service.pools.map(({ name, httpRoutes, tcpPorts, backends }) => ({
+    pools: service.pools.map(({ name, httpRoutes, tcpPorts, backends, allowByPort = {} }) => ({
       name,
-      httpRoutes: httpRoutes.filter(isRoute),
+      httpRoutes: httpRoutes.filter(isRoute).map(closedIfInvalid),
       tcpPorts: tcpPorts.filter(isPort),
+      allowByPort: Object.fromEntries(Object.entries(allowByPort).map(([port, ranges]) => [port, areRanges(ranges) ? ranges : []])),
       backends: backends.filter(isBackend),
     })),
   };

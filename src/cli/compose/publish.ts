@@ -4,7 +4,7 @@ import type { Field } from "../../frameworks/common/documents/field.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { limits } from "../../frameworks/services/definitions/limits.ts";
 import { readUnlessUnrelated } from "../../frameworks/services/definitions/read-routes.ts";
-import { ANY_HOST, type Route, routeKey } from "../../frameworks/services/definitions/routes.ts";
+import { ANY_HOST, featuresOf, type Route, routeKey } from "../../frameworks/services/definitions/routes.ts";
 import type { Port } from "../../frameworks/services/definitions/app.ts";
 import type { Draft } from "./draft.ts";
 import { type ComposePort, readPort } from "./ports.ts";
@@ -38,7 +38,10 @@ export function readPorts(draft: Draft): Partial<Port>[] {
     explicit === undefined ? publishedRoutes(draft, ports) : (project.report.attempt(() => explicitRoutes(explicit, numbers, ports)) ?? []);
   const routes = [...new Map(wanted.map((route) => [routeKey(route), route])).values()];
   draft.fields["routes"] = routes;
-  for (const route of routes) draft.notes.push(`public: port ${route.port}, ${describeRoute(route)}`);
+  for (const route of routes) {
+    const parts = [...(route.port === undefined ? [] : [`port ${route.port}`]), describeRoute(route), ...featuresOf(route)];
+    draft.notes.push(`public: ${parts.join(", ")}`);
+  }
   for (const port of ports) {
     const { target, count, protocol } = port;
     if (protocol === "tcp" && routes.some((route) => route.port === target)) continue;
@@ -96,6 +99,7 @@ function explicitRoutes(field: Field, numbers: readonly number[], ports: readonl
   const routes = readUnlessUnrelated(field, { networks: [{ mode: "container" }], ports: declared });
   if (routes === undefined) return field.refuse("is not a list of routes", "Write it like [{ host: shop.example }].");
   return routes.map(({ portIndex = 0, ...route }) => {
+    if (route.redirect !== undefined) return route;
     const port = Number(route.port ?? numbers[portIndex]);
     const entries = ports.filter(({ target, count, protocol }) => protocol === "tcp" && port >= target && port < target + count);
     if (entries.length > 0 && entries.every(({ hostIp }) => isLoopback(hostIp))) {

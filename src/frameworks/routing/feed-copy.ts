@@ -1,6 +1,7 @@
 /** Assembles the pages of a feed into tables. */
 import { type FeedEntry, type FeedPage, LINEAGE_LENGTH } from "./feed.ts";
 import type { RoutingTable } from "./table.ts";
+import { fromWire } from "./wire-form.ts";
 
 /** The table with the facts by which an ingress handles a restore of etcd; see `FeedEntry`. */
 export interface ReceivedTable extends RoutingTable {
@@ -25,7 +26,7 @@ export class FeedCopy {
       // A newer framework may send other kinds.
       if (!Object.hasOwn(this.#entries, kind)) continue;
       if (value === undefined) this.#entries[kind].delete(key);
-      else this.#entries[kind].set(key, value);
+      else this.#entries[kind].set(key, kind === "services" ? fromWire(value) : value);
     }
   }
 

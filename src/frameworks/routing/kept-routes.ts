@@ -6,7 +6,16 @@
  */
 import type { ReceivedTable } from "./feed-copy.ts";
 import { MAX_KEPT_BACKENDS } from "./feed.ts";
-import type { Backend, Certificate, HttpRoute, KeptSummary, Pool, RoutedService, RoutingTable } from "./table.ts";
+import {
+  type Backend,
+  type Certificate,
+  type HttpRoute,
+  isProtected,
+  type KeptSummary,
+  type Pool,
+  type RoutedService,
+  type RoutingTable,
+} from "./table.ts";
 
 export interface ServedTable extends RoutingTable {
   /** Undefined if an earlier release saved the table. */
@@ -41,7 +50,8 @@ export function tableToServe(previous: ServedTable | undefined, received: Receiv
   const table = { lineage, frameworkId, services, certificates, challenges };
   const before = previous?.lineage === undefined || previous.lineage === lineage ? previous?.kept : keepAll(previous);
   if (before === undefined || received.acceptedLineages.has(lineage)) return table;
-  const names = new Names(received);
+  const current = withoutOpenedRoutes(services, before);
+  const names = new Names({ ...table, services: current });
   // If an earlier release sent the kept routes, only a survivor shows that the framework is the same.
   const isSameFramework = before.frameworkId === undefined ? received.survivors.size > 0 : before.frameworkId === frameworkId;
   const isTracked = before.isTracked || isSameFramework;
@@ -54,7 +64,7 @@ export function tableToServe(previous: ServedTable | undefined, received: Receiv
     certificates: missingCertificates(before, received, names),
   };
   if (kept.services.size + kept.certificates.size === 0) return table;
-  const merged = mergeServices(kept, services, isServing);
+  const merged = mergeServices(kept, current, isServing);
   // All routes of a host need the same value, and clients that have used HTTPS may require it (HSTS).
   const usesTls = ({ host, tls }: HttpRoute): boolean => kept.certificates.has(host) || (names.tlsOf(host) ?? tls);
   for (const [id, service] of merged) merged.set(id, withTls(service, usesTls));
@@ -83,6 +93,29 @@ function keepAll(table: ServedTable): Kept {
   return { services: table.services, certificates, frameworkId: table.frameworkId, isTracked: false };
 }
 
+/** The restored store may have a route from before it was protected. The kept one then stays in its place. */
+function withoutOpenedRoutes(services: RoutingTable["services"], before: Kept): RoutingTable["services"] {
+  const protectedKeys = ({ httpRoutes, tcpPorts, allowByPort }: Pool): string[] => [
+    ...httpRoutes.filter(isProtected).map(httpKey),
+    ...tcpPorts.filter((port) => allowByPort?.[port] !== undefined).map(tcpKey),
+  ];
+  const owners = new Map(before.services.values().flatMap(({ owner, pools }) => pools.flatMap(protectedKeys).map((key) => [key, owner])));
+  if (owners.size === 0) return services;
+  const withoutOpened = (service: RoutedService): RoutedService => {
+    const stillProtected = service.pools.flatMap(protectedKeys);
+    // A framework of release 0.3.0 sends no owners.
+    const stays = (key: string): boolean =>
+      !owners.has(key) || stillProtected.includes(key) || (service.owner ?? owners.get(key)) !== owners.get(key);
+    const pools = service.pools.map((pool) => ({
+      ...pool,
+      httpRoutes: pool.httpRoutes.filter((route) => stays(httpKey(route))),
+      tcpPorts: pool.tcpPorts.filter((port) => stays(tcpKey(port))),
+    }));
+    return { ...service, pools };
+  };
+  return new Map(services.entries().map(([id, service]) => [id, withoutOpened(service)]));
+}
+
 /** A pool without routes stays while the new table's pool of the same name has no backends, and it has some. */
 function missingServices(before: Kept, table: RoutingTable, names: Names, isServing: (backend: Backend) => boolean): Map<string, KeptService> {
   const services = new Map<string, KeptService>();
@@ -93,7 +126,10 @@ function missingServices(before: Kept, table: RoutingTable, names: Names, isServ
       const tcpPorts = pool.tcpPorts.filter((port) => !names.hasRoute(tcpKey(port)));
       const successor = ownService(table.services, id, owner)?.pools.find(({ name }) => name === pool.name);
       const isNeeded = httpRoutes.length + tcpPorts.length > 0 || (successor?.backends.length === 0 && pool.backends.some(isServing));
-      return isNeeded ? [{ name: pool.name, backends: pool.backends, httpRoutes, tcpPorts, ...(successor && { hasSuccessor: true as const }) }] : [];
+      const { name, backends, allowByPort } = pool;
+      return isNeeded
+        ? [{ name, backends, httpRoutes, tcpPorts, ...(allowByPort && { allowByPort }), ...(successor && { hasSuccessor: true as const }) }]
+        : [];
     });
     if (pools.length > 0) services.set(id, { owner, pools });
   }
@@ -111,11 +147,12 @@ function mergeServices(kept: Kept, current: RoutingTable["services"], isServing:
     const own = ownService(current, id, owner);
     const pools = new Map(own?.pools.map((pool) => [pool.name, pool]));
     for (const { name, ...pool } of keptPools) {
-      const { httpRoutes = [], tcpPorts = [], backends = [] }: Partial<Pool> = pools.get(name) ?? {};
+      const { httpRoutes = [], tcpPorts = [], backends = [], allowByPort }: Partial<Pool> = pools.get(name) ?? {};
       pools.set(name, {
         name,
         httpRoutes: [...httpRoutes, ...pool.httpRoutes],
         tcpPorts: [...tcpPorts, ...pool.tcpPorts],
+        ...((allowByPort ?? pool.allowByPort) && { allowByPort: { ...pool.allowByPort, ...allowByPort } }),
         backends: backends.length > 0 ? backends : pool.backends.filter(isServing),
       });
     }

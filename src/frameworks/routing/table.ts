@@ -3,6 +3,10 @@
 /** On a secured cluster, only this principal may read the table, because it contains private keys. */
 export const INGRESS_PRINCIPAL = "mesarch-ingress";
 
+/** For one route. */
+export const MAX_USERS = 100;
+export const DIGEST_BYTES = 12;
+
 /** No two routes of a table have the same host and path, or the same public port. */
 export interface RoutingTable {
   /** By service id. Only services with routes are listed. */
@@ -26,12 +30,15 @@ export interface Pool {
   readonly httpRoutes: readonly HttpRoute[];
   /** The public ports whose TCP connections go to this pool. */
   readonly tcpPorts: readonly number[];
+  /** The address ranges that may connect to some of `tcpPorts`. */
+  readonly allowByPort?: Readonly<Record<number, readonly string[]>> | undefined;
   /** The instances that get new requests. One that leaves the list finishes the requests that it has. */
   readonly backends: readonly Backend[];
   /** The only backend is the service's primary, so TCP connections to earlier backends are closed. */
   readonly isPrimary?: true | undefined;
 }
 
+/** Releases up to 0.3.0 ignore the optional fields; see wire-form.ts. */
 export interface HttpRoute {
   /** A DNS name in lower case. `*.example.com` matches one more label, unless that name has routes of its own. */
   readonly host: string;
@@ -39,6 +46,29 @@ export interface HttpRoute {
   readonly path: string;
   /** The route is served over HTTPS, and HTTP redirects to that. All routes of a host have the same value. */
   readonly tls: boolean;
+  /** The address ranges of the clients that may use it. An empty list closes the route. */
+  readonly allow?: readonly string[] | undefined;
+  readonly users?: Users | undefined;
+  /** A host, or an origin such as `https://shop.example:8443`. The route then needs no backends. */
+  readonly redirect?: string | undefined;
+  readonly stripPrefix?: true | undefined;
+  readonly sticky?: true | undefined;
+  /** The instances speak HTTP/2 without TLS. All routes of a pool have the same value. */
+  readonly h2c?: true | undefined;
+  /** For a wildcard: the names that it does not match, because they are granted to others. For `*`, that includes their subdomains. */
+  readonly except?: readonly string[] | undefined;
+}
+
+/** The users who pass basic authentication. */
+export interface Users {
+  /** In base64. */
+  readonly key: string;
+  /** Each is the start of HMAC-SHA256(key, `USER:SHA1(PASSWORD)`). Both hashes are in upper-case hexadecimal. */
+  readonly digests: readonly string[];
+}
+
+export function isProtected({ allow, users }: HttpRoute): boolean {
+  return allow !== undefined || users !== undefined;
 }
 
 export interface Backend {

@@ -118,6 +118,8 @@ export interface RouteView {
   readonly serviceId: string;
   /** Such as `https://shop.example/api` or `tcp://10.0.0.1:5432`. It has a `*` for a wildcard, or for an unknown ingress. */
   readonly url: string;
+  /** Such as `sticky` or `redirect to shop.example`. */
+  readonly features?: readonly string[] | undefined;
   readonly certificateExpiresAt?: number | undefined;
   readonly problem?: RouteProblem | undefined;
 }
@@ -127,6 +129,7 @@ export interface RouteProblem {
     | "no_ingress"
     | "port_unavailable"
     | "conflict"
+    | "passwords_unusable"
     | "acme_disabled"
     | "certificate_pending"
     | "certificate_failed"

@@ -1,6 +1,7 @@
 /** The commands of HAProxy's runtime API that take a worker from one plan to the next. */
-import { MAPS, type Plan } from "../plan.ts";
-import { CERTIFICATE_LIST, certificateEntry, certificateFile, mapFile } from "./names.ts";
+import type { Plan } from "../plan.ts";
+import { mapCommands, portsAfterServers, portsBeforeServers } from "./map-commands.ts";
+import { CERTIFICATE_LIST, certificateEntry, certificateFile } from "./names.ts";
 
 export interface Command {
   readonly line: string;
@@ -21,23 +22,18 @@ export function* serversOnlyIn(plan: Plan, other: Plan): Generator<[string, stri
 
 /** Additions come before removals, so every request finds a server. `disabled` has the servers that were removed, but not yet deleted. */
 export function* commandsBetween(before: Plan, after: Plan, disabled: Pick<ReadonlySet<string>, "has">): Generator<Command> {
+  yield* portsBeforeServers(before, after);
   for (const [server, address] of serversOnlyIn(after, before)) {
-    if (!disabled.has(server)) yield { line: `add server ${server} ${address}`, success: /New server registered/ };
+    const protocol = after.backends.get(server.split("/", 1)[0]!)!.isH2c ? " proto h2" : "";
+    if (!disabled.has(server)) yield { line: `add server ${server} ${address}${protocol}`, success: /New server registered/ };
     yield { line: `enable server ${server}` };
   }
   for (const [host, pem] of after.certificates) {
     if (before.certificates.get(host) !== pem) yield* setCertificate(host, pem, !before.certificates.has(host));
   }
-  for (const name of MAPS) {
-    for (const [key, value] of after.maps[name]) {
-      const previous = before.maps[name].get(key);
-      if (previous !== value) yield { line: `${previous === undefined ? "add" : "set"} map ${mapFile(name)} ${key} ${value}` };
-    }
-  }
-  for (const name of MAPS.toReversed()) {
-    for (const key of before.maps[name].keys()) if (!after.maps[name].has(key)) yield { line: `del map ${mapFile(name)} ${key}` };
-  }
+  yield* mapCommands(before, after);
   for (const [server] of serversOnlyIn(before, after)) yield { line: `disable server ${server}` };
+  yield* portsAfterServers(before, after);
   for (const host of before.certificates.keys()) {
     if (after.certificates.has(host)) continue;
     yield { line: `del ssl crt-list ${CERTIFICATE_LIST} ${certificateFile(host)}`, success: /deleted in crtlist/ };

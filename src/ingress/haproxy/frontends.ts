@@ -4,7 +4,8 @@ import type { Plan } from "../plan.ts";
 import { ALL_ADDRESSES, type IngressSettings, ownPorts } from "../settings.ts";
 import { forwardingRules } from "./forwarding-rules.ts";
 import { CERTIFICATE_LIST, FLAGS_FILE, FRONTEND_PREFIX, mapFile, READY, SUCCESSOR } from "./names.ts";
-import { respond, routingRules } from "./routing-rules.ts";
+import { respond } from "./responses.ts";
+import { routingRules } from "./routing-rules.ts";
 
 /** HAProxy's usual formats, between the client's address and the service. */
 const HTTP_FIELDS = "%cp [%tr] %ft %b/%s %TR/%Tw/%Tc/%Tr/%Ta %ST %B %CC %CS %tsc %ac/%fc/%bc/%sc/%rc %sq/%bq %hr %hs %{+Q}r";

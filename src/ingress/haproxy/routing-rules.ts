@@ -1,15 +1,17 @@
 /** The rules of HAProxy's configuration that find the route of a request, and apply it. */
 import type { IngressSettings } from "../settings.ts";
+import { featureRules } from "./feature-rules.ts";
 import { FLAGS_FILE, mapFile, SUCCESSOR } from "./names.ts";
-
-export function respond(status: number, text: string, format = "string"): string {
-  return `http-request return status ${status} content-type text/plain ${format} "${text}\\n" hdr cache-control no-store`;
-}
+import { respond } from "./responses.ts";
 
 /** `txn.site` is the host of the routes that apply: the request's own, its wildcard, or else `*`. `map_beg` finds the longest prefix. */
-export function routingRules({ httpsPort }: IngressSettings): string {
+export function routingRules({ httpPort, httpsPort }: IngressSettings): string {
   const hosts = mapFile("hosts");
-  const location = `https://%[var(txn.host)]${httpsPort === 443 || httpsPort === 0 ? "" : `:${httpsPort}`}%[pathq]`;
+  const toHttps = (port: string): string =>
+    `http-request redirect code 308 location https://%[var(txn.host)]${port}%[pathq] if { var(txn.scheme) -m str https } !{ req.hdr(x-forwarded-proto,-1) -m str https }`;
+  const redirects = [toHttps(httpsPort === 443 || httpsPort === 0 ? "" : `:${httpsPort}`)];
+  // A load balancer that maps port 80 to the ingress is expected to map 443, too.
+  if (httpPort !== 80 && httpsPort !== 443) redirects.unshift(`${toHttps("")} { req.hdr(x-forwarded-port,-1) -m str 80 }`);
   return String.raw`  http-request allow if { stopping } !{ str(last),map_str(${FLAGS_FILE}) -m found }
   http-request set-var(txn.challenge) path,map_str(${mapFile("challenges")})
   http-request return status 200 content-type text/plain lf-string %[var(txn.challenge)] if { var(txn.challenge) -m found }
@@ -19,10 +21,12 @@ export function routingRules({ httpsPort }: IngressSettings): string {
   http-request set-var(txn.site) 'var(txn.host),regsub("^[a-z0-9_-]+","*")' unless { var(txn.host),map_str(${hosts}) -m found }
   http-request set-var(txn.site) str(*) unless { var(txn.site),map_str(${hosts}) -m found }
   http-request set-var(txn.scheme) var(txn.site),map_str(${hosts})
-  http-request redirect code 308 location ${location} if { var(txn.scheme) -m str https } !{ req.hdr(x-forwarded-proto,-1) -m str https }
+  ${redirects.join("\n  ")}
   http-request set-var(txn.path) path
   http-request set-var(txn.backend) var(txn.site),concat(,txn.path,/),map_beg(${mapFile("routes")}) if { var(txn.scheme) -m found }
   ${respond(404, "no service has a route for this host and path")} unless { var(txn.backend) -m found }
+  http-request allow if { var(txn.backend) -m beg slot- }
+${featureRules()}
   use_backend %[var(txn.backend)] if { var(txn.backend) -m found }
   default_backend ${SUCCESSOR}`;
 }

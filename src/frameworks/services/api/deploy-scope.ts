@@ -5,6 +5,8 @@ import type { App } from "../definitions/app.ts";
 import { ancestorsOf, isWithin } from "../definitions/ids.ts";
 import { dependencyPrivileges, privilegesOf } from "../definitions/privileges.ts";
 import type { Definitions } from "../definitions/read-definitions.ts";
+import { weakenedRoute } from "../definitions/route-protection.ts";
+import { routeKey } from "../definitions/routes.ts";
 import type { Queries } from "../machine/views/queries.ts";
 import type { ChangeResult } from "../views.ts";
 import { servicesWithin } from "./hidden-names.ts";
@@ -78,6 +80,8 @@ export function admitChanges(queries: Queries, project: Project, { changes, grou
   requireNoGain(queries, project, defined);
   const unprotected = changes.find(({ before, after }) => before?.durability?.backup && after && !after.durability?.backup);
   if (unprotected !== undefined) throw outsideProject(project, `turn off the backups of ${unprotected.id}`);
+  const weakened = weakenedRoute(changes);
+  if (weakened !== undefined) throw outsideProject(project, `remove or weaken the protection of the route ${routeKey(weakened)}`);
 }
 
 function requireInside(project: Project, objects: readonly { readonly id: string; readonly owner?: Owner | undefined }[]): void {

@@ -3,6 +3,7 @@ import { IMAGES_PATH } from "../../../core/model/uploaded-images.ts";
 import { type ApiRequest, type ApiResponse, MesarchError, type Project } from "../../../sdk/index.ts";
 import { dispatch, json, type Routes } from "../../common/routes.ts";
 import { isProjectSecret } from "../definitions/privileges.ts";
+import { holdsPasswords } from "../machine/routing/password-files.ts";
 import type { ApiContext } from "./access.ts";
 import { liveServices, outsideProject, requireProject, scopedUser } from "./deploy-scope.ts";
 
@@ -28,6 +29,8 @@ const ownRoutes: Routes<ApiContext> = {
   "PUT /mesarch/v1/secrets/*": async ({ services }, { user, body }, name) => {
     const { id, owner } = user.project!;
     if (!isProjectSecret(id, name)) throw outsideProject(user.project!, `store a secret whose name does not begin with ${id.slice(1)}/`);
+    if (services.routing.machine.read((state) => holdsPasswords(state, owner, name)))
+      throw outsideProject(user.project!, "change the passwords of a route");
     await services.putSecret(owner, name, body);
     return { status: 204 };
   },

@@ -5,9 +5,10 @@ import { limits } from "./limits.ts";
 import { ANY_HOST, HTTP_PORTS, normalizeHost, normalizePath, type Route } from "./routes.ts";
 
 const GROUP = /^HAPROXY_(?:\d{1,3}_)?GROUP$/;
-const TRANSLATED = /^HAPROXY_(?:GROUP|\d{1,3}_(?:GROUP|ENABLED|VHOST|PATH|PORT))$/;
+const TRANSLATED = /^HAPROXY_(?:GROUP|\d{1,3}_(?:GROUP|ENABLED|VHOST|PATH|PORT|STICKY))$/;
 /** These limit who may connect, or require encryption. Publishing their port without them would expose it. */
 const RESTRICTIONS = ["AUTH", "BACKEND_NETWORK_ALLOWED_ACL", "BIND_ADDR", "SSL_CERT", "REDIRECT_TO_HTTPS"];
+const TRUE = /^(?:true|t|yes|y)$/i;
 const USE_ROUTES = "Use the field routes.";
 
 /** @param field where warnings are reported. */
@@ -34,7 +35,7 @@ function routesOfPort({ labels }: App, port: Port, portIndex: number, field: Fie
     return [];
   };
   const isExternal = itemsOf(label("GROUP") ?? labels["HAPROXY_GROUP"]).includes("external");
-  const isEnabled = /^(?:true|t|yes|y)$/i.test(label("ENABLED") ?? "true");
+  const isEnabled = TRUE.test(label("ENABLED") ?? "true");
   if (!isExternal || !isEnabled || port.protocol === "udp") return [];
   const restriction = RESTRICTIONS.find((name) => !["", "false"].includes(label(name)?.toLowerCase() ?? ""));
   if (restriction !== undefined) return skip(restriction, "cannot be enforced, so its port is not published");
@@ -44,7 +45,7 @@ function routesOfPort({ labels }: App, port: Port, portIndex: number, field: Fie
     const host = normalizeHost(text);
     return host === undefined || host === ANY_HOST
       ? skip("VHOST", "has an invalid host name, which is not published")
-      : [{ host, path: path || undefined, portIndex }];
+      : [{ host, path: path || undefined, portIndex, ...(TRUE.test(label("STICKY") ?? "") && { sticky: true }) }];
   });
   const publicPort = Number(label("PORT") ?? port.servicePort);
   // The ingress would take a fixed host port away from an instance on its own host.

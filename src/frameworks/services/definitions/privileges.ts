@@ -53,7 +53,7 @@ const RULES: FieldRules = {
       ? []
       : networks.map(({ mode, name, labels }) => `the network ${name ?? mode}${labels ? ` with ${JSON.stringify(labels)}` : ""}`),
   ports: (ports) => ports.flatMap(ofPort),
-  routes: (routes) => routes.flatMap(ofRoute),
+  routes: (routes, _app, project) => routes.flatMap((route) => [...ofRoute(route), ...ofRouteFeatures(route, project)]),
   labelRoutes: (routes) => routes.flatMap(ofRoute),
   dependencies: (ids, _app, project) => dependencyPrivileges(project, ids),
   volumesFrom: (id, _app, project) => (isWithin(id, project) ? [] : [`the volumes of ${id}`]),
@@ -139,6 +139,16 @@ function ofPort({ hostPort, protocol, labels, public: isPublic, containerPort, n
 function ofRoute(route: Route): Privileges {
   return [
     `the route ${routeKey(route)}${route.tls === undefined ? "" : ` with ${typeof route.tls === "object" ? `the certificate ${route.tls.secret}` : "TLS"}`}`,
+  ];
+}
+
+/** A stripped prefix reaches paths that other routes may protect. See route-protection.ts for the removal of a protection. */
+function ofRouteFeatures(route: Route, project: string): Privileges {
+  const { redirect, stripPrefix, basicAuth } = route;
+  return [
+    ...(redirect === undefined ? [] : [`the redirect from ${routeKey(route)} to ${redirect}`]),
+    ...(stripPrefix === undefined ? [] : [`stripPrefix for ${routeKey(route)}`]),
+    ...(basicAuth === undefined || isProjectSecret(project, basicAuth.secret) ? [] : [`the passwords in the secret ${secretName(basicAuth.secret)}`]),
   ];
 }
 

@@ -5,6 +5,7 @@ import type { Field, Fields } from "../../common/documents/field.ts";
 import { type App, usesHostNetwork } from "./app.ts";
 import { hasExternalGroup } from "./label-routes.ts";
 import { limits } from "./limits.ts";
+import { HTTP_FEATURES, readAllow, readHttpFeatures } from "./read-route-features.ts";
 import { refuseDuplicates } from "./read-values.ts";
 import { hasOwnAddress, HTTP_PORTS, normalizeHost, normalizePath, portIndexOf, type Route, routeKey } from "./routes.ts";
 
@@ -62,10 +63,13 @@ function resemblesRoute(node: DocumentNode): boolean {
 
 function readRoute(fields: Fields, networking: Networking): Route {
   // Ignoring a misspelled `path` or `tls` would expose more than the user intends.
-  fields.ignore(...FIELDS);
-  for (const name of fields.unknownNames()) fields.get(name)?.refuse("is not a field of a route", `Use ${FIELDS.join(", ")}.`);
+  const known = [...FIELDS, "allow", ...HTTP_FEATURES];
+  fields.ignore(...known);
+  for (const name of fields.unknownNames()) fields.get(name)?.refuse("is not a field of a route", `Use ${known.join(", ")}.`);
   const source = fields.get("publicPort") === undefined ? readHttpSource(fields) : readTcpSource(fields);
-  return { ...source, ...readTarget(fields, networking) };
+  const features = { allow: readAllow(fields.get("allow")), ...(source.host !== undefined && readHttpFeatures(fields, source)) };
+  const given: Route = Object.fromEntries(Object.entries(features).filter(([, value]) => value !== undefined));
+  return { ...source, ...(given.redirect === undefined && readTarget(fields, networking)), ...given };
 }
 
 function readHttpSource(fields: Fields): Route {
@@ -89,7 +93,7 @@ function readTls(field: Field | undefined, host: string): Route["tls"] {
 }
 
 function readTcpSource(fields: Fields): Route {
-  for (const name of ["host", "path", "tls"]) {
+  for (const name of ["host", "path", "tls", ...HTTP_FEATURES]) {
     fields.get(name)?.refuse("cannot be combined with publicPort, which forwards TCP unchanged", "Remove one of them, or use two routes.");
   }
   const field = fields.require("publicPort");

@@ -13,6 +13,16 @@ export interface Route {
   /** The name of a port, or the number on which the program listens. */
   readonly port?: string | number | undefined;
   readonly portIndex?: number | undefined;
+  /** The addresses and ranges of the clients that may use it. */
+  readonly allow?: readonly string[] | undefined;
+  /** Like that of `tls`, it is a stored secret of the owner. It has the users and their passwords. */
+  readonly basicAuth?: { readonly secret: string } | undefined;
+  /** A host, or an origin with a scheme. Such a route leads to no port. */
+  readonly redirect?: string | undefined;
+  readonly stripPrefix?: true | undefined;
+  readonly sticky?: true | undefined;
+  /** Both mean HTTP/2 without TLS. */
+  readonly protocol?: "h2c" | "grpc" | undefined;
 }
 
 /** The ingress needs these for HTTP and HTTPS. */
@@ -33,6 +43,19 @@ export function claimedName({ host, publicPort }: Route): string {
 /** Identifies a route in the cluster: `shop.example/api` or `port 5432`. */
 export function routeKey(route: Route): string {
   return claimedName(route) + (route.path ?? "");
+}
+
+/** Describes what the route does besides forwarding. */
+export function featuresOf({ allow, basicAuth, redirect, stripPrefix, sticky, protocol }: Route): string[] {
+  const features = [
+    allow && `allow ${allow.slice(0, 3).join(" ")}${allow.length > 3 ? ` and ${allow.length - 3} more` : ""}`,
+    basicAuth && "basicAuth",
+    redirect && `redirect to ${redirect}`,
+    stripPrefix && "stripPrefix",
+    sticky && "sticky",
+    protocol,
+  ];
+  return features.filter((feature) => feature !== undefined);
 }
 
 /** Returns the index in `ports` of the TCP port to which the route leads, or -1. */

@@ -36,6 +36,7 @@ import { rememberCertificate } from "./routing/acme-orders.ts";
 import { indexRoutes, noteSurvivor } from "./routing/claims.ts";
 import { beginDrain } from "./routing/ingresses.ts";
 import { loadRestore } from "./routing/restores.ts";
+import { withOriginalRoutes } from "./routing/stored-routes.ts";
 import { readdressDisplaced } from "./stable/addresses.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
 import { loadHistory } from "./views/history.ts";
@@ -123,7 +124,10 @@ const loaders = {
     return "";
   },
   "restore/": (state, value): Loaded => (loadRestore(state, parse<RestoreRecord>(value)) ? "" : undefined),
-  "removed/": (state, value): Loaded => addRemoval(state, parse<RemovalRecord>(value)).record.owner.principal,
+  "removed/": (state, value): Loaded => {
+    const record = parse<RemovalRecord>(value);
+    return addRemoval(state, { ...record, app: withOriginalRoutes(record.app) }).record.owner.principal;
+  },
   "volume/": (state, value): Loaded => {
     const record = parse<VolumeRecord>(value);
     return loadVolume(state, record) ? record.owner : undefined;

@@ -140,10 +140,10 @@ test("a client of Marathon neither sees nor removes routes", async (t) => {
 
 test("the labels of marathon-lb publish virtual hosts and service ports, with warnings about the others", async (t) => {
   const { succeed } = await startApi(t);
-  const web = idle("web", { labels: { ...labels, HAPROXY_0_STICKY: "true" }, portDefinitions: [{ labels: { VIP_0: "/web:80" } }] });
+  const web = idle("web", { labels: { ...labels, HAPROXY_0_BALANCE: "true" }, portDefinitions: [{ labels: { VIP_0: "/web:80" } }] });
   const { routes, warnings } = await succeed(APPLY, web);
   t.deepEqual(urlsOf(routes), ["http://shop.example", "http://www.shop.example", "tcp://*:10000"]);
-  t.regex(warnings.join(), /ignores HAPROXY_0_STICKY\..*VIP_0/);
+  t.regex(warnings.join(), /ignores HAPROXY_0_BALANCE\..*VIP_0/);
   t.is((await succeed(APPLY, web)).changes[0].action, "none");
   t.is((await succeed(APPLY, { ...web, routes: [] })).routes, undefined);
 });

@@ -1,6 +1,7 @@
 /** Stored secrets. Each belongs to one principal, and only that principal's services and jobs can use it. */
 import { MesarchError, type Owner } from "../../../../sdk/index.ts";
 import { keys, secretName } from "../records.ts";
+import { holdsPasswords, requirePasswords } from "../routing/password-files.ts";
 import { requireCertificate } from "../routing/secret-certificates.ts";
 import type { State } from "../state.ts";
 import { Usage } from "../usage.ts";
@@ -32,10 +33,12 @@ export function putSecret(state: State, principal: string, source: string, value
   state.usage.check(growth, state.settings);
   const hosts = state.routing.hostsBySecret.get(key);
   for (const host of hosts) requireCertificate(name, value, host);
+  if (holdsPasswords(state, principal, name)) requirePasswords(name, value);
   for (const host of hosts) state.routing.log.record("certificates", host);
   forget(state, principal, name);
   rememberSecret(state, principal, name, new Uint8Array(value));
   state.put(principal, key, value, { secret: true });
+  passwordsChanged(state, key);
 }
 
 export function removeSecret(state: State, principal: string, source: string): void {
@@ -45,6 +48,11 @@ export function removeSecret(state: State, principal: string, source: string): v
     throw new MesarchError("conflict", `the secret is the certificate of ${host}`, { remedy: "Change or remove that route first." });
   if (!forget(state, principal, name)) throw new MesarchError("not_found", `there is no secret named ${JSON.stringify(source.slice(0, 200))}`);
   state.delete(keys.secret(principal, name));
+  passwordsChanged(state, keys.secret(principal, name));
+}
+
+function passwordsChanged({ routing }: State, key: string): void {
+  for (const id of routing.servicesByPasswords.get(key)) routing.log.record("services", id);
 }
 
 export function rememberSecret(state: State, principal: string, name: string, value: Uint8Array): void {

@@ -9,7 +9,7 @@ import { secretKeyOf } from "./secret-certificates.ts";
 
 /** Call it when the service's current version has changed, or its removal has begun. */
 export function indexRoutes(state: State, service: Service): void {
-  const { claimsByService, routeCounts, names, log } = state.routing;
+  const { claimsByService, routeCounts, names, servicesByPasswords, log } = state.routing;
   const { id, owner, createdAt = "" } = service.record;
   const defined = routesOf(currentVersion(service).app);
   if (defined.length > 0) service.wasRouted = true;
@@ -21,11 +21,17 @@ export function indexRoutes(state: State, service: Service): void {
   if (after.length > 0) claimsByService.set(id, after);
   else claimsByService.delete(id);
   routeCounts.add(owner.principal, after.length - before.length);
+  for (const key of passwordKeysOf(before)) servicesByPasswords.delete(key, id);
+  for (const key of passwordKeysOf(after)) servicesByPasswords.add(key, id);
   for (const name of new Set([...before, ...after].map(({ route }) => claimedName(route)))) {
     const others = names.get(name)?.claims.filter(({ serviceId }) => serviceId !== id) ?? [];
     setClaims(state, name, [...others, ...after.filter(({ route }) => claimedName(route) === name)]);
     for (const { serviceId } of others) log.record("services", serviceId);
   }
+}
+
+function passwordKeysOf(claims: readonly Claim[]): string[] {
+  return claims.flatMap(({ principal, route: { basicAuth } }) => (basicAuth === undefined ? [] : [secretKeyOf(principal, basicAuth.secret)]));
 }
 
 /** Conflicts are refused, but a takeover can interrupt a command that moves a route. The older service then keeps it. */

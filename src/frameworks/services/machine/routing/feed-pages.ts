@@ -43,7 +43,12 @@ function costOf({ kind, value }: FeedEntry): number {
   if (kind === "certificates") return CERTIFICATE_COST;
   if (kind === "survivors") return ENTRY_COST + (value?.length ?? 0);
   const pools = kind === "services" ? (value?.pools ?? []) : [];
-  return pools.reduce((sum, { backends, httpRoutes }) => sum + backends.length + httpRoutes.length, ENTRY_COST);
+  const listed = pools.flatMap(({ httpRoutes, allowByPort = {} }) => [
+    ...httpRoutes.flatMap(({ allow, users, except }) => [allow, users?.digests, except]),
+    ...Object.values(allowByPort),
+  ]);
+  const featureCost = listed.reduce((sum, list) => sum + (list?.length ?? 0), 0);
+  return pools.reduce((sum, { backends, httpRoutes }) => sum + backends.length + httpRoutes.length, ENTRY_COST + featureCost);
 }
 
 function certificateOf(state: State, host: string): Certificate | undefined {

@@ -1,6 +1,6 @@
 /** Grants, by which admins let a principal claim the names in a domain, or a range of public ports. */
 import { MesarchError } from "../../../../sdk/index.ts";
-import { isDomain, type Route } from "../../definitions/routes.ts";
+import { ANY_HOST, isDomain, type Route } from "../../definitions/routes.ts";
 import { type GrantRecord, keys } from "../records.ts";
 import type { State } from "../state.ts";
 
@@ -15,6 +15,21 @@ export function granteeOf(state: State, route: Route): string | undefined {
 function grantsFor({ routing: { grants } }: State, { host, publicPort = 0 }: Route): GrantRecord[] {
   if (host === undefined) return [...grants.values()].filter(({ ports }) => overlap(ports, [publicPort, publicPort]));
   return host.split(".").flatMap((_, index, labels) => grants.get(labels.slice(index).join(".")) ?? []);
+}
+
+/** Returns the domains that are granted to other principals, and that this host would match if it is a wildcard. */
+export function namesOfOthers({ routing: { grants } }: State, principal: string, host: string): string[] {
+  if (!host.startsWith("*")) return [];
+  const isMatched = ({ target, ports }: GrantRecord): boolean => ports === undefined && (host === ANY_HOST || wildcardFor(target) === host);
+  return [...grants.values().flatMap((grant) => (grant.principal !== principal && isMatched(grant) ? [grant.target] : []))].sort();
+}
+
+function wildcardFor(name: string): string {
+  return name.replace(/^[^.]+/, "*");
+}
+
+function grantChanged({ routing: { names, log } }: State, target: string): void {
+  for (const host of [wildcardFor(target), ANY_HOST]) for (const { serviceId } of names.get(host)?.claims ?? []) log.record("services", serviceId);
 }
 
 /** Returns the routes of the service that its owner could not claim without this grant. */
@@ -42,6 +57,7 @@ export function addGrant(state: State, text: string, principal: string): void {
   }
   grants.set(grant.target, grant);
   state.put("", keys.grant(grant.target), grant);
+  grantChanged(state, grant.target);
 }
 
 export function requireGrant(state: State, text: string): GrantRecord {
@@ -54,6 +70,7 @@ export function requireGrant(state: State, text: string): GrantRecord {
 export function removeGrant(state: State, { target }: GrantRecord): void {
   state.routing.grants.delete(target);
   state.delete(keys.grant(target));
+  grantChanged(state, target);
 }
 
 function parseTarget(text: string): Omit<GrantRecord, "principal"> {

@@ -1,6 +1,7 @@
 /** Computes a service's entry in the routing table. */
 import { isIp } from "../../../../core/model/host-port.ts";
-import type { Backend, Pool, RoutedService } from "../../../routing/table.ts";
+import type { Backend, HttpRoute, Pool, RoutedService } from "../../../routing/table.ts";
+import { toWire } from "../../../routing/wire-form.ts";
 import { type App, usesHostNetwork } from "../../definitions/app.ts";
 import { hasOwnAddress, portIndexOf, type Route, routeKey, routesOf } from "../../definitions/routes.ts";
 import type { Instance } from "../instances/instance-state.ts";
@@ -9,11 +10,15 @@ import { mayServe, orphansOf, ownedOrphans, withTraffic } from "../instances/orp
 import { parseTaskId, predatesRestore } from "../instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { isInEffect } from "./claims.ts";
+import { namesOfOthers } from "./grants.ts";
 import { backendId } from "./ingresses.ts";
+import { usersOf } from "./password-files.ts";
 import { getsTraffic } from "./primary.ts";
 
+const REDIRECTS = "redirects";
+
 export function routedService(state: State, id: string): RoutedService | undefined {
-  const { claimsByService, names } = state.routing;
+  const { claimsByService } = state.routing;
   const inEffect = claimsByService.get(id)?.flatMap((claim) => (isInEffect(state, claim) ? [claim.route] : []));
   if (inEffect === undefined) return undefined;
   const service = state.services.get(id)!;
@@ -21,12 +26,39 @@ export function routedService(state: State, id: string): RoutedService | undefin
   const orphans = withTraffic(state, id, ownedOrphans(state, id, owner));
   const poolOf = ([name, routes]: [string, Route[]]): Pool => ({
     name,
-    httpRoutes: routes.flatMap(({ host, path = "/" }) => (host === undefined ? [] : [{ host, path, tls: names.get(host)!.tls !== undefined }])),
+    httpRoutes: routes.flatMap((route) => (route.host === undefined ? [] : [httpRouteOf(state, owner, route)])),
     tcpPorts: routes.flatMap(({ publicPort }) => publicPort ?? []),
-    backends: [...backendsOf(service, routes), ...orphans.flatMap((orphan) => orphanBackend(orphan, currentVersion(service).app, routes[0]!) ?? [])],
+    ...allowedPorts(routes),
+    backends:
+      name === REDIRECTS
+        ? []
+        : [...backendsOf(service, routes), ...orphans.flatMap((orphan) => orphanBackend(orphan, currentVersion(service).app, routes[0]!) ?? [])],
     ...(service.primary && { isPrimary: true }),
   });
-  return { owner, pools: Array.from(Map.groupBy(inEffect, poolName), poolOf) };
+  return toWire({ owner, pools: Array.from(Map.groupBy(inEffect, poolName), poolOf) });
+}
+
+function httpRouteOf(state: State, owner: string, route: Route): HttpRoute {
+  const { host = "", path = "/", allow, basicAuth, redirect, stripPrefix, sticky, protocol } = route;
+  const users = basicAuth && usersOf(state, owner, basicAuth.secret);
+  const except = namesOfOthers(state, owner, host);
+  return {
+    host,
+    path,
+    tls: state.routing.names.get(host)!.tls !== undefined,
+    ...(allow && { allow }),
+    ...(users && (users.ok ? { users: users.value } : { allow: [] })),
+    ...(redirect !== undefined && { redirect }),
+    ...(stripPrefix && { stripPrefix }),
+    ...(sticky && { sticky }),
+    ...(protocol && { h2c: true }),
+    ...(except.length > 0 && { except }),
+  };
+}
+
+function allowedPorts(routes: readonly Route[]): Pick<Pool, "allowByPort"> {
+  const entries = routes.flatMap(({ publicPort, allow }) => (publicPort === undefined || allow === undefined ? [] : [[publicPort, allow] as const]));
+  return entries.length === 0 ? {} : { allowByPort: Object.fromEntries(entries) };
 }
 
 /** Returns the backend ids of the instances with this service id that serve, and were launched before a restore. */
@@ -36,15 +68,18 @@ export function survivorsOf(state: State, id: string): string[] {
   return taskIds.filter((taskId) => predatesRestore(state, parseTaskId(taskId).uuid)).map(backendId);
 }
 
-function poolName({ port, portIndex }: Route): string {
-  if (port !== undefined) return `port-${port}`;
-  return portIndex === undefined ? "default" : `index-${portIndex}`;
+function poolName({ port, portIndex, redirect, protocol }: Route): string {
+  if (redirect !== undefined) return REDIRECTS;
+  const prefix = protocol === undefined ? "" : "h2c-";
+  if (port !== undefined) return `${prefix}port-${port}`;
+  return prefix + (portIndex === undefined ? "default" : `index-${portIndex}`);
 }
 
 /** An update may move the program to another port, so an old instance keeps the port that the route last had for its version. */
 function backendsOf({ versions, instances }: Service, routes: readonly Route[]): Backend[] {
   const keys = new Set(routes.map(routeKey));
-  const byRunVersion = new Map(versions.values().map(({ runVersion, app }) => [runVersion, routesOf(app).find((each) => keys.has(routeKey(each)))]));
+  const isSame = (route: Route): boolean => route.redirect === undefined && keys.has(routeKey(route));
+  const byRunVersion = new Map(versions.values().map(({ runVersion, app }) => [runVersion, routesOf(app).find(isSame)]));
   return [...instances.values()].filter(getsTraffic).flatMap((each) => backendOf(each, byRunVersion.get(each.record.runVersion) ?? routes[0]!) ?? []);
 }
 

@@ -1,11 +1,12 @@
 /** The URLs of a service, and why they may not work. */
 import { hostPort } from "../../../../core/model/host-port.ts";
 import { sameContent } from "../../../../sdk/index.ts";
-import { ANY_HOST } from "../../definitions/routes.ts";
+import { ANY_HOST, featuresOf } from "../../definitions/routes.ts";
 import type { RouteProblem, RouteView } from "../../views.ts";
 import type { State } from "../state.ts";
 import { isInEffect } from "./claims.ts";
 import { areIngressesKnown, liveIngresses } from "./ingresses.ts";
+import { PASSWORDS_REMEDY, usersOf } from "./password-files.ts";
 import type { Claim, Ingress } from "./routing-state.ts";
 import { secretCertificate } from "./secret-certificates.ts";
 
@@ -20,8 +21,17 @@ export function routeViews(state: State, serviceId: string): RouteView[] | undef
   const ingresses = liveIngresses(state).sort((a, b) => (a.host < b.host ? -1 : 1));
   return claims.map((claim) => {
     const view = claim.route.host === undefined ? tcpView(state, claim, ingresses) : httpView(state, claim, ingresses);
-    return isInEffect(state, claim) ? { serviceId, ...view } : { serviceId, url: view.url, problem: CONFLICT };
+    if (!isInEffect(state, claim)) return { serviceId, url: view.url, problem: CONFLICT };
+    const features = featuresOf(claim.route);
+    return { serviceId, ...view, ...(features.length > 0 && { features }), ...passwordStatus(state, claim) };
   });
+}
+
+function passwordStatus(state: State, { principal, route: { basicAuth } }: Claim): Pick<RouteView, "problem"> {
+  const users = basicAuth && usersOf(state, principal, basicAuth.secret);
+  if (users === undefined || users.ok) return {};
+  const message = `the route is closed, because the secret ${basicAuth!.secret} cannot be used: ${users.error}. ${PASSWORDS_REMEDY.slice(0, -1)}`;
+  return { problem: { code: "passwords_unusable", message } };
 }
 
 /** For metrics: the hosts with `tls: auto`, by the state of their certificates. */

@@ -39,6 +39,8 @@ export class RoutingState {
   readonly primaryChecks = new Counter<string>();
   /** By the key of the secret's record. */
   readonly hostsBySecret = new MultiMap<string, string>();
+  /** The ids of the services with `basicAuth`, by the key of the secret's record. */
+  readonly servicesByPasswords = new MultiMap<string, string>();
   /** The hosts with `tls: auto`. */
   readonly acmeHosts = new Set<string>();
   /** By host. */

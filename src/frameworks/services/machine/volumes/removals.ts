@@ -4,6 +4,7 @@ import { resumeSet, suspendSet, watchKeptSet } from "../copies/kept-sets.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { keys, type RemovalRecord, type VolumeRecord } from "../records.ts";
+import { withStoredRoutes } from "../routing/stored-routes.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { stageOf } from "./lifecycle.ts";
 import { forgetLoss, moveLosses } from "./losses.ts";
@@ -62,7 +63,7 @@ function storeRemoval(state: State, service: Service): Removal {
 }
 
 export function saveRemoval(state: State, record: RemovalRecord): Removal {
-  state.put(record.owner.principal, keys.removal(record.app.id, record.version), record, { secret: true });
+  state.put(record.owner.principal, keys.removal(record.app.id, record.version), { ...record, app: withStoredRoutes(record.app) }, { secret: true });
   return addRemoval(state, record);
 }
 

@@ -1,0 +1,56 @@
+/** The secrets for basic authentication. The routing table gets only keyed digests of their passwords. */
+import { createHmac, hash } from "node:crypto";
+import { accept, type Checked, refuse } from "../../../../core/model/checked.ts";
+import { MesarchError } from "../../../../sdk/index.ts";
+import { memoized } from "../../../../util/base/memoized.ts";
+import { DIGEST_BYTES, MAX_USERS, type Users } from "../../../routing/table.ts";
+import { secretName } from "../records.ts";
+import type { State } from "../state.ts";
+import { secretKeyOf } from "./secret-certificates.ts";
+
+export const PASSWORDS_REMEDY = "Store lines of user:password, or a file from htpasswd -s.";
+
+const HASH_MARK = /^(?:\$\w{1,12}\$|\{[\w-]{1,16}\})/;
+
+/** Its messages never quote the file. */
+export const parsePasswords = memoized((value: Uint8Array): Checked<Users> => {
+  const key = hash("sha256", value, "buffer");
+  const digests: string[] = [];
+  for (const [index, line] of new TextDecoder().decode(value).split(/\r?\n/).entries()) {
+    if (line.trim() === "" || line.startsWith("#")) continue;
+    const colon = line.indexOf(":");
+    const [user, password] = [line.slice(0, colon), line.slice(colon + 1)];
+    if (colon < 1 || password === "") return refuse(`line ${index + 1} is not user:password`);
+    if (digests.length === MAX_USERS) return refuse(`it has more than ${MAX_USERS} users`);
+    const sha1 = sha1Of(password);
+    if (sha1 === undefined) return refuse(`line ${index + 1} has a kind of hash that is not supported`);
+    const digest = createHmac("sha256", key)
+      .update(`${user}:${sha1.toString("hex").toUpperCase()}`)
+      .digest();
+    digests.push(digest.toString("hex", 0, DIGEST_BYTES).toUpperCase());
+  }
+  return digests.length === 0 ? refuse("it has no users") : accept({ key: key.toString("base64"), digests });
+});
+
+function sha1Of(password: string): Buffer | undefined {
+  if (/^\{SHA\}[A-Za-z0-9+/]{27}=$/.test(password)) return Buffer.from(password.slice("{SHA}".length), "base64");
+  if (password.startsWith("{PLAIN}")) return hash("sha1", password.slice("{PLAIN}".length), "buffer");
+  return HASH_MARK.test(password) ? undefined : hash("sha1", password, "buffer");
+}
+
+export function usersOf(state: State, principal: string, source: string): Checked<Users> {
+  const value = state.secrets.get(principal)?.get(secretName(source));
+  return value === undefined ? refuse("it does not exist") : parsePasswords(value);
+}
+
+export function holdsPasswords({ routing }: State, principal: string, source: string): boolean {
+  return routing.servicesByPasswords.get(secretKeyOf(principal, source)).size > 0;
+}
+
+export function requirePasswords(source: string, value: Uint8Array): void {
+  const parsed = parsePasswords(value);
+  if (parsed.ok) return;
+  throw new MesarchError("invalid", `the secret ${JSON.stringify(source)} cannot hold the passwords of a route: ${parsed.error}`, {
+    remedy: PASSWORDS_REMEDY,
+  });
+}

@@ -1,0 +1,119 @@
+/** The rules that apply the features of a route. They are the same for all routes, whose values come from maps; see route-maps.ts. */
+import { DIGEST_BYTES } from "../../frameworks/routing/table.ts";
+import { CLOSED, ROUTE_FIELDS } from "../route-maps.ts";
+import { mapFile } from "./names.ts";
+import { respond } from "./responses.ts";
+
+/** It bounds the work of finding a path's usual spelling. */
+const MAX_CHECKED_PATH = 4_096;
+const HEX_ADDRESS = String.raw`hex,regsub("^(0{20}FFFF)?(.{8})$","4-\2"),regsub("^(.{32})$","6-\1")`;
+/** Matches `ADDRESS|RANGES` if the address begins with the digits of a range, and continues with one of those that may follow them. */
+const IS_ALLOWED = isListed("address", "allow", String.raw`([46]-[0-9A-F]*)([0-9A-F])[0-9A-F]*[|].*,\1:[0-9A-F]*\2`);
+
+/** No ACL compares with a list in a variable, and only `regsub` supports back references. */
+function isListed(item: string, list: string, pattern: string): string {
+  return `{ 'var(txn.${item}),concat(|,txn.${list}),regsub("^${pattern}.*","listed")' -m str listed }`;
+}
+
+const has = (name: string): string => `{ var(txn.${name}) -m found }`;
+
+/** `txn.backend` has the route's value before them, and its backend after them. */
+export function featureRules(): string {
+  const fields = ROUTE_FIELDS.map((name, index) => `http-request set-var(txn.${name},ifnotempty) var(txn.route),field(${index + 2},|)`);
+  const rules = [
+    "http-request set-var(txn.route) var(txn.backend)",
+    ...fields,
+    `${respond(404, "no service has a route for this host and path")} if ${has("except")} { str(.),concat(,txn.host),map_end(${mapFile("reserved")}) -m found }`,
+    ...spellingRules(),
+    ...addressRules(),
+    ...passwordRules(),
+    ...redirectRules(),
+    `${respond(503, "this route is closed")} if { var(txn.backend) -m str ${CLOSED} }`,
+    ...prefixRules(),
+    ...stickyRules(),
+  ];
+  return rules.map((rule) => `  ${rule}`).join("\n");
+}
+
+/** A service may read //admin, /%61dmin or /admin;x as /admin. If that path has a protected route, no shorter route may pass it on. */
+function spellingRules(): string[] {
+  const refuse = `${respond(400, "the path is ambiguous; write it without empty segments, parameters or needless escapes")} if ${has("length")}`;
+  const normalize = String.raw`url_dec,lower,concat(/),regsub("[;#[:cntrl:]][^/\x5c]*","",g),regsub("[/\x5c][/\x5c.]*[/\x5c]|\x5c","/",g)`;
+  return [
+    `${respond(414, "the path is too long")} if ${has("length")} { path_len gt ${MAX_CHECKED_PATH} }`,
+    // URL parsers take the segment after two slashes for a host name.
+    String.raw`${refuse} !{ url_reg -i '^(https?://[^/?#]*)?/([^/]|$)' }`,
+    String.raw`${refuse} { path_reg '\x5c|%00' }`,
+    // Services differ in whether an escaped slash ends a parameter.
+    `${refuse} { path_sub -i ; %3b } { path_sub -i %2f %5c }`,
+    `http-request set-var(txn.usual) 'path,${normalize}' if ${has("length")}`,
+    `${refuse} ! ${has("usual")}`,
+    `${refuse} { var(txn.site),concat(,txn.usual),map_beg(${mapFile("protected")}),sub(txn.length) gt 0 }`,
+  ];
+}
+
+function addressRules(): string[] {
+  return [
+    `${respond(503, "this route is closed")} if { var(txn.allow) -m str ${CLOSED} }`,
+    `http-request set-var(txn.address) 'var(txn.client),${HEX_ADDRESS}' if ${has("allow")}`,
+    `${respond(403, "your address may not use this route")} if ${has("allow")} ! ${IS_ALLOWED}`,
+  ];
+}
+
+/** The client cannot compute the digest, so the time of the comparison tells it nothing. */
+function passwordRules(): string[] {
+  const digest = `http_auth_user,concat(:,txn.password),hmac(sha256,txn.key),bytes(0,${DIGEST_BYTES}),hex`;
+  const challenge = `${respond(401, "this route needs a user name and a password")} hdr www-authenticate 'Basic realm="restricted", charset="UTF-8"'`;
+  return [
+    `http-request set-var(txn.password) http_auth_pass,sha1,hex if ${has("key")}`,
+    `http-request set-var(txn.digest) ${digest} if ${has("key")}`,
+    `${challenge} if ${has("key")} ! ${isListed("digest", "digests", String.raw`([0-9A-F]+)[|].*\1`)}`,
+  ];
+}
+
+/** Without a scheme, the client keeps its scheme and port. */
+function redirectRules(): string[] {
+  const port = String.raw`req.fhdr(host),regsub("^.*?(:[0-9]{1,5})?$","\1")`;
+  return [
+    "http-request redirect code 308 location %[var(txn.redirect)]%[pathq] if { var(txn.redirect) -m sub :// }",
+    `http-request set-var(txn.port) '${port}' if ${has("redirect")}`,
+    "http-request redirect code 308 location https://%[var(txn.redirect)]%[var(txn.port)]%[pathq] " +
+      `if ${has("redirect")} { req.hdr(x-forwarded-proto,-1) -m str https }`,
+    `http-request redirect code 308 location http://%[var(txn.redirect)]%[var(txn.port)]%[pathq] if ${has("redirect")}`,
+  ];
+}
+
+function prefixRules(): string[] {
+  return [
+    `http-request set-header x-forwarded-prefix %[var(txn.prefix)] if ${has("prefix")}`,
+    String.raw`http-request set-path '%[var(txn.prefix),concat(|,txn.path),regsub("^([^|]+)[|]\1/*","/")]' if ${has("prefix")}`,
+  ];
+}
+
+/** The cookie has the id of an instance. */
+function stickyRules(): string[] {
+  const value = String.raw`regsub("^([^=]+=)(.*?\1([0-9a-f]{32}))?.*$","\3")`;
+  const served = "srv_name,field(1,_)";
+  const changed = `if ${has("cookie")} !{ ${served},strcmp(txn.instance) eq 0 }`;
+  return [
+    `http-request set-var(txn.cookies) req.fhdr(cookie) if ${has("cookie")}`,
+    `http-request set-var(txn.instance) 'var(txn.cookie),concat(=,txn.cookies),${value}' if ${has("cookie")}`,
+    `http-request set-var(txn.sticky) var(txn.backend),concat(/,txn.instance),map_str(${mapFile("instances")}) if ${has("cookie")}`,
+    `http-request set-var(txn.secure) 'str("; Secure")' if ${has("cookie")} { req.hdr(x-forwarded-proto,-1) -m str https }`,
+    `http-response add-header set-cookie '%[var(txn.cookie)]=%[${served}]; Path=/; HttpOnly%[var(txn.secure)]' ${changed}`,
+    // A shared cache would give the cookie to all clients.
+    `http-response add-header cache-control private ${changed}`,
+  ];
+}
+
+/** For the backend of a slot. If the instance is gone or does not respond, HAProxy chooses another. */
+export const STICKY_RULE = `  use-server %[var(txn.sticky)] if ${has("sticky")}`;
+
+/** For the frontend of a public port. */
+export function portRules(port: number): string[] {
+  return [
+    `  tcp-request content set-var(txn.allow) str(${port}),map_str(${mapFile("ports")})`,
+    `  tcp-request content set-var(txn.address) 'src,${HEX_ADDRESS}' if ${has("allow")}`,
+    `  tcp-request content reject if ${has("allow")} ! ${IS_ALLOWED}`,
+  ];
+}

@@ -1,0 +1,84 @@
+/**
+ * The entries of HAProxy's maps that lead a request to its route.
+ *
+ * The value of a plain route is its backend. That of a route with features has all of them, so one command changes them together:
+ *
+ *     shop.example/         |slot-0|13
+ *     shop.example/admin/   |slot-0||,4-0A:0123456789ABCDEF|KEY|DIGEST,DIGEST
+ */
+import { hash } from "node:crypto";
+import { parseRange } from "../frameworks/routing/address-ranges.ts";
+import { type HttpRoute, isProtected } from "../frameworks/routing/table.ts";
+import { memoized } from "../util/base/memoized.ts";
+
+/** The fields of a value, in order. Each follows a `|`, and is empty if it does not apply. */
+export const ROUTE_FIELDS = ["backend", "length", "allow", "key", "digests", "redirect", "prefix", "cookie", "except"] as const;
+/** As `allow`, it closes a route. No backend has this name. */
+export const CLOSED = "closed";
+
+export interface PlacedRoute {
+  readonly route: HttpRoute;
+  /** Undefined for a redirect, and if its pool has no slot. */
+  readonly backend: string | undefined;
+  /** Identifies the pool on all ingresses. */
+  readonly poolKey: string;
+}
+
+type RouteMaps = Record<"routes" | "hosts" | "protected" | "reserved", Map<string, string>>;
+
+const keyOf = ({ host, path }: HttpRoute): string => (path === "/" ? `${host}/` : `${host}${path}/`);
+const digestsOf = memoized((digests: readonly string[]): string => digests.join(","));
+
+/** A range is its family and its whole hexadecimal digits, and then the digits that may follow them: 10.64.0.0/10 is `,4-0A:4567`. */
+export const allowValue = memoized((ranges: readonly string[]): string => {
+  const entries = ranges.map((range) => {
+    const { family, prefix } = parseRange(range)!;
+    const groups = prefix.match(/.{1,4}/g) ?? [];
+    const last = groups.pop() ?? "";
+    const first = parseInt(last.padEnd(4, "0"), 2);
+    const following = "0123456789ABCDEF".slice(first, first + 2 ** (4 - last.length));
+    return `,${family}-${groups.map((group) => parseInt(group, 2).toString(16).toUpperCase()).join("")}:${following}`;
+  });
+  return entries.join("") || CLOSED;
+});
+
+export function routeMaps(placed: readonly PlacedRoute[]): RouteMaps {
+  const maps: RouteMaps = { routes: new Map(), hosts: new Map(), protected: new Map(), reserved: new Map() };
+  const longestProtected = new Map<string, number>();
+  for (const { route } of placed) {
+    if (!isProtected(route)) continue;
+    const key = keyOf(route);
+    maps.protected.set(key.toLowerCase(), String(key.length));
+    longestProtected.set(route.host, Math.max(key.length, longestProtected.get(route.host) ?? 0));
+  }
+  for (const each of placed) {
+    const { host, tls, except = [] } = each.route;
+    const key = keyOf(each.route);
+    maps.routes.set(key, valueOf(each, key.length < (longestProtected.get(host) ?? 0) ? key.length : undefined));
+    maps.hosts.set(host, tls ? "https" : "http");
+    for (const name of except) {
+      if (host === "*") maps.reserved.set(`.${name}`, "1");
+      else if (!maps.hosts.has(name)) maps.hosts.set(name, "http");
+    }
+  }
+  return maps;
+}
+
+/** @param length that of the route's key, if a protected route of its host has a longer one. */
+function valueOf({ route, backend = CLOSED, poolKey }: PlacedRoute, length: number | undefined): string {
+  const { host, path, allow, users, redirect, stripPrefix, sticky, except } = route;
+  const hasExceptions = host === "*" && except !== undefined;
+  if (!(length || allow || users || redirect || stripPrefix || sticky || hasExceptions)) return backend;
+  const fields: Record<(typeof ROUTE_FIELDS)[number], string | number | undefined> = {
+    backend,
+    length,
+    allow: allow && allowValue(allow),
+    key: users?.key,
+    digests: users && digestsOf(users.digests),
+    redirect,
+    prefix: stripPrefix && path,
+    cookie: sticky && `mesarch-${hash("sha256", poolKey).slice(0, 8)}`,
+    except: hasExceptions ? 1 : undefined,
+  };
+  return ROUTE_FIELDS.map((name) => `|${fields[name] ?? ""}`).join("");
+}
