@@ -45,6 +45,7 @@ import { AgentObserver } from "./reporting/observer.ts";
 import type { TaskContainer } from "./nested/nested-containers.ts";
 import { executorEnvironment } from "./runs/executor-environment.ts";
 import { LaunchVolumes, needsContainerForVolumes, runVolumesOf } from "./runs/launch-volumes.ts";
+import type { StepDependencies } from "./runs/preparation/steps.ts";
 import { networkRunIdOf, probeOf } from "./runs/probe.ts";
 import { commandBehind, containerBehind, diskLimitOf, limitsOfAll, noGpuVariables, ownerBehind, runSpecOf } from "./runs/run-spec.ts";
 import { type PortWatchSettings, watchPorts } from "./runs/port-watch.ts";
@@ -98,6 +99,7 @@ export interface AgentPorts {
   readonly onRun?: ((runId: string, state: RunState) => void) | undefined;
   /** Closes a run's private ports to outsiders before it starts. */
   readonly protectPorts?: ((state: Readonly<AgentState>, runId: string) => Promise<void> | undefined) | undefined;
+  readonly isolateUser?: StepDependencies["isolateUser"];
 }
 
 /** How an agent that was not stopped came to its end. */
@@ -189,6 +191,7 @@ export class Agent implements Component {
       fetcher,
       provisioner: this.#provisioner,
       protectPorts: (runId) => ports.protectPorts?.(this.state, runId),
+      isolateUser: ports.isolateUser,
       limitDisk: ports.sandboxes.limit && ((runId) => this.#limitDisk(runId)),
       prepareCopies: copies && ((preparation, cancelled) => copies.prepare(preparation, cancelled)),
       clock,

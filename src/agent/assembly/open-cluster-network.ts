@@ -3,25 +3,27 @@ import type { PathResult } from "../../core/model/cluster-network.ts";
 import { isLoopback } from "../../core/model/host-port.ts";
 import { NetworkMember } from "../network-member.ts";
 import { bridgeNetwork } from "../networks/bridge.ts";
+import { otherOwner } from "../networks/cluster/host-owner.ts";
 import { VxlanHost } from "../networks/cluster/vxlan-host.ts";
 import type { NetworkConfiguration } from "../networks/configurations.ts";
+import { applyIsolated } from "../networks/isolation/wrappers.ts";
 import type { Assembly } from "./assembly.ts";
 import type { HostFirewall } from "./open-firewall.ts";
+import { type OpenIsolation, openIsolation } from "./open-isolation.ts";
 import type { TaskHost } from "./open-task-host.ts";
 
 export interface ClusterNetwork {
   readonly member: NetworkMember;
+  readonly isolation: OpenIsolation;
   /** Waits for the agent's subnet. Rejects as `NetworkMember.ready` does. */
   readonly configuration: () => Promise<NetworkConfiguration>;
   readonly testPaths: () => Promise<PathResult[]>;
   readonly isPeer: (address: string) => boolean;
 }
 
-export async function openClusterNetwork(
-  { options, paths, scope, clock, log, agent }: Assembly,
-  { runtime }: TaskHost,
-  { rules, forwarding }: HostFirewall,
-): Promise<ClusterNetwork> {
+export async function openClusterNetwork(assembly: Assembly, { runtime }: TaskHost, firewall: HostFirewall): Promise<ClusterNetwork> {
+  const { options, paths, scope, clock, log, agent } = assembly;
+  const { rules, forwarding } = firewall;
   const { ip, networks } = options;
   const host = await VxlanHost.open({
     file: paths.clusterNetwork,
@@ -31,7 +33,10 @@ export async function openClusterNetwork(
     firewall: rules,
     forwarding,
     clock,
+    isolate: (membership, apply): Promise<void> => applyIsolated(isolation.rules, membership, apply),
   });
+  const isOwner = host.stored !== undefined && (await otherOwner(paths.clusterNetwork)) === undefined;
+  const isolation = await openIsolation(assembly, firewall, isOwner ? host.stored : undefined);
   const member = new NetworkMember(host, clock, log);
   scope.defer(async () => {
     if (agent.agent?.left?.reason !== "gone") return;
@@ -43,5 +48,5 @@ export async function openClusterNetwork(
     await member.ready(scope.signal);
     return host.configuration();
   };
-  return { member, configuration, testPaths: () => host.testPaths(), isPeer: (address) => host.isPeer(address) };
+  return { member, isolation, configuration, testPaths: () => host.testPaths(), isPeer: (address) => host.isPeer(address) };
 }

@@ -9,6 +9,7 @@ import type { Forwarder } from "../dns/forwarder.ts";
 import { openImages } from "../images/images.ts";
 import { NetworkProbe } from "../networks/cluster/probe.ts";
 import { type FirewallWatchOptions, watchFirewall } from "../networks/firewall-repair.ts";
+import { withIsolation } from "../networks/isolation/wrappers.ts";
 import { openNameFiles } from "../networks/name-files.ts";
 import { openNetworks } from "../networks/networks.ts";
 import type { Images } from "../../core/interfaces/images.ts";
@@ -56,6 +57,7 @@ export async function openProvisioning(
     ));
   agent.images = images;
   const networks = openNetworks({ ...options.networks, directory: paths.networks, cluster: cluster.configuration, forwarding });
+  const isolated = withIsolation(networks, cluster.isolation.rules);
   const nameFiles = openNameFiles({
     defaults: options.dnsDefaults,
     hostIp: options.ip,
@@ -67,7 +69,7 @@ export async function openProvisioning(
     const server = await forwarder.addressFor(joined);
     return server !== undefined && reachesForwarder(joined.namespace, server, scope.signal);
   };
-  agent.networkProbe = runtime && (await scope.start(async () => new NetworkProbe({ networks, resolves, isPeer: cluster.isPeer, clock })));
+  agent.networkProbe = runtime && (await scope.start(async () => new NetworkProbe({ networks: isolated, resolves, isPeer: cluster.isPeer, clock })));
   const checks = new HostChecks({
     commands: containers,
     clock,
@@ -81,7 +83,7 @@ export async function openProvisioning(
     address: agent.address,
     groupIpc: runtime && new MountedGroupIpc(paths.ipc),
     images,
-    networks: runtime && networks,
+    networks: runtime && isolated,
     groupTables: runtime && (await openGroupTables(assembly, forwarder)),
     nameFiles,
   });

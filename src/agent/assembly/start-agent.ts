@@ -170,6 +170,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     mesos,
     portBounds: options.ports,
     protectPorts: privatePorts.protect,
+    isolateUser: network.isolation.isolateUser,
     evicted: portGuard?.evicted,
     acceptsAnyIssuer: options.acceptsAnyIssuer,
     introduceTo: (sandbox) => authorities.install(sandbox),
@@ -181,6 +182,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   reference.agent = agent;
   activity.recoverySeconds = process.uptime();
   scope.run((signal) => authorities.keepCurrent(signal));
+  network.isolation.start(agent.state);
   startFirewallWatch();
   portGuard?.start();
   nested?.begin();

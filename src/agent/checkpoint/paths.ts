@@ -11,6 +11,7 @@
  *     ├── identity.pem        its certificate and key, if it got them by a token
  *     ├── revocations         its copy of the revoked tokens and identities
  *     ├── cluster-network     its subnet, and the routes to the other agents
+ *     ├── network-policies    whom its containers admit on an isolated network
  *     ├── host-access         who may reach private ports, if the cluster restricts that
  *     ├── executor-key        makes the tokens of executors, if they have some
  *     ├── http-port           where it served HTTP, if it may choose
@@ -54,6 +55,7 @@ export interface WorkPaths {
   readonly runs: string;
   readonly launched: string;
   readonly networks: string;
+  readonly networkPolicies: string;
   readonly ipc: string;
   readonly images: string;
   readonly dns: string;
@@ -85,6 +87,7 @@ export function workPaths(root: string): WorkPaths {
     runs: join(root, "runs"),
     launched: join(root, "launched"),
     networks: join(root, "networks"),
+    networkPolicies: join(root, "network-policies"),
     ipc: join(root, "ipc"),
     images: join(root, "images"),
     dns: join(root, "dns"),

@@ -24,6 +24,8 @@ export interface Attachment {
 
 /** Addresses include their prefix length. Since version 0.3 they are in `ips`; earlier versions have at most one for each family. */
 interface PluginResult {
+  /** Those with a `sandbox` are in the run's namespace. */
+  readonly interfaces?: readonly { readonly name: string; readonly mac?: string; readonly sandbox?: string }[];
   readonly ips?: readonly { readonly address: string; readonly gateway?: string }[];
   readonly ip4?: { readonly ip: string; readonly gateway?: string };
   readonly ip6?: { readonly ip: string; readonly gateway?: string };

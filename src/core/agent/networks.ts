@@ -1,5 +1,6 @@
 /** The networks that a container requests, and how its status reports the networks that it joined. */
 import { dockerNetworkingOf } from "../model/docker-networking.ts";
+import { MAX_GROUPS } from "../model/network-policy.ts";
 import { BRIDGE } from "../model/networks.ts";
 import type { JoinedNetworks, NetworkRequest, PortMappingRequest } from "../interfaces/networks.ts";
 import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
@@ -27,12 +28,13 @@ export function hasNetworks({ task }: TaskAccepted): boolean {
   return container !== undefined && networksOf(container) !== undefined;
 }
 
-function networkOf(name: string, { portMappings, ipAddresses, labels }: NetworkInfo): NetworkRequest {
+function networkOf(name: string, { portMappings, ipAddresses, groups, labels }: NetworkInfo): NetworkRequest {
   const addresses = ipAddresses.flatMap(({ ipAddress }) => ipAddress || []);
   return {
     name,
     ports: portMappings.map(portOf),
     ...(addresses.length > 0 && { addresses }),
+    ...(groups.length > 0 && { groups: groups.slice(0, MAX_GROUPS) }),
     ...(labels && { labels: labels.labels.map(({ key, value }) => ({ key, value })) }),
   };
 }
@@ -45,11 +47,11 @@ function portOf({ hostPort = 0, containerPort = 0, protocol, hostIp }: PortMappi
 export function networkInfosOf({ networks }: JoinedNetworks, wanted: readonly NetworkRequest[]): NetworkInfo[] {
   if (networks.length === 0) return [{ ipAddresses: [addressOf(LOOPBACK)], groups: [], portMappings: [] }];
   return networks.map(({ name, addresses }, at) => {
-    const { ports = [], labels } = wanted[at] ?? {};
+    const { ports = [], groups = [], labels } = wanted[at] ?? {};
     return {
       name,
       ipAddresses: addresses.map(addressOf),
-      groups: [],
+      groups: [...groups],
       portMappings: ports.map(({ host, container, protocol }) => ({ hostPort: host, containerPort: container, protocol })),
       ...(labels && { labels: { labels: [...labels] } }),
     };

@@ -18,6 +18,8 @@ export interface NetworkRequest {
   /** The requested IP addresses, if the network lets runs choose. Default: any. */
   readonly addresses?: readonly string[];
   readonly mac?: string;
+  /** As the task named them. They are reported in its status. */
+  readonly groups?: readonly string[];
   /** Passed to the network's plugins. */
   readonly labels?: readonly { readonly key?: string | undefined; readonly value?: string | undefined }[];
 }

@@ -15,7 +15,7 @@ export interface NetworkProbeOptions {
 }
 
 /** An agent that starts releases the networks of all unknown runs, and so of this one. */
-const RUN_ID = "network-probe";
+export const PROBE_RUN_ID = "network-probe";
 /** Other agents test their paths to the probe during this time. */
 const KEEP_MS = 60_000;
 
@@ -42,7 +42,7 @@ export class NetworkProbe implements AsyncDisposable {
       this.#cancelLeave();
       this.#cancelLeave = undefined;
       // The next agent process repeats a failed attempt.
-      await this.#options.networks.leave(RUN_ID).catch(() => {});
+      await this.#options.networks.leave(PROBE_RUN_ID).catch(() => {});
     });
   }
 
@@ -50,7 +50,7 @@ export class NetworkProbe implements AsyncDisposable {
     const { networks, resolves, isPeer, clock } = this.#options;
     this.#cancelLeave?.();
     this.#cancelLeave = clock.after(KEEP_MS, () => void this[Symbol.asyncDispose]());
-    const joined = await networks.join(RUN_ID, [{ name: CLUSTER_NETWORK, ports: [] }]);
+    const joined = await networks.join(PROBE_RUN_ID, [{ name: CLUSTER_NETWORK, ports: [] }]);
     const address = joined.networks[0]!.addresses[0]!;
     if (targets === undefined) return { address };
     const [reached, resolvesNames] = await Promise.all([reachedFrom(joined.namespace, targets.filter(isPeer)), resolves(joined)]);

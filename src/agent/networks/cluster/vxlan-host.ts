@@ -43,6 +43,8 @@ export interface VxlanHostOptions {
   readonly firewall: Firewall;
   readonly forwarding: Forwarding;
   readonly clock: Clock;
+  /** Keeps the rules of the isolation in step with the tunnel, which `apply` changes. */
+  readonly isolate?: (membership: Membership | undefined, apply: () => Promise<void>) => Promise<void>;
 }
 
 /** How often the host's own firewall is read, to learn whether it needs the tunnel's packets tracked. */
@@ -90,6 +92,13 @@ export class VxlanHost implements NetworkHost {
   }
 
   async apply(membership: Membership | undefined): Promise<void> {
+    const { file, isolate } = this.#options;
+    const apply = (): Promise<void> => this.#apply(membership);
+    const isForeign = membership?.settings.isIsolated === true && (await otherOwner(file).catch(() => undefined)) !== undefined;
+    return isolate === undefined || isForeign ? apply() : isolate(membership, apply);
+  }
+
+  async #apply(membership: Membership | undefined): Promise<void> {
     if (membership === undefined) return this.#leave();
     if (this.#active === undefined) await this.#checkPrerequisites();
     await this.#store(membership).catch((error: unknown) => {

@@ -3,6 +3,9 @@ import { searchPath } from "../../../util/programs/environment.ts";
 import { findPlugin } from "../plugins.ts";
 import { runTool } from "../tools.ts";
 
+/** The name of the tables in each family. */
+export const TABLE = "mesarch-isolation";
+
 /** One rule for each feature of the kernel that the isolation needs. */
 const FEATURES = `
   table netdev mesarch-check {

@@ -1,5 +1,6 @@
 /** The steps that prepare a run. Whatever they create is released with the run, whether or not it starts. */
 import type { Input } from "../../../core/agent/input.ts";
+import type { RunSpec } from "../../../core/interfaces/containers.ts";
 import type { Fetcher } from "../../../core/interfaces/fetcher.ts";
 import type { TaskVolumes } from "../../../core/interfaces/task-volumes.ts";
 import { labelOf, REQUIRES_VOLUMES_LABEL } from "../../../core/model/labels.ts";
@@ -17,6 +18,8 @@ export interface StepDependencies {
   readonly limitDisk?: ((runId: string) => Promise<void>) | undefined;
   /** Closes the run's private ports to outsiders. Returns undefined if there is nothing to wait for. */
   readonly protectPorts?: ((runId: string) => Promise<void> | undefined) | undefined;
+  /** Gives the run's user the identity of its owner on an isolated network. Returns undefined if there is nothing to wait for. */
+  readonly isolateUser?: ((spec: RunSpec) => Promise<void> | undefined) | undefined;
   /** Absent if the agent keeps no persistent volumes. */
   readonly volumes?: Pick<TaskVolumes, "prepare"> | undefined;
   /** Carries out the task's copy instruction. Absent if the agent keeps no snapshots. */
@@ -24,7 +27,7 @@ export interface StepDependencies {
 }
 
 export function preparationSteps(dependencies: StepDependencies): readonly PreparationStep[] {
-  const { fetcher, provisioner, deliver, limitDisk, protectPorts, volumes, prepareCopies } = dependencies;
+  const { fetcher, provisioner, deliver, limitDisk, protectPorts, isolateUser, volumes, prepareCopies } = dependencies;
   const forContainers = (run: PreparationStep["run"]): PreparationStep => ({
     run: (preparation, signal) => (provisioner.isNeededFor(preparation.containerRequest) ? run(preparation, signal) : preparation),
     failure: (runId, reason) => ({ kind: "provisionFailed", runId, reason }),
@@ -32,6 +35,7 @@ export function preparationSteps(dependencies: StepDependencies): readonly Prepa
   return [
     ...(limitDisk === undefined ? [] : [limitSandbox(limitDisk)]),
     ...(protectPorts === undefined ? [] : [closePrivatePorts(protectPorts)]),
+    identifyUser(isolateUser, ({ containerRequest }) => containerRequest.command.uris.length > 0),
     fetchUris(fetcher),
     forContainers((preparation, signal) => provisioner.pullImages(preparation, signal)),
     reportImage(provisioner, deliver),
@@ -40,6 +44,7 @@ export function preparationSteps(dependencies: StepDependencies): readonly Prepa
     forContainers((preparation) => provisioner.joinGroupIpc(preparation)),
     forContainers((preparation) => provisioner.describeContainer(preparation)),
     forContainers((preparation) => provisioner.nameContainer(preparation)),
+    identifyUser(isolateUser, ({ networks }) => networks === undefined),
     ...(prepareCopies === undefined ? [] : [prepareSet(prepareCopies)]),
     ...(volumes === undefined ? [] : [provideVolumes(volumes, provisioner)]),
   ];
@@ -94,6 +99,14 @@ function closePrivatePorts(protectPorts: (runId: string) => Promise<void> | unde
   return {
     run: (preparation) => protectPorts(preparation.spec.runId)?.then(() => preparation) ?? preparation,
     failure: (runId, reason) => ({ kind: "provisionFailed", runId, reason: `its private ports cannot be closed to outsiders: ${reason}` }),
+  };
+}
+
+/** Must precede each process that the run's user has on the host's network: the fetcher, and the task itself. */
+function identifyUser(isolateUser: StepDependencies["isolateUser"], isNeeded: (preparation: Preparation) => boolean): PreparationStep {
+  return {
+    run: (preparation) => (isNeeded(preparation) ? isolateUser?.(preparation.spec)?.then(() => preparation) : undefined) ?? preparation,
+    failure: (runId, reason) => ({ kind: "provisionFailed", runId, reason }),
   };
 }
 

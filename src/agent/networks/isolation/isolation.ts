@@ -1,0 +1,245 @@
+/** Keeps a host's rules of isolation in step with its membership, its runs and their policies (section 25). */
+import { existsSync } from "node:fs";
+import { stat } from "node:fs/promises";
+import type { Membership } from "../../../core/interfaces/network-host.ts";
+import type { NetworkPolicy } from "../../../core/model/network-policy.ts";
+import { anySignal, abortable, delay } from "../../../util/async/abort.ts";
+import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
+import { MesarchError } from "../../../util/base/errors.ts";
+import { TUNNEL_DEVICE } from "../cluster/devices.ts";
+import { PROBE_RUN_ID } from "../cluster/probe.ts";
+import { ANONYMOUS, Labels, PROBES, type Sender } from "./labels.ts";
+import { IsolationTables, watchDeletions } from "./nftables.ts";
+import type { RunPolicies } from "./policies.ts";
+import { PolicyFeed, type PolicyFeedOptions } from "./policy-feed.ts";
+import { type Access, type Endpoint, isolationRules } from "./rules.ts";
+import { RunPorts } from "./run-ports.ts";
+import { accessOf, type Subjects, userIdentities } from "./subjects.ts";
+import { checkIsolation } from "./support.ts";
+
+export interface HostIsolationOptions extends PolicyFeedOptions {
+  /** Holds the networks of all runs. */
+  readonly directory: string;
+  readonly policies: RunPolicies;
+  /** The membership that the previous agent process stored. */
+  readonly stored: Membership | undefined;
+  /** Resolves when the agent has recovered its runs. */
+  readonly subjects: Promise<Subjects>;
+  readonly sandbox: (runId: string) => string;
+  /** The uids of the daemons. */
+  readonly hostUsers: () => readonly number[];
+  /** Called when rules that another program had removed are back. */
+  readonly onRestored: () => void;
+}
+
+const PROBE_ACCESS: Access = { sender: PROBES, admitted: [PROBES], isInternal: false };
+/** For a run that the agent has forgotten, until it has left its networks. */
+const NO_ACCESS: Access = { sender: ANONYMOUS, admitted: [], isInternal: true };
+const MONITOR_RESTART_MS = 1_000;
+
+export class HostIsolation {
+  readonly #options: HostIsolationOptions;
+  readonly #tables = new IsolationTables();
+  readonly #ports: RunPorts;
+  readonly #feed: PolicyFeed;
+  readonly #queue = new KeyedQueue();
+  /** The uids of runs. Until a run's process has started, its sandbox may belong to another user. */
+  readonly #users = new Map<string, { readonly uid: number; readonly isFinal: boolean }>();
+  /** Undefined while the network is not isolated. */
+  #target: { readonly settings: Membership["settings"]; readonly labels: Labels } | undefined;
+  #isSupported = false;
+  /** Set while isolation is being switched on, and the policies of running containers have not arrived. */
+  #switching: Promise<void> | undefined;
+  #next: Promise<void> | undefined;
+  #mustVerify = false;
+  #toggled = new AbortController();
+
+  constructor(options: HostIsolationOptions) {
+    this.#options = options;
+    this.#ports = new RunPorts(options.directory);
+    this.#feed = new PolicyFeed(options, { receive: (listed) => void (options.policies.listed = listed), apply: () => this.#update() });
+    this.#setTarget(options.stored);
+  }
+
+  get isActive(): boolean {
+    return this.#target !== undefined;
+  }
+
+  get hasRules(): boolean {
+    return this.#tables.isSet;
+  }
+
+  /** Makes the kernel match the membership, and repairs what was removed. Rejects with the reason why the host cannot isolate. */
+  async apply(membership: Membership | undefined): Promise<void> {
+    const wasActive = this.isActive;
+    if (membership?.settings.isIsolated !== true) return wasActive ? this.#remove() : undefined;
+    this.#setTarget(membership);
+    if (!wasActive) {
+      const forgotten = this.#queue.run("", () => this.#ports.forget());
+      this.#switching = forgotten.then(() => this.#awaitPolicies()).finally(() => (this.#switching = undefined));
+    }
+    this.#mustVerify = true;
+    await this.#update();
+  }
+
+  /** Resolves when the rules of a run that has joined its networks are in effect. Rejects with `unavailable`. */
+  async joined(runId: string): Promise<void> {
+    if (!this.isActive || (await this.#queue.run("", () => this.#ports.read(runId))).length === 0) return;
+    await this.#awaitPolicies([runId]);
+    await this.#updateForStart();
+  }
+
+  /** Never rejects. The next update repeats a failed one. */
+  async left(runId: string): Promise<void> {
+    if (!this.isActive) return;
+    await this.#queue
+      .run("", () => this.#ports.read(runId))
+      .then(() => this.#update())
+      .catch(() => {});
+  }
+
+  /** Resolves when the processes of this user on the host's network have the identity of the run's owner. Rejects with `unavailable`. */
+  async addUser(runId: string, uid: number): Promise<void> {
+    this.#users.set(runId, { uid, isFinal: false });
+    await this.#updateForStart();
+  }
+
+  /** Whether a container has this MAC address. A second one with it would draw the first one's frames to its own port. */
+  async hasMacAddress(mac: string, exceptRunId: string): Promise<boolean> {
+    if (!this.isActive) return false;
+    const digits = (text: string): string => text.toLowerCase().replaceAll(/[^\da-f]/g, "");
+    const all = await this.#queue.run("", () => this.#ports.all());
+    return all.entries().some(([runId, ports]) => runId !== exceptRunId && ports.some((port) => digits(port.mac) === digits(mac)));
+  }
+
+  /** Rejects when the signal fires, which leaves the rules in the kernel. */
+  followPolicies(signal: AbortSignal): Promise<never> {
+    return this.#feed.run(signal);
+  }
+
+  /** Restores the rules as soon as a reload of the host's firewall deletes them. Rejects when the signal fires. */
+  async watchFirewall(signal: AbortSignal): Promise<never> {
+    const repair = (): void => {
+      this.#mustVerify = true;
+      // The periodic `apply` repeats a failed attempt, and reports its error.
+      this.#update().catch(() => {});
+    };
+    for (;;) {
+      signal.throwIfAborted();
+      this.#toggled = new AbortController();
+      using round = anySignal([signal, this.#toggled.signal]);
+      await (this.isActive ? watchDeletions(repair, round.signal) : abortable(new Promise(() => {}), round.signal)).catch(() => {});
+      await delay(MONITOR_RESTART_MS, round.signal, this.#options.clock).catch(() => {});
+    }
+  }
+
+  #setTarget(membership: Membership | undefined): void {
+    const [wasActive, known] = [this.isActive, this.#target?.labels];
+    const { settings, labelKey = "" } = membership ?? {};
+    this.#target = settings?.isIsolated ? { settings, labels: known?.key === labelKey ? known : new Labels(labelKey) } : undefined;
+    if (this.isActive !== wasActive) this.#toggled.abort();
+  }
+
+  /** Without the framework's policies, the rules would refuse clients that a definition allows. */
+  async #awaitPolicies(runIds?: readonly string[]): Promise<void> {
+    const { policies } = this.#options;
+    const subjects = await this.#options.subjects;
+    const awaited = (runIds ?? [...(await this.#queue.run("", () => this.#ports.all())).keys()]).flatMap((runId) => {
+      const subject = subjects.get(runId);
+      return subject === undefined || subject.taskIds.length === 0 ? [] : [{ runId, subject }];
+    });
+    if (awaited.length === 0 || !this.isActive) return;
+    this.#feed.setNeeded(true);
+    await this.#feed.waitUntil(() => awaited.every(({ runId, subject }) => policies.of(runId, subject) !== undefined));
+  }
+
+  async #updateForStart(): Promise<void> {
+    await this.#update().catch((cause: unknown) => {
+      const message = `this agent cannot isolate the task's network: ${(cause as Error).message}`;
+      throw new MesarchError("unavailable", message, { remedy: "See mesarch network list.", cause });
+    });
+  }
+
+  /** Callers that wait share one update. */
+  async #update(): Promise<void> {
+    const subjects = await this.#options.subjects;
+    await this.#switching;
+    await (this.#next ??= this.#queue.run("", () => {
+      this.#next = undefined;
+      return this.#write(subjects);
+    }));
+  }
+
+  async #write(subjects: Subjects): Promise<void> {
+    if (this.#target === undefined) return;
+    const { settings, labels } = this.#target;
+    if (labels.key === "") throw new Error("the leader has not sent the key of the labels");
+    if (!this.#isSupported) await checkIsolation();
+    this.#isSupported = true;
+    const mustVerify = this.#mustVerify;
+    this.#mustVerify = false;
+    const isDamaged = mustVerify && (await this.#tables.detectDamage());
+    const [endpoints, users] = [await this.#endpoints(subjects), await this.#userIdentities(subjects)];
+    const tunnelPort = settings.isEncrypted ? undefined : settings.port;
+    const { netdev, ...others } = isolationRules({ labels, range: settings.range, tunnelPort, endpoints, users });
+    // The other tables must exist before the tunnel does, and this one needs its device.
+    await this.#tables.set(existsSync(`/proc/sys/net/ipv4/conf/${TUNNEL_DEVICE}`) ? { ...others, netdev } : others);
+    if (isDamaged) this.#options.onRestored();
+  }
+
+  async #endpoints(subjects: Subjects): Promise<Endpoint[]> {
+    const { policies } = this.#options;
+    const runs = Array.from(await this.#ports.all(), ([runId, ports]) => ({ runId, ports, subject: subjects.get(runId) }));
+    this.#feed.setNeeded(runs.some(({ subject }) => subject !== undefined && subject.taskIds.length > 0));
+    const listed = new Map<string, NetworkPolicy>();
+    const shared = new Map<NetworkPolicy | string, Access>();
+    const endpoints = runs.flatMap(({ runId, ports, subject }) => {
+      if (subject === undefined) return ports.map((port) => ({ ...port, runId, access: runId === PROBE_RUN_ID ? PROBE_ACCESS : NO_ACCESS }));
+      const policy = policies.of(runId, subject);
+      if (policy !== undefined) listed.set(runId, policy);
+      const key = policy ?? JSON.stringify(subject.policy);
+      const access = shared.get(key) ?? accessOf(policy ?? subject.policy);
+      shared.set(key, access);
+      return ports.map((port) => ({ ...port, runId, access }));
+    });
+    await policies.keep(listed);
+    return endpoints;
+  }
+
+  /** A sandbox belongs to the user of its task. */
+  async #userIdentities(subjects: Subjects): Promise<Map<number, Sender>> {
+    const living = new Set(subjects.living());
+    for (const runId of this.#users.keys()) if (!living.has(runId)) this.#users.delete(runId);
+    const tasks: { uid: number; owner: string }[] = [];
+    for (const runId of living) {
+      const subject = subjects.get(runId);
+      if (subject === undefined || subject.hasOwnNetwork) continue;
+      if (subject.isRunning && this.#users.get(runId)?.isFinal !== true) {
+        const sandbox = await stat(this.#options.sandbox(runId)).catch(() => undefined);
+        if (sandbox !== undefined) this.#users.set(runId, { uid: sandbox.uid, isFinal: true });
+      }
+      const uid = this.#users.get(runId)?.uid;
+      if (uid !== undefined) tasks.push({ uid, owner: subject.policy.identity.owner });
+    }
+    return userIdentities(tasks, this.#options.hostUsers());
+  }
+
+  /** The isolation stays active if this fails, so that the next call repeats it. */
+  #remove(): Promise<void> {
+    return this.#queue.run("", async () => {
+      // A host that has never had the rules may lack what their removal needs.
+      const canHaveRules =
+        this.#isSupported ||
+        (await checkIsolation().then(
+          () => true,
+          () => false,
+        ));
+      if (canHaveRules) await this.#tables.set({});
+      this.#setTarget(undefined);
+      this.#feed.setNeeded(false);
+      this.#users.clear();
+      this.#options.policies.listed = new Map();
+      await this.#options.policies.keep(new Map());
+    });
+  }
+}

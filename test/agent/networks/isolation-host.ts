@@ -1,0 +1,109 @@
+/** The agent's part of the tests of isolation. It runs in a host's network namespace: see isolation-site.ts. */
+import { chownSync, mkdirSync } from "node:fs";
+import { VxlanHost } from "../../../src/agent/networks/cluster/vxlan-host.ts";
+import { Firewall } from "../../../src/agent/networks/firewall/firewall.ts";
+import { Forwarding } from "../../../src/agent/networks/firewall/forwarding.ts";
+import { HostIsolation } from "../../../src/agent/networks/isolation/isolation.ts";
+import { RunPolicies } from "../../../src/agent/networks/isolation/policies.ts";
+import type { Subject } from "../../../src/agent/networks/isolation/subjects.ts";
+import { applyIsolated, withIsolation } from "../../../src/agent/networks/isolation/wrappers.ts";
+import { openNetworks } from "../../../src/agent/networks/networks.ts";
+import type { JoinedNetworks, NetworkRequest, Networks } from "../../../src/core/interfaces/networks.ts";
+import type { ServicesRequest } from "../../../src/core/interfaces/services-api.ts";
+import { parseAddress } from "../../../src/core/model/cluster-network.ts";
+import type { NetworkPolicy, PoliciesRequest, PoliciesResponse } from "../../../src/core/model/network-policy.ts";
+import { abortable } from "../../../src/util/async/abort.ts";
+import { systemClock as clock } from "../../../src/util/async/clock.ts";
+import { MesarchError } from "../../../src/util/base/errors.ts";
+import { eventually } from "../../support/eventually.ts";
+
+export * from "./isolation-probes.ts";
+export { readNftables } from "../../../src/agent/networks/firewall/rulesets.ts";
+
+const subnetOf = (index: number): number => parseAddress(`10.208.${index}.0`)!;
+const ROUTES = new Map([1, 2].map((index) => [subnetOf(index), parseAddress(`192.168.77.${index}`)!]));
+
+const subjects = new Map<string, Subject>();
+const framework = { isPresent: true, revision: 0, confirmed: "", policies: new Map<string, NetworkPolicy>(), changed: Promise.withResolvers<void>() };
+let agent: { index: number; host: VxlanHost; isolation: HostIsolation; networks: Networks; stop: AbortController };
+
+async function call({ body, signal }: ServicesRequest): Promise<PoliciesResponse> {
+  if (!framework.isPresent) throw new MesarchError("not_found", "no such path");
+  framework.confirmed = (body as PoliciesRequest).revision ?? "";
+  if (framework.confirmed === String(framework.revision)) await abortable(framework.changed.promise, signal);
+  return { revision: String(framework.revision), policies: Array.from(framework.policies, ([taskId, policy]) => ({ taskIds: [taskId], policy })) };
+}
+
+/** A second call is like a restart of the agent. */
+export async function start(index: number, plugins: string, daemonUid: number): Promise<void> {
+  stop();
+  const firewall = new Firewall();
+  const forwarding = new Forwarding(firewall);
+  const host = await VxlanHost.open({
+    file: "/run/cluster-network",
+    ip: `192.168.77.${index}`,
+    plugins,
+    runsContainers: true,
+    firewall,
+    forwarding,
+    clock,
+    isolate: (membership, apply): Promise<void> => applyIsolated(isolation, membership, apply),
+  });
+  const isolation: HostIsolation = new HostIsolation({
+    directory: "/run/networks",
+    policies: await RunPolicies.open("/run/network-policies"),
+    stored: host.stored,
+    subjects: Promise.resolve({ get: (runId) => subjects.get(runId), living: () => [...subjects.keys()] }),
+    sandbox: (runId) => `/run/sandboxes/${runId}`,
+    hostUsers: () => [daemonUid],
+    api: { call },
+    agentId: () => "agent",
+    clock,
+    onUnreachable: () => {},
+    onRestored: () => void firewall.repair(),
+  });
+  const networks = openNetworks({ directory: "/run/networks", plugins, forwarding, cluster: async () => host.configuration() });
+  agent = { index, host, isolation, networks: withIsolation(networks, isolation), stop: new AbortController() };
+  for (const loop of [isolation.followPolicies(agent.stop.signal), isolation.watchFirewall(agent.stop.signal)]) loop.catch(() => {});
+}
+
+export const stop = (): void => agent?.stop.abort();
+export const leaveNetwork = (): Promise<void> => agent.host.apply(undefined);
+export const setPath = (path: string): void => void (process.env["PATH"] = path);
+export const removeFramework = (): void => void (framework.isPresent = false);
+
+export function apply(isIsolated: boolean, port = 6051): Promise<void> {
+  const settings = { range: "10.208.0.0/12", port, mtu: 0, isIsolated };
+  return agent.host.apply({ settings, subnet: subnetOf(agent.index), routes: ROUTES, labelKey: "5e".repeat(32) });
+}
+
+/** Without a policy, the agent has no such run. */
+export function join(runId: string, policy: NetworkPolicy | undefined, request: NetworkRequest): Promise<JoinedNetworks> {
+  if (policy !== undefined)
+    subjects.set(runId, { policy, taskIds: framework.policies.has(runId) ? [runId] : [], isRunning: true, hasOwnNetwork: true });
+  return agent.networks.join(runId, [request]);
+}
+
+export async function leave(runId: string): Promise<void> {
+  await agent.networks.leave(runId);
+  subjects.delete(runId);
+}
+
+export async function addPlainTask(runId: string, owner: string, uid: number): Promise<void> {
+  mkdirSync(`/run/sandboxes/${runId}`, { recursive: true });
+  chownSync(`/run/sandboxes/${runId}`, uid, uid);
+  subjects.set(runId, { policy: { identity: { owner, groups: ["/"] }, peers: [] }, taskIds: [], isRunning: true, hasOwnNetwork: false });
+  await agent.isolation.addUser(runId, uid);
+}
+
+/** Makes the services framework list the policy. */
+export function list(taskId: string, policy: NetworkPolicy): void {
+  framework.policies.set(taskId, policy);
+  framework.revision += 1;
+  framework.changed.resolve();
+  framework.changed = Promise.withResolvers();
+}
+
+export async function untilConfirmed(): Promise<void> {
+  await eventually("the agent to confirm the policies", () => framework.confirmed === String(framework.revision));
+}

@@ -1,0 +1,275 @@
+/** The isolation of the cluster network, with real packets. Each refused packet stands beside one that arrives. */
+import test from "ava";
+import { TENANT_IDS } from "../../../src/agent/containers/host/tenant-account.ts";
+import { PROBE_RUN_ID } from "../../../src/agent/networks/cluster/probe.ts";
+import { eventually } from "../../support/eventually.ts";
+import { missingProgram } from "../../support/host-programs.ts";
+import { PATH } from "./firewall-site.ts";
+import { IsolatedHost } from "./isolated-host.ts";
+import { type Container, DAEMON_UID, type Host, isolationSite, policyOf } from "./isolation-site.ts";
+
+const onHosts = test.serial.skipIf(IsolatedHost.missing ?? missingProgram("bridge"));
+const [ALICE, BOB] = [policyOf("alice"), policyOf("bob")];
+const ADMITS_BOB = policyOf("alice", ["/shop"], { peers: [BOB.identity] });
+const REFUSED = "ECONNREFUSED";
+
+type Process = Container["process"];
+
+/** Returns "ok", or the code of the error. */
+async function outcome(from: Pick<Process, "ask">, address: string, port?: number): Promise<string> {
+  return (await from.ask(address, port)).replace(/^[\d.]+$/, "ok");
+}
+
+function outcomes(from: Pick<Process, "ask">, ...targets: readonly Container[]): Promise<string[]> {
+  return Promise.all(targets.map(({ address }) => outcome(from, address)));
+}
+
+function untilReceived(process: Process, text: string): Promise<unknown> {
+  return eventually(`the text ${text}`, async () => (await process.textReceived()).includes(text));
+}
+
+/** The framework lists the policy before the task starts with `ALICE`. */
+async function startService(host: Host, runId: string, policy = ADMITS_BOB): Promise<Container> {
+  await host.agent.list(runId, policy);
+  return host.startContainer(ALICE, { runId });
+}
+
+for (const filtersBridges of [false, true]) {
+  const variant = filtersBridges ? "with br_netfilter" : "without br_netfilter";
+
+  onHosts(`25.2 25.3 a container accepts its project and the hosts, and refuses others, ${variant}`, async (t) => {
+    const [a, b] = await isolationSite(t, { filtersBridges });
+    const [near, far] = await Promise.all([a.startContainer(ALICE), b.startContainer(ALICE)]);
+    const onBridge = await a.startContainer(ALICE, { name: "bridge" });
+    const open = await Promise.all([a, b].map((host) => host.startContainer(policyOf("carol", ["/"], { admitsAll: true }))));
+    for (const name of ["cluster", "bridge"]) {
+      for (const [policy, expected] of [
+        [ALICE, "ok"],
+        [BOB, REFUSED],
+        [policyOf("alice", ["/blog"]), REFUSED],
+      ] as const) {
+        const { process } = await a.startContainer(policy, { name });
+        t.deepEqual(
+          await outcomes(process, near, far, onBridge, ...open),
+          [expected, expected, expected, "ok", "ok"],
+          JSON.stringify([name, policy]),
+        );
+      }
+    }
+    t.deepEqual(await outcomes(a.agent, near, far, onBridge), ["ok", "ok", "ok"]);
+    t.is(await near.process.ask(far.address), near.address);
+    t.is(await open[0]!.process.ask(near.address), REFUSED);
+    await far.process.listen(53);
+    t.true(await near.process.reaches(far.address, 53, "udp"));
+    t.false(await open[0]!.process.reaches(far.address, 53, "udp"));
+  });
+
+  onHosts(`25.3 published ports, outbound connections and path MTU discovery work, and an internal container stays inside, ${variant}`, async (t) => {
+    const [a, b] = await isolationSite(t, { filtersBridges });
+    const server = await a.startContainer(ALICE, { ports: [{ host: 8080, container: 80, protocol: "tcp" }] });
+    const [other, far] = await Promise.all([a.startContainer(BOB), b.startContainer(ALICE)]);
+    const internal = await a.startContainer({ ...ALICE, isInternal: true });
+    for (const client of [other.process, server.process, far.process, a.agent, b.agent, await a.startProcess(TENANT_IDS.first)]) {
+      t.is(await outcome(client, a.address, 8080), "ok");
+    }
+    t.is(await outcome(other.process, server.address), REFUSED);
+    await Promise.all([a.agent.serve(), b.agent.serve(), a.agent.listenAt(a.address, 53)]);
+    t.deepEqual([await server.process.ask(a.address), await server.process.ask(b.address)], [server.address, a.address]);
+    t.deepEqual([await internal.process.ask(a.address), await internal.process.ask(b.address)], [REFUSED, REFUSED]);
+    t.deepEqual(await outcomes(internal.process, server, far), ["ok", "ok"]);
+    t.is(await outcome(far.process, internal.address), "ok");
+    t.true(await internal.process.reaches(a.address, 53, "udp"));
+
+    await b.agent.sh(`ip route add ${far.address} dev mesarch1 mtu lock 1000`);
+    await far.process.acceptStream();
+    await server.process.openStream(far.address);
+    await server.process.write(`${"x".repeat(5_000)}end`);
+    await untilReceived(far.process, "end");
+    t.regex(await server.process.sh(`ip route get ${far.address}`), /mtu 1000/);
+  });
+
+  onHosts(`25.3 25.5 open connections survive the switch to isolation, and end with their permission, ${variant}`, async (t) => {
+    const [a, b] = await isolationSite(t, { filtersBridges, isIsolated: false });
+    const server = await Promise.all([startService(a, "near"), startService(b, "far")]);
+    const pairs = await Promise.all(server.map(async (each) => ({ server: each, client: await a.startContainer(BOB) })));
+    const stranger = await a.startContainer(policyOf("eve"));
+    t.deepEqual(await outcomes(stranger.process, ...server), ["ok", "ok"]);
+    for (const { server, client } of pairs) {
+      await server.process.acceptStream();
+      await client.process.openStream(server.address);
+      await client.process.write("one ");
+      await untilReceived(server.process, "one ");
+    }
+    await b.agent.apply(true);
+    // The first host does not label this packet yet.
+    await pairs[1]!.client.process.write("early ");
+    await a.agent.apply(true);
+    t.deepEqual(await outcomes(stranger.process, ...server), [REFUSED, REFUSED]);
+    for (const { server, client } of pairs) {
+      await server.process.write("pushed");
+      await untilReceived(client.process, "pushed");
+      await client.process.write("two ");
+      await untilReceived(server.process, "two ");
+    }
+
+    await Promise.all([a.agent.list("near", ALICE), b.agent.list("far", ALICE)]);
+    await Promise.all([a.agent.untilConfirmed(), b.agent.untilConfirmed()]);
+    for (const { server, client } of pairs) {
+      await client.process.write("three");
+      t.is(await client.process.ask(server.address), REFUSED);
+      t.regex(await server.process.textReceived(), /two $/);
+    }
+  });
+}
+
+onHosts("25.4 a container can use only its own addresses, and only IPv4", async (t) => {
+  const [a, b] = await isolationSite(t, { isIsolated: false });
+  const [victim, neighbour, far, forger] = await Promise.all([
+    a.startContainer(ALICE),
+    a.startContainer(ALICE),
+    b.startContainer(ALICE),
+    a.startContainer(BOB),
+  ]);
+  await Promise.all([neighbour.process.collect(99), far.process.collect(99), neighbour.process.listen(81)]);
+  const linkLocal = `${/fe80[^/]+/.exec(await neighbour.process.sh("ip -6 address show eth0"))![0]}%eth0`;
+  await eventually("IPv6 between neighbours", () => forger.process.reaches(linkLocal, 81));
+  const macOf = async ({ process }: Container): Promise<string> => /ether (\S+)/.exec(await process.sh("ip link show eth0"))![1]!;
+  const forge = async (text: string): Promise<void> => {
+    for (const { address } of [neighbour, far]) await forger.process.send(text, address, 99, { address: victim.address });
+  };
+  // The permanent entries let it send without ARP.
+  await forger.process.sh(`ip address add ${victim.address}/32 dev eth0
+    ip neigh replace ${neighbour.address} lladdr ${await macOf(neighbour)} dev eth0; ip neigh replace 10.208.1.1 lladdr 02:6e:0a:d0:01:01 dev eth0`);
+  await forge("before ");
+  await Promise.all([neighbour, far].map(({ process }) => untilReceived(process, "before ")));
+
+  await Promise.all([a.agent.apply(true), b.agent.apply(true)]);
+  t.false(await forger.process.reaches(neighbour.address, 81));
+  t.true(await forger.process.isDropped(linkLocal, 81));
+  await forge("address ");
+  await forger.process.sh(`ip link set eth0 address ${await macOf(victim)}; ip neigh replace 10.208.1.1 lladdr 02:6e:0a:d0:01:01 dev eth0`);
+  await forge("both ");
+  for (const { process, address } of [neighbour, far]) {
+    await victim.process.send("genuine", address, 99);
+    await untilReceived(process, "genuine");
+    t.is(await process.textReceived(), "before genuine");
+  }
+  await Promise.all([a.agent, neighbour.process].map((each) => each.sh("ip neigh flush nud stale nud reachable nud delay")));
+  for (const client of [a.agent, neighbour.process, far.process]) t.is(await outcome(client, victim.address), "ok");
+  await t.throwsAsync(a.startContainer(BOB, { mac: await macOf(victim) }), { message: /another container on this host has the MAC address/ });
+  const named = await a.startContainer(ALICE, { mac: "02:42:AC:11:00:07" });
+  t.deepEqual(await outcomes(named.process, victim, far), ["ok", "ok"]);
+});
+
+onHosts("25.4 a container inherits neither the permissions nor the connections of its address", async (t) => {
+  const [a, b] = await isolationSite(t);
+  const [peer, friend] = await Promise.all([b.startContainer(BOB), b.startContainer(ALICE)]);
+  const first = await a.startContainer(BOB, { ports: [{ host: 8099, container: 99, protocol: "udp" }] });
+  const sendAll = async (text: string): Promise<void> => {
+    await peer.process.send(`${text}-reply `, first.address, 99, { port: 1234 });
+    await b.agent.send(`${text}-published `, a.address, 8099, { port: 1235 });
+  };
+  await first.process.send("", peer.address, 1234, { port: 99 });
+  await first.process.collect(99);
+  await sendAll("first");
+  await Promise.all(["first-reply", "first-published"].map((text) => untilReceived(first.process, text)));
+  await a.agent.leave(first.runId);
+
+  const second = await a.startContainer(ALICE, { addresses: [first.address] });
+  t.is(second.address, first.address);
+  await second.process.collect(99);
+  await a.agent.sh("ip neigh flush dev mesarch1");
+  await sendAll("second");
+  await friend.process.send("genuine", second.address, 99);
+  await untilReceived(second.process, "genuine");
+  t.is(await second.process.textReceived(), "genuine");
+  t.is(await peer.process.ask(second.address), REFUSED);
+});
+
+onHosts("25.1 25.4 a task on the host's network has its owner's identity, and cannot send to the tunnel's port", async (t) => {
+  const [a, b] = await isolationSite(t);
+  const [near, far, bobs] = await Promise.all([a.startContainer(ALICE), b.startContainer(ALICE), b.startContainer(BOB)]);
+  for (const [at, [owner, uid]] of (
+    [
+      ["alice", 2001],
+      ["bob", 2002],
+      ["alice", 2003],
+      ["bob", 2003],
+      ["bob", DAEMON_UID],
+    ] as const
+  ).entries()) {
+    await a.agent.addPlainTask(`plain-${at}`, owner, uid);
+  }
+  for (const [uid, expected] of [
+    [2001, ["ok", "ok", REFUSED]],
+    [2002, [REFUSED, REFUSED, "ok"]],
+    [2003, [REFUSED, REFUSED, REFUSED]],
+    [TENANT_IDS.first, [REFUSED, REFUSED, REFUSED]],
+    [DAEMON_UID, ["ok", "ok", "ok"]],
+    [1000, ["ok", "ok", "ok"]],
+  ] as const) {
+    const process = await a.startProcess(uid);
+    t.deepEqual(await outcomes(process, near, far, bobs), [...expected], String(uid));
+    t.deepEqual([await process.send("", b.address, 6051), await process.send("", b.address, 6052)], ["EPERM", "sent"]);
+  }
+  await (await a.startProcess(2002)).serve(8000);
+  for (const { process } of [near, far]) for (const address of [a.address, "10.208.1.1"]) t.is(await outcome(process, address, 8000), "ok");
+});
+
+onHosts("25.1 25.2 probes reach only each other, and other networks of a host get no label", async (t) => {
+  const [a, b] = await isolationSite(t);
+  const [near, far] = await Promise.all([a, b].map((host) => host.startContainer(undefined, { runId: PROBE_RUN_ID })));
+  const [target, anonymous] = await Promise.all([b.startContainer(ALICE), a.startContainer(policyOf("", ["probes"]))]);
+  t.deepEqual(await outcomes(near!.process, far!, target), ["ok", REFUSED]);
+  t.is(await anonymous.process.ask(far!.address), REFUSED);
+
+  const guest = await a.startContainer(BOB);
+  await a.agent.sh(`ip link add other0 up type veth peer name other netns ${await guest.process.pid()}; ip address add 10.9.0.1/24 dev other0
+    echo 1 > /proc/sys/net/ipv4/conf/other0/forwarding; iptables -t mangle -I MESARCH-HOST-FWD -i other0 -j RETURN
+    iptables -t nat -A POSTROUTING -s 10.9.0.2 -j MASQUERADE`);
+  await guest.process.sh("ip address add 10.9.0.2/24 dev other; ip link set other up; ip route replace default via 10.9.0.1");
+  t.true(await guest.process.isDropped(target.address, 80));
+  await b.agent.apply(false);
+  t.is(await guest.process.ask(target.address), "10.208.1.0");
+});
+
+onHosts("25.5 25.6 the rules hold without an agent, return after a reload and a new tunnel, and leave with the isolation", async (t) => {
+  const [a, b] = await isolationSite(t);
+  const [server, client, stranger] = await Promise.all([startService(b, "server"), a.startContainer(BOB), b.startContainer(policyOf("eve"))]);
+  const expectIsolation = async (): Promise<void> => {
+    t.deepEqual([await outcome(client.process, server.address), await outcome(stranger.process, server.address)], ["ok", REFUSED]);
+  };
+  await expectIsolation();
+  t.notRegex(await b.agent.readNftables(), /mesarch-isolation|ct state != new/);
+  await b.agent.stop();
+  await expectIsolation();
+  await b.agent.removeFramework();
+  await b.restartAgent();
+  await b.agent.apply(true);
+  await expectIsolation();
+
+  for (const { agent } of [a, b]) {
+    await eventually("the monitor", async () => (await agent.sh(`cat /proc/net/netlink`)).match(/^\S+ +12 +\d+ +0*40 /m) !== null);
+    await agent.sh("nft flush ruleset");
+    await eventually("the repair", async () => (await agent.sh("nft list tables")).includes("netdev mesarch-isolation"));
+  }
+  await expectIsolation();
+  await b.agent.sh("nft flush chain ip mesarch-isolation forward");
+  await Promise.all([a.agent.apply(true, 7000), b.agent.apply(true, 7000)]);
+  await expectIsolation();
+
+  await Promise.all([a.agent.leaveNetwork(), b.agent.apply(false)]);
+  t.is(await outcome(stranger.process, server.address), "ok");
+  for (const { agent } of [a, b]) t.notRegex(await agent.sh("nft list tables; ls /run"), /mesarch-isolation|network-policies/);
+});
+
+onHosts("25.6 a host whose nft fails reports that, and starts no container until it works", async (t) => {
+  const [a] = await isolationSite(t, { isIsolated: false });
+  await a.agent.sh("mkdir /run/bin; ln -s /bin/false /run/bin/nft");
+  await a.agent.setPath(`/run/bin:${PATH}`);
+  await t.throwsAsync(a.agent.apply(true), { message: /isolation needs Linux 5\.16/ });
+  await t.throwsAsync(a.startContainer(ALICE, { name: "bridge" }), { message: /cannot isolate the task's network/ });
+  await a.agent.setPath(PATH);
+  await a.agent.apply(true);
+  t.deepEqual(await outcomes(a.agent, await a.startContainer(ALICE, { name: "bridge" })), ["ok"]);
+});
