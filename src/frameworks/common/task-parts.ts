@@ -20,6 +20,8 @@ export interface ContainerRequest {
   readonly volumes: ContainerInfo["volumes"];
   /** A network without a name is the agent's bridge. */
   readonly networks: readonly Pick<NetworkInfo, "name" | "labels" | "portMappings">[];
+  /** Its groups on an isolated network. */
+  readonly networkGroups?: readonly string[] | undefined;
   /** Only for MESOS: the credentials for the image registry. */
   readonly pullConfig?: Secret;
   /** These three are only for DOCKER. */
@@ -29,17 +31,18 @@ export interface ContainerRequest {
 }
 
 export function containerInfoOf(request: ContainerRequest): ContainerInfo {
-  const { image, forcePullImage, volumes, networks, pullConfig, privileged, parameters = [] } = request;
+  const { image, forcePullImage, volumes, networks, pullConfig, privileged, parameters = [], networkGroups = [] } = request;
+  const infoOf = (each: ContainerRequest["networks"][number]): NetworkInfo => ({ ...networkInfoOf(each), groups: [...networkGroups] });
   if (request.type === "MESOS") {
     const docker = { name: image, ...(pullConfig && { config: pullConfig }) };
     const mesos = image === undefined ? undefined : { image: { type: Image_Type.DOCKER, docker, cached: !forcePullImage } };
-    return { type: ContainerInfo_Type.MESOS, mesos, volumes, networkInfos: networks.map(networkInfoOf) };
+    return { type: ContainerInfo_Type.MESOS, mesos, volumes, networkInfos: networks.map(infoOf) };
   }
   // A Docker container has its port mappings and the bridge in `docker`, not in `networkInfos`.
   const portMappings = networks.flatMap((each) => each.portMappings);
   const network = ContainerInfo_DockerInfo_Network[request.network];
   const docker = { image, network, portMappings, privileged, forcePullImage, parameters: [...parameters] };
-  const networkInfos = networks.filter(({ name }) => name !== undefined).map((each) => networkInfoOf({ ...each, portMappings: [] }));
+  const networkInfos = networks.filter(({ name }) => name !== undefined).map((each) => infoOf({ ...each, portMappings: [] }));
   return { type: ContainerInfo_Type.DOCKER, docker, volumes, networkInfos };
 }
 

@@ -2,6 +2,7 @@
 import { GROUP_TABLES_PATH } from "../../core/model/group-table.ts";
 import { hostPort } from "../../core/model/host-port.ts";
 import type { OutputStream } from "../../core/model/last-output.ts";
+import { NETWORK_POLICIES_PATH } from "../../core/model/network-policy.ts";
 import { DNS_SERVER_LABEL } from "../../core/model/service-dns.ts";
 import { ApiClient, MesarchError, OperatorClient, systemClock, type TaskView } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
@@ -10,6 +11,7 @@ import { readOutputEnd } from "../common/output-end.ts";
 import { startIssuer } from "./acme/issuer.ts";
 import { handleRequest } from "./api/api.ts";
 import { groupTables } from "./api/group-tables.ts";
+import { policiesForAgent } from "./api/network-policies.ts";
 import { TagResolver } from "./api/tag-resolver.ts";
 import { AllowedClients } from "./dns/allowed-clients.ts";
 import type { AnswerPage } from "./dns/answer-log.ts";
@@ -92,7 +94,11 @@ function servicesFramework(
 ): Framework {
   return {
     ...servicesInfo,
-    agentEndpoints: [images.agentEndpoint, { path: GROUP_TABLES_PATH, handle: (request) => groupTables(current.services, request) }],
+    agentEndpoints: [
+      images.agentEndpoint,
+      { path: GROUP_TABLES_PATH, handle: (request) => groupTables(current.services, request) },
+      { path: NETWORK_POLICIES_PATH, handle: (request) => policiesForAgent(current.services, request) },
+    ],
     peerEndpoints: images.peerEndpoints,
     acceptsDeployers: true,
     async start(term, { log, count, principal, url, cluster }) {

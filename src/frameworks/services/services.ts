@@ -24,6 +24,7 @@ import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { State } from "./machine/state.ts";
 import { describeOrphan } from "./machine/instances/orphans.ts";
 import { accept, beginImport, purge, restore, switchVolumes, wipe } from "./machine/volumes/volume-commands.ts";
+import { PolicyFeed } from "./network/policy-feed.ts";
 import { Routing } from "./routing.ts";
 import { TableFeed } from "./table-feed.ts";
 import { TaskLookups } from "./task-lookups.ts";
@@ -71,6 +72,7 @@ export class Services {
   readonly queries: Queries;
   readonly routing: Routing;
   readonly tables: TableFeed;
+  readonly policies: PolicyFeed;
   /** Settles when the framework has stopped: it resolves if the term has ended, and rejects after a failure. */
   readonly done: Promise<void>;
   /** When the store was created, or restored with etcd. */
@@ -123,6 +125,7 @@ export class Services {
       command: (run, needsSpace) => this.#command(run, needsSpace),
     });
     this.tables = new TableFeed(this.routing.machine);
+    this.policies = new PolicyFeed(this.routing.machine);
     this.#lookups = new TaskLookups({
       findTask: options.findTask ?? ((): Promise<never> => Promise.reject(new Error("this instance cannot ask the masters"))),
       frameworkId: term.session.frameworkId,
@@ -304,6 +307,7 @@ export class Services {
     if (this.#machine.isReconciled) this.#reconciled.resolve();
     this.routing.notify();
     this.tables.notify();
+    this.policies.notify();
     for (const taskId of abandoned) this.#options.log.warn("a task belongs to no service, and is left running", { taskId });
     for (const taskId of lookups) void this.#lookups.lookUp(taskId);
     return { writes: [writes], calls, events, wakeAt: wakeAt === undefined ? undefined : this.#clock.now() + Math.ceil(wakeAt - this.#now()) };

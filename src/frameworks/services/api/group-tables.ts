@@ -21,7 +21,7 @@ export async function groupTables(active: Services | undefined, { method, user, 
   return { status: 200, body: response };
 }
 
-function notActive(): MesarchError {
+export function notActive(): MesarchError {
   return new MesarchError("unavailable", "this instance of the framework is not known to be active");
 }
 

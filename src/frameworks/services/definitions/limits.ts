@@ -17,6 +17,7 @@ export const limits = {
   volumes: 32,
   files: 64,
   aliases: 16,
+  allowedClients: 32,
   secrets: 64,
   artifacts: 64,
   dependencies: 64,

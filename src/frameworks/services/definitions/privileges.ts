@@ -12,6 +12,7 @@ import { type App, type Container, type Image, type Labels, type Port, usesHostN
 import { isIdleHolder } from "./idle-holder.ts";
 import { isWithin, parentOf } from "./ids.ts";
 import { imageReferencesOf } from "./image-references.ts";
+import { describeClient, hasOwnAddress, networkGroupsOf } from "./isolation.ts";
 import { type Route, routeKey } from "./routes.ts";
 import { parseTemplate } from "./templates.ts";
 
@@ -24,7 +25,7 @@ const HARMLESS_FIELDS: ReadonlySet<string> = new Set<keyof App>([
   ...(["healthChecks", "readinessChecks", "primaryCheck", "imageHealthCheck", "imageVolumes", "imageDigest", "everyHost"] as const),
   ...(["upgradeStrategy", "backoffSeconds", "backoffFactor", "maxLaunchDelaySeconds", "killSelection", "unreachableStrategy"] as const),
   ...(["taskKillGracePeriodSeconds", "startOrder", "refillsVolumes", "minReadySeconds", "awaitOnlyStartOf", "restartPolicy"] as const),
-  ...(["marathonVariables", "stableAddresses", "releaseStep", "progressDeadlineSeconds", "autoRollback"] as const),
+  ...(["marathonVariables", "stableAddresses", "releaseStep", "progressDeadlineSeconds", "autoRollback", "outbound"] as const),
 ]);
 
 const HARMLESS_PARAMETERS: ReadonlySet<string> = new Set([
@@ -52,6 +53,11 @@ const RULES: FieldRules = {
     hasNoNetwork(app) || isIdleHolder(app)
       ? []
       : networks.map(({ mode, name, labels }) => `the network ${name ?? mode}${labels ? ` with ${JSON.stringify(labels)}` : ""}`),
+  networkGroups: (groups, _app, project) => groups.flatMap((group) => (isProjectGroup(project, group) ? [] : [`the network group ${group}`])),
+  allowFrom: (clients, { id }, project) =>
+    clients
+      .filter((client) => client === "*" || client.owner !== undefined || !isProjectGroup(project, client.group!))
+      .map((client) => `connections from ${describeClient(client)} to ${id}`),
   ports: (ports) => ports.flatMap(ofPort),
   routes: (routes, _app, project) => routes.flatMap((route) => [...ofRoute(route), ...ofRouteFeatures(route, project)]),
   labelRoutes: (routes) => routes.flatMap(ofRoute),
@@ -69,7 +75,9 @@ const RULES: FieldRules = {
 };
 
 export function privilegesOf(app: App, project: string): string[] {
-  const ofFields = Object.entries(app).flatMap(([field, value]: [string, unknown]) => {
+  // The default group of a project that is a single service is outside that project.
+  const networkGroups = hasOwnAddress(app) ? networkGroupsOf(app) : undefined;
+  const ofFields = Object.entries({ ...app, networkGroups }).flatMap(([field, value]: [string, unknown]) => {
     if (value === undefined || HARMLESS_FIELDS.has(field)) return [];
     const rule = RULES[field as keyof App] as ((value: unknown, app: App, project: string) => Privileges) | undefined;
     return rule?.(value, app, project) ?? [`${field}: ${JSON.stringify(value)}`];
@@ -80,6 +88,13 @@ export function privilegesOf(app: App, project: string): string[] {
 
 export function isProjectSecret(project: string, source: string): boolean {
   return `/${secretName(source)}`.startsWith(`${project}/`);
+}
+
+/** Compose calls a network `PROJECT_NAME`. With a second underscore, the name could also be that of another project's network. */
+function isProjectGroup(project: string, group: string): boolean {
+  if (group.startsWith("/")) return isWithin(group, project);
+  const parts = group.split("_");
+  return parts.length === 2 && `/${parts[0]}` === project;
 }
 
 export function dependencyPrivileges(project: string, ids: readonly string[]): string[] {

@@ -13,6 +13,7 @@ import { checkDurability, readDurability } from "./read-durability.ts";
 import { checkEveryHost, readHostUpgradeStrategy } from "./read-every-host.ts";
 import { readFiles } from "./read-files.ts";
 import { readImageUse } from "./read-image-use.ts";
+import { readIsolation } from "./read-isolation.ts";
 import { readNetworking } from "./read-networking.ts";
 import { checkStep, readRelease } from "./read-release.ts";
 import { readRoutes, type RoutesReader } from "./read-routes.ts";
@@ -72,6 +73,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     ports,
     ...readChecks(fields, ports),
     ...readImageUse(fields),
+    ...readIsolation(fields, { networks, container }),
     ...readOwnDependencies(fields, parentOf(id)),
     upgradeStrategy: everyHost
       ? readHostUpgradeStrategy(fields.get("upgradeStrategy"))

@@ -4,6 +4,8 @@ import type { CopyInstruction } from "../../../core/model/copy-tasks.ts";
 import type { TaskInfo } from "../../../sdk/index.ts";
 import { type App, persistentVolumes, roleOf, type Volume } from "../definitions/app.ts";
 import { type BackupChoice, isBackupId } from "../definitions/backup.ts";
+import { parentOf } from "../definitions/ids.ts";
+import { networkGroupsOf, withGroups } from "../definitions/isolation.ts";
 import { BACKUP_SCRIPTS } from "./backup-script.ts";
 import type { Launch } from "./launch.ts";
 import { taskInfoOf, taskName } from "./task-info.ts";
@@ -30,6 +32,7 @@ export function backupAppOf(service: App, job: BackupJob, hasGuests: boolean = f
     ...{ cpus: 0.1, mem: 128, disk: 0, gpus: 0, resourceLimits: { cpus: 2, mem } },
     role: roleOf(service),
     stableAddresses: service.stableAddresses,
+    networkGroups: backupGroupsOf(service),
     constraints: service.constraints,
     cmd: BACKUP_SCRIPTS[job.action],
     user: parameters.findLast(({ key, value }) => key === "user" && /^[a-z_]/i.test(value))?.value.split(":")[0] ?? service.user,
@@ -48,6 +51,11 @@ export function backupAppOf(service: App, job: BackupJob, hasGuests: boolean = f
       volumes: job.action === "restore" ? writableVolumes(service) : [],
     },
   };
+}
+
+/** The repository may be a service of the project that shares no group with this one. It may also be outside, so `outbound` does not apply. */
+export function backupGroupsOf(service: App): string[] {
+  return withGroups(networkGroupsOf(service), [parentOf(service.id)]);
 }
 
 export function backupVariables({ id, durability }: App, job: BackupJob): Record<string, string> {

@@ -6,6 +6,7 @@ import { SHORT_TCP_TIMEOUTS_LABEL } from "../../../core/model/sysctls.ts";
 import { Image_Type, type TaskInfo, Volume_Mode, Volume_Source_Type } from "../../../sdk/index.ts";
 import { type ContainerInfo, containerInfoOf, type NetworkInfo } from "../../common/task-parts.ts";
 import { type Image, type Labels, type MountedFile, usesHostNetwork, type Volume } from "../definitions/app.ts";
+import { networkGroupsOf } from "../definitions/isolation.ts";
 import { secretOf, secretValue } from "./environment.ts";
 import { pinnedImageOf } from "./image.ts";
 import { containerPortOf, type Launch } from "./launch.ts";
@@ -31,7 +32,8 @@ export function containerOf(launch: Launch): ContainerInfo | undefined {
     portMappings: index === 0 ? portMappingsOf(launch) : [],
   }));
   const pullConfig = type === "MESOS" ? image?.pullConfig && secretOf(launch, image.pullConfig.secret) : undefined;
-  const container = containerInfoOf({ ...image, parameters, type, volumes, networks, network: DOCKER_NETWORKS[app.networks[0]!.mode], pullConfig });
+  const network = DOCKER_NETWORKS[app.networks[0]!.mode];
+  const container = containerInfoOf({ ...image, parameters, type, volumes, networks, network, networkGroups: networkGroupsOf(app), pullConfig });
   return { ...container, ttyInfo: app.tty ? {} : undefined };
 }
 

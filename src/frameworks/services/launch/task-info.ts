@@ -3,6 +3,7 @@ import { COPY_LABEL } from "../../../core/model/copy-tasks.ts";
 import { STABLE_ADDRESSES_LABEL } from "../../../core/model/group-table.ts";
 import { HELD_LABEL, INSTANCE_LABEL, START_INTERVAL_LABEL } from "../../../core/model/labels.ts";
 import { STOPS_LAST_LABEL } from "../../../core/model/machines.ts";
+import { INTERNAL_NETWORK_LABEL } from "../../../core/model/network-policy.ts";
 import { GUEST_LABEL } from "../../../core/model/shared-volumes.ts";
 import { instanceName } from "../../../core/model/task-name.ts";
 import { DiscoveryInfo_Visibility, type LaunchRequest, type TaskInfo } from "../../../sdk/index.ts";
@@ -46,6 +47,7 @@ export function taskInfoOf(launch: Launch, shownName?: string): TaskInfo {
       ...guestRequestOf(launch),
       ...loopbackRequestOf(launch),
       ...(app.stableAddresses && { [STABLE_ADDRESSES_LABEL]: shownName === undefined ? ownNamesOf(app).join(",") : "" }),
+      ...(app.outbound === false && { [INTERNAL_NETWORK_LABEL]: "true" }),
       ...(app.everyHost && { [STOPS_LAST_LABEL]: "true" }),
       ...(launch.isHeld === true && { [HELD_LABEL]: "true" }),
       ...diagnosisRequestOf(app),

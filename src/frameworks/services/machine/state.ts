@@ -10,6 +10,7 @@ import { GuestState } from "./guests/guest-state.ts";
 import { Counter, IdTree } from "./indexes.ts";
 import { type Instance, InstanceState } from "./instances/instance-state.ts";
 import { OrphanState } from "./instances/orphan-state.ts";
+import { NetworkState } from "./network/network-state.ts";
 import type { PlacementTerms } from "./placement/placement.ts";
 import { PlacementState } from "./placement/placement-state.ts";
 import { type EndedRecord, type GroupRecord, type InstanceRecord, keys, type ServiceRecord, type VersionRecord } from "./records.ts";
@@ -118,6 +119,7 @@ export class State {
   readonly roster: Roster = new Roster();
   readonly routing: RoutingState = new RoutingState();
   readonly stable: StableState = new StableState();
+  readonly network: NetworkState = new NetworkState();
 
   /** The services whose instances must be compared with their definitions. */
   readonly dirty = new Set<Service>();

@@ -2,6 +2,7 @@
 import type { App } from "../../definitions/app.ts";
 import { ROOT } from "../../definitions/ids.ts";
 import { raiseFormat } from "../copies/store-format.ts";
+import { changesIsolation } from "../network/members.ts";
 import { type GroupRecord, keys, type ServiceRecord, type VersionRecord } from "../records.ts";
 import { neighborhoodOf } from "../routing/primary.ts";
 import { claimAddress, releaseAddress } from "../stable/addresses.ts";
@@ -82,12 +83,16 @@ export function pruneVersions(state: State, service: Service): void {
   const old = [...versions.keys()].slice(0, -state.settings.keptVersions);
   if (old.length === 0) return;
   const definitions = [...versions.values()].filter(({ isScaling }) => isScaling !== true).slice(-state.settings.keptVersions);
+  const running = new Set(instances.values().map((each) => each.record.runVersion));
+  const latest = new Map(versions.values().map(({ runVersion, version }) => [runVersion, version]));
   const pinned = new Set([
     ...definitions.map(({ version }) => version),
     ...record.proven,
     record.deployment?.previousVersion,
     record.deployment?.rollbackTo,
-    ...instances.values().map((each) => each.record.runVersion),
+    ...running,
+    // Without it, old instances would return to groups that they have left.
+    ...[...running].flatMap((runVersion) => latest.get(runVersion) ?? []).filter((version) => changesIsolation(service, version)),
   ]);
   const kept = [...versions.values()].filter(({ version }, position) => position >= old.length || pinned.has(version));
   const needed = new Set(kept.flatMap(({ version, runVersion }) => [version, runVersion]));

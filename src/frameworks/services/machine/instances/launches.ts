@@ -16,6 +16,7 @@ import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
 import { isLaunchHeld } from "../copies/sets.ts";
 import { isRecovered, writerLaunch } from "../copies/writers.ts";
 import { runningHolder } from "../guests/holders.ts";
+import { isolationOf } from "../network/members.ts";
 import { countLocation, locationOf, placementOf, sharedPlacementOf } from "../placement/placement.ts";
 import { volumeRules } from "../placement/rules.ts";
 import { spreadOf } from "../placement/spread.ts";
@@ -179,7 +180,7 @@ function place(state: State, instance: Instance, { offer, ports }: LaunchContext
   const writer = volume && writerLaunch(state, instance, volume);
   const task = (reservesOnly ? reservingTaskOf : taskInfoOf)({
     ...record,
-    app,
+    app: { ...app, ...isolationOf(service, record.runVersion) },
     ...launchContextOf(state, service, location),
     hostPorts,
     requiresVolumes: awaitsImageVolumes(instance),

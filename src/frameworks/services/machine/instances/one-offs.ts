@@ -2,13 +2,15 @@
  * Launches the commands of `mesarch service run`. Nothing is stored: a command that still waits is lost in a takeover, so it starts at
  * most once, and the next term recognizes a running one by its task id.
  */
-import { exitStatus, MesarchError, type TaskChange, taskStateName } from "../../../../sdk/index.ts";
 import { reserveFor } from "../../../../util/base/reserve.ts";
+import { exitStatus, MesarchError, type TaskChange, type TaskInfo, taskStateName } from "../../../../sdk/index.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { type App, roleOf } from "../../definitions/app.ts";
+import type { Launch } from "../../launch/launch.ts";
 import { oneOffTaskOf } from "../../launch/one-off.ts";
 import type { OneOffView } from "../../views.ts";
 import { holderWait } from "../guests/guest-views.ts";
+import { isolationOf } from "../network/members.ts";
 import { servingVersion } from "../rollout/rollout-view.ts";
 import { isRemoving, type Service, type State } from "../state.ts";
 import { learnImage } from "./images.ts";
@@ -35,7 +37,9 @@ export function startOneOff(state: State, { app, version, timeLimitSeconds }: On
   checkCount(state, service.record.owner.principal);
   const taskId = newOneOffTaskId(state, app.id);
   state.instances.oneOffs.set(taskId, { service, role: roleOf(app), launched: { app, version } });
-  requestSingleTask(state, service, { taskId, app, version: () => version, build: (launch) => oneOffTaskOf(launch, timeLimitSeconds) });
+  const { runVersion } = service.versions.get(version)!;
+  const build = (launch: Launch): TaskInfo => oneOffTaskOf({ ...launch, app: { ...app, ...isolationOf(service, runVersion) } }, timeLimitSeconds);
+  requestSingleTask(state, service, { taskId, app, version: () => version, build });
   return renewOneOff(state, taskId);
 }
 

@@ -29,6 +29,7 @@ import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
 import { applyOneOffChange } from "./one-offs.ts";
 import { addOrphan, forgetOrphan, updateOrphan } from "./orphans.ts";
 import { countFailure } from "./stability.ts";
+import { serviceIdOfTask } from "./task-ids.ts";
 
 const MAX_MESSAGE_LENGTH = 1_000;
 /** A failover drops the launches that are in flight, so a few drops in a row are retried without a delay. */
@@ -51,6 +52,7 @@ const EVICTIONS: ReadonlySet<TaskStatus_Reason | undefined> = new Set([
 ]);
 
 export function applyTaskChange(state: State, change: TaskChange): void {
+  state.network.changed?.add(serviceIdOfTask(change.type === "orphan" ? (change.status.taskId?.value ?? "") : change.task.key));
   if (applyCopyChange(state, change) || applyOneOffChange(state, change) || applyStepChange(state, change) || applyBackupChange(state, change))
     return;
   if (change.type === "orphan") return addOrphan(state, change.status);

@@ -54,6 +54,11 @@ export function isBackupTaskId(taskId: string): boolean {
   return taskId.includes(BACKUP_MARK);
 }
 
+/** For every kind of task. */
+export function serviceIdOfTask(taskId: string): string {
+  return parseTaskId(taskId.replace(/_\.[a-z]+-/, ".")).serviceId;
+}
+
 /** Whether the store may have lost writes since this id was created. */
 export function predatesRestore(state: State, uuid: string): boolean {
   return !uuid.startsWith(currentLineage(state));

@@ -20,7 +20,8 @@ export function indexMember(state: State, id: string): void {
 }
 
 /** Call it when the service's definition or one of its instances may have changed. */
-export function membersChanged({ stable }: State, id: string): void {
+export function membersChanged({ stable, network }: State, id: string): void {
+  network.changed?.add(id);
   stable.changes += 1;
   for (const key of stable.keysById.get(id) ?? []) {
     const table = stable.tables.get(key);

@@ -1,0 +1,89 @@
+/** Describes a service as members of network groups, and lists the tasks that get their policies. */
+import { sameContent } from "../../../../sdk/index.ts";
+import type { App } from "../../definitions/app.ts";
+import { hasOwnAddress, networkGroupsOf, withGroups } from "../../definitions/isolation.ts";
+import { backupGroupsOf } from "../../launch/backup-task.ts";
+import { tenantOf } from "../../launch/tenant.ts";
+import type { NetworkMember } from "../../network/policies.ts";
+import { ownedOrphans } from "../instances/orphan-traffic.ts";
+import { liveStep, servingVersion } from "../rollout/rollout-view.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
+
+export interface PlacedTask {
+  readonly taskId: string;
+  readonly agentId: string;
+}
+
+export interface MemberTasks {
+  readonly member: NetworkMember;
+  readonly tasks: readonly PlacedTask[];
+}
+
+/**
+ * Returns the fields for a task of this run version. A change of them restarts nothing, so they are the current ones. But a version that
+ * a rollout replaces also keeps the groups and the outside connections that it had last, because its program may depend on them.
+ */
+export function isolationOf(service: Service, runVersion: string): Pick<App, "networkGroups" | "allowFrom" | "outbound"> {
+  const { app, runVersion: current } = currentVersion(service);
+  const last = runVersion === current ? app : ([...service.versions.values()].findLast((each) => each.runVersion === runVersion)?.app ?? app);
+  return {
+    networkGroups: withGroups(networkGroupsOf(app), networkGroupsOf(last)),
+    allowFrom: app.allowFrom,
+    outbound: last.outbound === false ? app.outbound : undefined,
+  };
+}
+
+/** Whether a version's groups or outside connections differ from those with which its run version began. */
+export function changesIsolation({ versions }: Service, version: string): boolean {
+  const { app, runVersion } = versions.get(version)!;
+  const first = versions.get(runVersion)?.app;
+  return !sameContent(first?.networkGroups, app.networkGroups) || first?.outbound !== app.outbound;
+}
+
+/** The owner of a task without the owner's label is the framework. */
+export function networkOwnerOf({ settings }: State, principal: string): string {
+  return principal || settings.principal || "";
+}
+
+export function memberOf(state: State, app: App, owner: Service["record"]["owner"]): NetworkMember {
+  const tenant = tenantOf(app.id, owner, (group) => state.groups.get(group)?.owner);
+  return { app, owner: networkOwnerOf(state, owner.principal), tenant: networkOwnerOf(state, tenant) };
+}
+
+/** One member for the current version, one for each earlier one that still runs, and one for the backups. */
+export function membersOf(state: State, service: Service): MemberTasks[] {
+  const { owner } = service.record;
+  const { app: current } = currentVersion(service);
+  const members = Array.from(tasksByRunVersion(state, service), ([runVersion, tasks]) => {
+    const app = { ...service.versions.get(runVersion)!.app, ...isolationOf(service, runVersion) };
+    return { member: memberOf(state, app, owner), tasks };
+  });
+  if (current.durability?.backup !== undefined) {
+    const app = { ...current, networkGroups: backupGroupsOf(current), allowFrom: undefined, outbound: undefined };
+    members.push({ member: memberOf(state, app, owner), tasks: state.backups.allOf(service).flatMap(({ record }) => record.task ?? []) });
+  }
+  return members.map(({ member, tasks }) => ({ member, tasks: hasOwnAddress(member.app) ? tasks : [] }));
+}
+
+function tasksByRunVersion(state: State, service: Service): Map<string, PlacedTask[]> {
+  const { id, owner } = service.record;
+  const current = currentVersion(service).runVersion;
+  const tasks = new Map<string, PlacedTask[]>([[current, []]]);
+  const add = (runVersion: string, taskId: string, agentId: string | undefined): void => {
+    if (!agentId) return;
+    const key = service.versions.has(runVersion) ? runVersion : current;
+    if (!tasks.has(key)) tasks.set(key, []);
+    tasks.get(key)!.push({ taskId, agentId });
+  };
+  for (const { record } of service.instances.values()) add(record.runVersion, record.taskId, record.launch?.agentId);
+  for (const { record } of ownedOrphans(state, id, owner.principal)) add(current, record.taskId, record.launch.agentId);
+  const step = liveStep(service);
+  if (step !== undefined) add(step.runVersion, step.taskId, step.agentId);
+  for (const [taskId, oneOff] of state.instances.oneOffs) {
+    if (oneOff.service !== service || oneOff.result !== undefined) continue;
+    const version = service.versions.get(oneOff.launched?.version ?? servingVersion(service));
+    // A long command must not keep the groups of a version that has been replaced.
+    add(version !== undefined && tasks.has(version.runVersion) ? version.runVersion : current, taskId, state.tracker.get(taskId)?.agentId);
+  }
+  return tasks;
+}

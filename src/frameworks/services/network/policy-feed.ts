@@ -1,0 +1,94 @@
+/** Holds the long polls of agents for the network policies of their tasks (25). It does no work before the first poll of a term. */
+import type { PoliciesRequest, PoliciesResponse } from "../../../core/model/network-policy.ts";
+import { onAbort } from "../../../util/async/abort.ts";
+import { type Steps, TURN_MS } from "../../common/steps.ts";
+import { MultiMap } from "../machine/indexes.ts";
+import { membersOf } from "../machine/network/members.ts";
+import type { MachineAccess } from "../routing.ts";
+import { AgentPolicies } from "./agent-policies.ts";
+
+interface Poll {
+  readonly revision: string | undefined;
+  readonly resolve: (response: PoliciesResponse) => void;
+}
+
+const POLL_MS = 20_000;
+/** The changes of this time share one update, which matters during the rollout of a large service. */
+const UPDATE_DELAY_MS = 20;
+/** Bounds the responses that one step of the event loop writes. */
+const STEPS_PER_TURN = 32;
+
+export class PolicyFeed {
+  readonly #machine: Pick<MachineAccess, "clock" | "read">;
+  readonly #policies = new AgentPolicies();
+  /** By agent. */
+  readonly #polls = new MultiMap<string, Poll>();
+  #isUpdating = false;
+
+  constructor(machine: Pick<MachineAccess, "clock" | "read">) {
+    this.#machine = machine;
+  }
+
+  /** Waits until the agent's policies differ from those of the revision. */
+  async poll({ agentId, revision }: PoliciesRequest, signal: AbortSignal): Promise<PoliciesResponse> {
+    const { clock, read } = this.#machine;
+    const { promise, resolve } = Promise.withResolvers<PoliciesResponse>();
+    const poll: Poll = { revision, resolve };
+    const endUnchanged = (): void => resolve({ revision: revision ?? "" });
+    const cancelTimer = clock.after(POLL_MS, endUnchanged);
+    const stopListening = onAbort(signal, endUnchanged);
+    this.#polls.add(agentId, poll);
+    this.#policies.changedAgents.add(agentId);
+    read(({ network, services }) => (network.changed ??= new Set(services.keys())));
+    this.notify();
+    const response = await promise;
+    this.#polls.delete(agentId, poll);
+    cancelTimer();
+    stopListening();
+    return response;
+  }
+
+  /** Call it when the state may have changed. */
+  notify(): void {
+    const { clock, read } = this.#machine;
+    if (this.#isUpdating || (this.#policies.changedAgents.size === 0 && !read(({ network }) => network.changed?.size))) return;
+    this.#isUpdating = true;
+    clock.after(UPDATE_DELAY_MS, () => this.#continue(this.#update()));
+  }
+
+  #continue(steps: Steps<void>): void {
+    const { clock } = this.#machine;
+    const endsAt = clock.now() + TURN_MS;
+    for (let count = 0; count < STEPS_PER_TURN && clock.now() < endsAt; count += 1) {
+      if (steps.next().done !== true) continue;
+      this.#isUpdating = false;
+      return this.notify();
+    }
+    clock.after(0, () => this.#continue(steps));
+  }
+
+  /** Changes that arrive meanwhile wait for the next update, so that no stream of them can hold back the responses. */
+  *#update(): Steps<void> {
+    const { read } = this.#machine;
+    const policies = this.#policies;
+    for (const id of read(({ network }) => takeAll(network.changed!))) {
+      const members = read((state) => (state.services.has(id) ? membersOf(state, state.services.get(id)!) : []));
+      policies.set(id, members);
+      yield;
+    }
+    yield* policies.refresh();
+    for (const agentId of takeAll(policies.changedAgents)) {
+      const polls = this.#polls.get(agentId);
+      if (polls.size === 0) continue;
+      const response = policies.responseFor(agentId);
+      for (const poll of polls) if (poll.revision !== response.revision) poll.resolve(response);
+      yield;
+    }
+  }
+}
+
+function takeAll<T>(set: Set<T>): T[] {
+  const values = [...set];
+  set.clear();
+  return values;
+}

@@ -1,0 +1,171 @@
+import test from "ava";
+import { identityOf, INTERNAL_NETWORK_LABEL, type PoliciesResponse } from "../../../../src/core/model/network-policy.ts";
+import { policiesForAgent } from "../../../../src/frameworks/services/api/network-policies.ts";
+import { oneOffAppOf } from "../../../../src/frameworks/services/launch/one-off.ts";
+import { remove } from "../../../../src/frameworks/services/machine/commands.ts";
+import { startOneOff } from "../../../../src/frameworks/services/machine/instances/one-offs.ts";
+import { AgentPolicies } from "../../../../src/frameworks/services/network/agent-policies.ts";
+import { admits } from "../../../../src/frameworks/services/network/policies.ts";
+import { PolicyFeed } from "../../../../src/frameworks/services/network/policy-feed.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { startApi } from "../api/in-process.ts";
+import { app } from "../definitions.ts";
+import { SimulatedCluster } from "../driver.ts";
+
+const NETWORK = { networks: [{ name: "cluster" }] };
+
+class FeedCluster extends SimulatedCluster {
+  readonly feedClock = new ManualClock();
+  readonly #feeds = new WeakMap<object, PolicyFeed>();
+
+  get feed(): PolicyFeed {
+    const { machine } = this;
+    if (!this.#feeds.has(machine)) this.#feeds.set(machine, new PolicyFeed({ clock: this.feedClock, read: (run) => machine.command(this.now, run) }));
+    return this.#feeds.get(machine);
+  }
+
+  deploy(id: string, fields = {}): void {
+    this.apply({ id, ...NETWORK, ...fields }, { force: true });
+    this.run(5_000);
+  }
+
+  /** The result gets its `response` when the poll ends. */
+  poll(agentId: string, revision?: string): { response?: PoliciesResponse } {
+    const result = {};
+    void this.feed.poll({ agentId, revision }, new AbortController().signal).then((response) => Object.assign(result, { response }));
+    return result;
+  }
+
+  async flush(): Promise<void> {
+    this.feed.notify();
+    await this.feedClock.advance(1_000);
+    await new Promise(setImmediate);
+  }
+
+  async fetch(agentId: string): Promise<PoliciesResponse> {
+    const poll = this.poll(agentId);
+    await this.flush();
+    return poll.response;
+  }
+
+  async policyOf({ info }) {
+    const { policies } = await this.fetch(info.agentId.value);
+    return policies.find(({ taskIds }) => taskIds.includes(info.taskId.value))?.policy;
+  }
+}
+
+const groupsAtLaunch = ({ info }) => info.container.networkInfos[0].groups;
+const isInternalAtLaunch = ({ info }) => info.labels.labels.some(({ key }) => key === INTERNAL_NETWORK_LABEL);
+
+test("an agent gets the policies of its own containers, and of no others", async (t) => {
+  const cluster = new FeedCluster(2);
+  cluster.deploy("/shop/db", { instances: 2, constraints: [["hostname", "UNIQUE"]] });
+  cluster.deploy("/shop/plain", { networks: [{ mode: "host" }] });
+  for (const { info } of cluster.liveTasks("/shop/db")) {
+    const { policies } = await cluster.fetch(info.agentId.value);
+    t.deepEqual(policies, [{ taskIds: [info.taskId.value], policy: { identity: identityOf("services", ["/shop"]), peers: [] } }]);
+  }
+  t.deepEqual((await cluster.fetch("unknown")).policies, []);
+});
+
+test("a poll ends at a change of the agent's policies, and neither at another change nor at a takeover", async (t) => {
+  const cluster = new FeedCluster(1);
+  cluster.deploy("/shop/db");
+  const agentId = cluster.liveTasks()[0].info.agentId.value;
+  const { revision } = await cluster.fetch(agentId);
+  cluster.takeOver();
+  cluster.run(5_000);
+  const poll = cluster.poll(agentId, revision);
+  await cluster.flush();
+  cluster.deploy("/blog/web", { instances: 0 });
+  await cluster.flush();
+  t.is(poll.response, undefined);
+  cluster.deploy("/blog/web", { instances: 0, networkGroups: ["/blog", "/shop"] });
+  await cluster.flush();
+  t.deepEqual(poll.response.policies[0].policy.peers, [identityOf("services", ["/blog", "/shop"])]);
+  cluster.command((state) => remove(state, "/blog/web", {}));
+  cluster.run(5_000);
+  t.is((await cluster.fetch(agentId)).revision, revision);
+});
+
+test("a change of the fields restarts nothing, and reaches running and later instances", async (t) => {
+  const cluster = new FeedCluster(1);
+  cluster.deploy("/shop/db");
+  const [first] = cluster.liveTasks();
+  t.deepEqual([groupsAtLaunch(first), isInternalAtLaunch(first)], [["/shop"], false]);
+  cluster.deploy("/shop/db", { networkGroups: ["back"], outbound: false });
+  t.deepEqual(cluster.liveTasks(), [first]);
+  t.deepEqual(await cluster.policyOf(first), { identity: identityOf("services", ["back"]), peers: [], isInternal: true });
+  cluster.crash(first);
+  cluster.run(10_000);
+  const [second] = cluster.liveTasks();
+  t.deepEqual([groupsAtLaunch(second), isInternalAtLaunch(second)], [["back"], true]);
+});
+
+test("an old instance keeps its groups until a rollout has replaced it", async (t) => {
+  const cluster = new FeedCluster(1);
+  const checked = { healthChecks: [{ protocol: "COMMAND", command: { value: "true" }, maxConsecutiveFailures: 0 }] };
+  cluster.deploy("/shop/db", { networkGroups: ["old"] });
+  cluster.deploy("/shop/web", { ...checked, networkGroups: ["old"] });
+  const [[db], [old]] = [cluster.liveTasks("/shop/db"), cluster.liveTasks("/shop/web")];
+  cluster.deploy("/shop/web", { ...checked, cmd: "sick", networkGroups: ["new"], outbound: false });
+  const next = cluster.liveTasks("/shop/web").find((task) => task !== old);
+  const [ofDb, ofOld, ofNext] = [await cluster.policyOf(db), await cluster.policyOf(old), await cluster.policyOf(next)];
+  t.deepEqual([admits(ofDb, ofOld.identity), admits(ofDb, ofNext.identity), admits(ofNext, ofOld.identity)], [true, false, true]);
+  t.deepEqual([ofOld.isInternal, ofNext.isInternal], [undefined, true]);
+  cluster.deploy("/shop/web", { ...checked, cmd: "works", networkGroups: ["new"] });
+  cluster.run(30_000);
+  t.deepEqual((await cluster.policyOf(db)).peers, []);
+});
+
+test("release steps and one-off commands get the policy of their service, also after a takeover", async (t) => {
+  const cluster = new FeedCluster(1);
+  await cluster.fetch("any");
+  cluster.deploy("/shop/api", { networkGroups: ["a", "c"], instances: 0 });
+  cluster.deploy("/shop/web", { networkGroups: ["a", "b"], releaseStep: { cmd: "migrate" } });
+  const { app: definition, version } = cluster.service("/shop/web");
+  const command = { cmd: "repair", tty: false, timeLimitSeconds: 600 };
+  cluster.command((state) => startOneOff(state, { ...command, app: oneOffAppOf(definition, command), version }));
+  cluster.run(2_000);
+  const tasks = cluster.liveTasks("/shop/web");
+  t.deepEqual(tasks.map(({ info }) => info.command.value).sort(), ["migrate", "repair"]);
+  const expected = { identity: identityOf("services", ["a", "b"]), peers: [identityOf("services", ["a", "c"])] };
+  for (const task of tasks) t.deepEqual([groupsAtLaunch(task), await cluster.policyOf(task)], [["a", "b"], expected]);
+  cluster.takeOver();
+  cluster.run(90_000);
+  for (const task of tasks) t.deepEqual(await cluster.policyOf(task), expected);
+});
+
+function placed(owner: string, id: string, fields = {}) {
+  return [{ member: { owner, app: app({ id, ...NETWORK, ...fields }) }, tasks: [{ taskId: id, agentId: "a" }] }];
+}
+
+test("the work for a change does not grow with the cluster", (t) => {
+  const [small, large] = [10, 1_000].map((count) => {
+    const policies = new AgentPolicies();
+    for (let i = 0; i < count; i += 1) policies.set(`/p${i}/web`, placed("ann", `/p${i}/web`));
+    Array.from(policies.refresh());
+    policies.set("/p0/db", placed("ann", "/p0/db", { networkGroups: ["/p0", "back"] }));
+    return Array.from(policies.refresh()).length;
+  });
+  t.is(large, small);
+});
+
+test("one owner's large policies neither enlarge a response without bound nor cost another owner its peers", (t) => {
+  const policies = new AgentPolicies();
+  for (let i = 0; i < 200; i += 1) policies.set(`/bob/s${i}`, placed("bob", `/bob/s${i}`, { networkGroups: ["all", `${"x".repeat(190)}${i}`] }));
+  policies.set("/shop/db", placed("ann", "/shop/db", { allowFrom: ["/reports"] }));
+  Array.from(policies.refresh());
+  const response = policies.responseFor("a");
+  t.true(JSON.stringify(response).length < 1.2 * 1024 * 1024);
+  t.deepEqual(response.policies.find(({ taskIds }) => taskIds[0] === "/shop/db").policy.peers, [identityOf("ann", ["/reports"])]);
+});
+
+test("only an active instance with a master sends policies", async (t) => {
+  const { context, session } = await startApi(t);
+  const request = { method: "POST", body: Buffer.from('{"agentId":"a"}'), signal: new AbortController().signal };
+  t.deepEqual(JSON.parse((await policiesForAgent(context.services, request)).body).policies, []);
+  await t.throwsAsync(policiesForAgent(undefined, request), { code: "unavailable" });
+  session.leader = undefined;
+  await t.throwsAsync(policiesForAgent(context.services, request), { code: "unavailable" });
+});
