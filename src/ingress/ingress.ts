@@ -14,12 +14,13 @@ import { configFiles } from "./haproxy/config.ts";
 import type { Processes } from "./haproxy/control.ts";
 import { FRONTEND_PREFIX, READY } from "./haproxy/names.ts";
 import { Haproxy } from "./haproxy/process.ts";
+import { KeepAliveServers } from "./keep-alive.ts";
 import { OldWorkers } from "./old-workers.ts";
 import { instanceOf, newLayout, type Plan, planFor, poolsOf } from "./plan.ts";
 import { NOT_READY, type NotReadyReason } from "./readiness.ts";
 import { type IngressSettings, ownPorts } from "./settings.ts";
 import { emptyTable, loadTable, saveTable } from "./stored-table.ts";
-import { Traffic, TRAFFIC_COLUMNS } from "./traffic.ts";
+import { Traffic } from "./traffic.ts";
 import { validTable } from "./valid-table.ts";
 import { Worker } from "./worker.ts";
 
@@ -270,7 +271,7 @@ export class Ingress {
 
   async #change(table: RoutingTable, ports: ReadonlySet<number>, mustReload: boolean): Promise<void> {
     const plan = this.#worker && planFor(table, this.#worker.plan);
-    const fits = !mustReload && plan !== undefined && plan.isComplete && plan.ports.symmetricDifference(ports).size === 0;
+    const fits = !mustReload && plan !== undefined && this.#worker!.hasRoomFor(plan) && plan.ports.symmetricDifference(ports).size === 0;
     if (fits && (await this.#update(plan))) return;
     try {
       await this.#reload(planFor(table, newLayout(table, ports, ownPorts(this.#options))));
@@ -297,9 +298,10 @@ export class Ingress {
   async #reload(plan: Plan): Promise<void> {
     const { program, maxOldWorkers, log } = this.#options;
     await this.#recordTraffic();
-    const files = configFiles(plan, this.#options, this.#table !== undefined, this.#readiness);
+    const keepAlive = new KeepAliveServers(plan);
+    const files = configFiles(plan, keepAlive, this.#options, this.#table !== undefined, this.#readiness);
     const { worker, oldWorkers } = await this.#updates.recordStart(program, () => this.#haproxy.load(program, files));
-    this.#worker = new Worker(this.#haproxy.control, worker!, plan);
+    this.#worker = new Worker(this.#haproxy.control, worker!, plan, keepAlive);
     this.#workerReadiness = this.#readiness;
     this.#ports = plan.ports;
     log.info("started an HAProxy worker", { worker, ports: plan.ports.size, routes: plan.maps.routes.size });
@@ -320,7 +322,7 @@ export class Ingress {
 
   async #recordTraffic(): Promise<void> {
     if (this.#worker === undefined) return;
-    const rows = await this.#haproxy.control.stats({ of: "backends", columns: TRAFFIC_COLUMNS }).catch(() => []);
+    const rows = await this.#worker.traffic().catch(() => []);
     if (rows.length > 0) this.#traffic.record(this.#worker.pid, this.#worker.plan, rows);
   }
 }

@@ -1,5 +1,5 @@
 /** Tracks the connections that HAProxy's workers from before a reload still have to instances. */
-import { SUCCESSOR } from "./haproxy/names.ts";
+import { KEEP_ALIVE_PREFIX, SUCCESSOR } from "./haproxy/names.ts";
 import type { Control, StatRow } from "./haproxy/control.ts";
 
 type Row = StatRow<"scur">;
@@ -31,6 +31,12 @@ export class OldWorkers {
 
   async #read(oldWorker: number, backend?: string): Promise<Row[]> {
     const rows = await this.#control.stats({ of: "servers", columns: ["scur"], oldWorker, backend });
-    return rows.filter(({ proxy, scur }) => scur > 0 && proxy !== SUCCESSOR);
+    const busy: Row[] = [];
+    for (const row of rows.filter(({ proxy, scur }) => scur > 0 && proxy !== SUCCESSOR)) {
+      const isShared = row.proxy.startsWith(KEEP_ALIVE_PREFIX);
+      const server = isShared ? await this.#control.instanceBehind(oldWorker, `${row.proxy}/${row.server}`) : row.server;
+      if (server !== undefined) busy.push({ ...row, server });
+    }
+    return busy;
   }
 }

@@ -15,6 +15,7 @@ import { allowValue, type PlacedRoute, routeMaps } from "./route-maps.ts";
 import { pemOf } from "./valid-table.ts";
 
 export const MIN_SPARE_SLOTS = 64;
+const LAST_RESORT = "_last";
 /** Entries are added in this order and deleted in reverse, so that a known host always has its routes. */
 export const MAPS = ["protected", "reserved", "instances", "routes", "hosts", "challenges", "services", "ports"] as const;
 
@@ -30,9 +31,13 @@ export interface Layout {
 
 export interface PlannedBackend {
   readonly serviceId: string;
-  /** address:port, by server name. */
+  /** address:port, by server name. Each instance has a second server, which gets requests only while HAProxy has taken out all others. */
   readonly servers: ReadonlyMap<string, string>;
   readonly isH2c?: boolean;
+  /** Identifies the pool of a slot in every worker. */
+  readonly poolKey?: string;
+  /** Default: true. If false, all requests go to the slot's own servers. */
+  readonly reusesConnections?: boolean;
 }
 
 export interface Plan extends Layout {
@@ -49,9 +54,14 @@ export interface Plan extends Layout {
 export const slotBackend = (slot: number): string => `slot-${slot}`;
 export const tcpBackend = (port: number): string => `tcp-${port}`;
 export const instanceOf = (server: string): string => server.split("_", 1)[0]!;
+export const isLastResort = (server: string): boolean => server.endsWith(LAST_RESORT);
 
 const serverName = ({ id, address, port }: Backend): string => `${id}_${address}_${port}`;
-const serversOf = memoized(({ backends }: Pool) => new Map(backends.map((each) => [serverName(each), hostPort(each.address, each.port)])));
+const serversOf = memoized(({ backends }: Pool) => {
+  const servers = new Map<string, string>();
+  for (const each of backends) for (const suffix of ["", LAST_RESORT]) servers.set(serverName(each) + suffix, hostPort(each.address, each.port));
+  return servers;
+});
 
 export function poolsOf({ services }: RoutingTable): Pool[] {
   return [...services.values()].flatMap(({ pools }) => pools);
@@ -96,7 +106,7 @@ export function planFor(table: RoutingTable, { ports, tcpPorts, slotCount, slots
       slots.set(key, slot);
       const isH2c = pool.httpRoutes.some(({ h2c }) => h2c);
       const isSticky = pool.httpRoutes.some(({ sticky }) => sticky);
-      backends.set(slotBackend(slot), { ...backend, isH2c });
+      backends.set(slotBackend(slot), { ...backend, isH2c, poolKey: key, reusesConnections: !isH2c && !isSticky });
       if (isSticky) for (const each of pool.backends) instances.set(`${slotBackend(slot)}/${each.id}`, serverName(each));
       place(pool.httpRoutes, slotBackend(slot));
     }

@@ -5,11 +5,15 @@ import type { Plan } from "./plan.ts";
 const COUNTERS = ["hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "stot", "econ", "eresp", "wretr", "wredis"] as const;
 export const TRAFFIC_COLUMNS = [...COUNTERS, "scur", "rtime"] as const;
 
-type Column = (typeof TRAFFIC_COLUMNS)[number];
+export type Column = (typeof TRAFFIC_COLUMNS)[number];
 /** The keys are HAProxy's column names. `rtime` is that of the service's slowest pool. */
 export type ServiceTraffic = Record<Column, number>;
 
+/** The number of requests that `rtime` covers. */
+const RTIME_SAMPLES = 1_024;
 const ZERO = Object.fromEntries(TRAFFIC_COLUMNS.map((column) => [column, 0])) as ServiceTraffic;
+
+const responses = (row: ServiceTraffic): number => row.hrsp_1xx + row.hrsp_2xx + row.hrsp_3xx + row.hrsp_4xx + row.hrsp_5xx;
 
 export class Traffic {
   services: ReadonlyMap<string, ServiceTraffic> = new Map();
@@ -31,5 +35,36 @@ export class Traffic {
     this.services = services;
     this.#worker = worker;
     this.#previous = new Map(rows.map((row) => [row.proxy, row]));
+  }
+}
+
+/** Adds the requests of keep-alive servers to those of their slots. A server's counters continue when it passes to another slot. */
+export class KeepAliveTraffic {
+  /** By `backend/server`. */
+  readonly #previous = new Map<string, ServiceTraffic>();
+  readonly #totals = new Map<string, ServiceTraffic>();
+
+  record(slot: string, row: StatRow<Column>): void {
+    const server = `${row.proxy}/${row.server}`;
+    const previous = this.#previous.get(server) ?? ZERO;
+    const total = this.#totals.get(slot) ?? { ...ZERO };
+    const added = responses(row) - responses(previous);
+    // The mean moves as HAProxy's own does.
+    const share = Math.min(1, added / Math.max(1, Math.min(RTIME_SAMPLES, responses(total) + added)));
+    total.rtime += (row.rtime - total.rtime) * share;
+    for (const column of COUNTERS) total[column] += row[column] - previous[column];
+    total.scur += row.scur - previous.scur;
+    this.#previous.set(server, row);
+    this.#totals.set(slot, total);
+  }
+
+  addTo(row: StatRow<Column>): StatRow<Column> {
+    const total = this.#totals.get(row.proxy);
+    if (total === undefined) return row;
+    const sum = { ...row, scur: row.scur + total.scur };
+    for (const column of COUNTERS) sum[column] += total[column];
+    sum.rtime = (row.rtime * responses(row) + total.rtime * responses(total)) / Math.max(1, responses(sum));
+    // A request that was repeated has been counted by its slot too, and HAProxy has counted its second attempt in two columns.
+    return { ...sum, stot: sum.stot - total.wredis, wretr: row.wretr };
   }
 }

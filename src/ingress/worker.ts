@@ -1,27 +1,39 @@
 /** The current HAProxy worker, which is changed without a reload. */
-import { commandsBetween, serversOnlyIn } from "./haproxy/commands.ts";
-import type { Control } from "./haproxy/control.ts";
+import { type Command, commandsBetween, serversOnlyIn } from "./haproxy/commands.ts";
+import type { Control, StatRow } from "./haproxy/control.ts";
+import type { KeepAliveServers } from "./keep-alive.ts";
 import type { Plan } from "./plan.ts";
+import { type Column, KeepAliveTraffic, TRAFFIC_COLUMNS } from "./traffic.ts";
 
 /** A request that waits between two connection attempts still refers to its server, although HAProxy does not count it. */
 export const DELETE_AFTER_MS = 30_000;
+
+const backendOf = (path: string): string => path.split("/", 1)[0]!;
 
 export class Worker {
   readonly pid: number;
   plan: Plan;
   readonly #control: Control;
+  readonly #keepAlive: KeepAliveServers;
+  readonly #keepAliveTraffic = new KeepAliveTraffic();
   /** By `backend/server`: when a removed server was first seen without connections. */
   readonly #disabled = new Map<string, number | undefined>();
 
-  constructor(control: Control, pid: number, plan: Plan) {
+  constructor(control: Control, pid: number, plan: Plan, keepAlive: KeepAliveServers) {
     this.#control = control;
     this.pid = pid;
     this.plan = plan;
+    this.#keepAlive = keepAlive;
+  }
+
+  hasRoomFor(plan: Plan): boolean {
+    return plan.isComplete && this.#keepAlive.hasRoomFor(plan);
   }
 
   /** After a rejection, the worker's state is unknown, and it must be replaced. */
   async update(plan: Plan): Promise<void> {
-    for (const command of commandsBetween(this.plan, plan, this.#disabled)) await this.#control.run(command);
+    await this.#run(commandsBetween(this.plan, plan, this.#disabled));
+    await this.#run(this.#keepAlive.update(plan));
     for (const [server] of serversOnlyIn(plan, this.plan)) this.#disabled.delete(server);
     for (const [server] of serversOnlyIn(this.plan, plan)) this.#disabled.set(server, undefined);
     this.plan = plan;
@@ -30,22 +42,65 @@ export class Worker {
   /** Returns the names of the removed servers that still have connections, and deletes those that have been idle for a while. */
   async drain(now: number): Promise<string[]> {
     const pending = new Set(this.#disabled.keys().filter((path) => this.#disabled.get(path) === undefined));
+    const reused = await this.#readKeepAlive(pending);
     const busy: string[] = [];
-    for (const backend of new Set(pending.values().map((path) => path.split("/", 1)[0]))) {
+    for (const backend of new Set(pending.values().map(backendOf))) {
       for (const { server, scur } of await this.#control.stats({ of: "servers", backend, columns: ["scur"] })) {
-        if (!pending.has(`${backend}/${server}`)) continue;
-        if (scur > 0 && this.plan.primaries.has(backend!)) await this.#control.closeConnections(backend!, server);
-        if (scur > 0) busy.push(server);
-        else this.#disabled.set(`${backend}/${server}`, now);
+        const path = `${backend}/${server}`;
+        if (!pending.has(path)) continue;
+        if (scur > 0 && this.plan.primaries.has(backend)) await this.#control.closeConnections(backend, server);
+        if (scur > 0 || reused.has(path)) {
+          busy.push(server);
+        } else {
+          await this.#run(this.#keepAlive.closeIdle(path));
+          this.#disabled.set(path, now);
+        }
       }
     }
+    await this.#deleteIdle(now);
+    return busy;
+  }
+
+  /** Returns a row for each backend. */
+  async traffic(): Promise<StatRow<Column>[]> {
+    await this.#readKeepAlive(this.#keepAlive.instances());
+    const rows = await this.#control.stats({ of: "backends", columns: TRAFFIC_COLUMNS });
+    return rows.map((row) => this.#keepAliveTraffic.addTo(row));
+  }
+
+  async #deleteIdle(now: number): Promise<void> {
+    const count = this.#disabled.size;
     for (const [path, idleSince = now] of this.#disabled) {
       if (now - idleSince < DELETE_AFTER_MS) continue;
+      await this.#run(this.#keepAlive.release(path));
       await this.#control.run({ line: `del server ${path}`, success: /Server deleted|No such server/ }).then(
         () => this.#disabled.delete(path),
         () => this.#disabled.set(path, undefined),
       );
     }
+    if (this.#disabled.size < count && this.#keepAlive.hasWaitingPools) await this.#run(this.#keepAlive.update(this.plan));
+  }
+
+  /** Records the traffic of the keep-alive servers of these instances, given as `slot/name`. Returns those that have requests. */
+  async #readKeepAlive(paths: Iterable<string>): Promise<Set<string>> {
+    const instances = new Map<string, string>();
+    for (const path of paths) {
+      const server = this.#keepAlive.serverOf(path);
+      if (server !== undefined) instances.set(server, path);
+    }
+    const busy = new Set<string>();
+    for (const backend of new Set(instances.keys().map(backendOf))) {
+      for (const row of await this.#control.stats({ of: "servers", backend, columns: TRAFFIC_COLUMNS })) {
+        const path = instances.get(`${backend}/${row.server}`);
+        if (path === undefined) continue;
+        this.#keepAliveTraffic.record(backendOf(path), row);
+        if (row.scur > 0) busy.add(path);
+      }
+    }
     return busy;
+  }
+
+  async #run(commands: Iterable<Command>): Promise<void> {
+    for (const command of commands) await this.#control.run(command);
   }
 }

@@ -1,15 +1,21 @@
 /** The backends of HAProxy's configuration: how requests and connections reach instances. */
-import { type Plan, slotBackend, tcpBackend } from "../plan.ts";
+import { isLastResort, type Plan, type PlannedBackend, slotBackend, tcpBackend } from "../plan.ts";
 import type { IngressSettings } from "../settings.ts";
 import { portRules, STICKY_RULE } from "./feature-rules.ts";
 import { frontend } from "./frontends.ts";
+import { PASSIVE_CHECK } from "./passive-check.ts";
+
+/** Servers that are added at run time ignore `default-server`, so each has its own options. */
+export function serverOptions(server: string, { isH2c }: PlannedBackend): string {
+  return `${isLastResort(server) ? "backup" : PASSIVE_CHECK}${isH2c ? " proto h2" : ""}`;
+}
 
 export function* pools({ backends, slotCount, tcpPorts }: Plan, settings: IngressSettings): Generator<string> {
   const backend = (name: string): string[] => [
     `backend ${name}`,
     ...Array.from(
       backends.get(name)?.servers ?? [],
-      ([server, address]) => `  server ${server} ${address}${backends.get(name)!.isH2c ? " proto h2" : ""}`,
+      ([server, address]) => `  server ${server} ${address} ${serverOptions(server, backends.get(name)!)}`,
     ),
   ];
   for (const port of tcpPorts) {
@@ -22,5 +28,5 @@ export function* pools({ backends, slotCount, tcpPorts }: Plan, settings: Ingres
     ];
     yield* [...backend(tcpBackend(port)), "  mode tcp"];
   }
-  for (let slot = 0; slot < slotCount; slot++) yield* [...backend(slotBackend(slot)), STICKY_RULE];
+  for (let slot = 0; slot < slotCount; slot++) yield* [...backend(slotBackend(slot)), "  option http-server-close", STICKY_RULE];
 }

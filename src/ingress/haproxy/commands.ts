@@ -1,5 +1,6 @@
 /** The commands of HAProxy's runtime API that take a worker from one plan to the next. */
-import type { Plan } from "../plan.ts";
+import { isLastResort, type Plan } from "../plan.ts";
+import { serverOptions } from "./backends.ts";
 import { mapCommands, portsAfterServers, portsBeforeServers } from "./map-commands.ts";
 import { CERTIFICATE_LIST, certificateEntry, certificateFile } from "./names.ts";
 
@@ -24,8 +25,11 @@ export function* serversOnlyIn(plan: Plan, other: Plan): Generator<[string, stri
 export function* commandsBetween(before: Plan, after: Plan, disabled: Pick<ReadonlySet<string>, "has">): Generator<Command> {
   yield* portsBeforeServers(before, after);
   for (const [server, address] of serversOnlyIn(after, before)) {
-    const protocol = after.backends.get(server.split("/", 1)[0]!)!.isH2c ? " proto h2" : "";
-    if (!disabled.has(server)) yield { line: `add server ${server} ${address}${protocol}`, success: /New server registered/ };
+    if (!disabled.has(server)) {
+      const options = serverOptions(server, after.backends.get(server.split("/", 1)[0]!)!);
+      yield { line: `add server ${server} ${address} ${options}`, success: /New server registered/ };
+      if (!isLastResort(server)) yield { line: `enable health ${server}` };
+    }
     yield { line: `enable server ${server}` };
   }
   for (const [host, pem] of after.certificates) {

@@ -1,9 +1,11 @@
 /** The files from which an HAProxy worker starts. */
+import type { KeepAliveServers } from "../keep-alive.ts";
 import { MAPS, type Plan } from "../plan.ts";
 import type { IngressSettings } from "../settings.ts";
 import { pools } from "./backends.ts";
 import { ownFrontends, successor } from "./frontends.ts";
-import { CERTIFICATE_LIST, certificateEntry, certificateFile, CONFIG_FILE, FLAGS_FILE, mapFile } from "./names.ts";
+import { keepAliveSections } from "./keep-alive-config.ts";
+import { CERTIFICATE_LIST, certificateEntry, certificateFile, CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
 
 /** With the default connect timeout, the attempts last longer than the cluster takes to notice a silent host. */
 const RETRIES = 20;
@@ -13,12 +15,21 @@ const HEADER_RESERVE = 4_096;
 const MAX_HEADERS = 256;
 
 /** Yields paths with their contents. `hasTable` is false until the ingress has received its first routing table. */
-export function* configFiles(plan: Plan, settings: IngressSettings, hasTable: boolean, readiness: string): Generator<[string, string]> {
+export function* configFiles(
+  plan: Plan,
+  keepAlive: KeepAliveServers,
+  settings: IngressSettings,
+  hasTable: boolean,
+  readiness: string,
+): Generator<[string, string]> {
   for (const name of MAPS) yield [mapFile(name), lines(Array.from(plan.maps[name], ([key, value]) => `${key} ${value}`))];
   for (const [host, pem] of plan.certificates) yield [certificateFile(host), `${pem}\n`];
+  yield [KEEP_ALIVE_MAP, lines(Array.from(keepAlive.mapEntries(), ([key, value]) => `${key} ${value}`))];
   yield [FLAGS_FILE, `readiness ${readiness}\n`];
   yield [CERTIFICATE_LIST, lines(Array.from(plan.certificates.keys(), certificateEntry))];
-  yield [CONFIG_FILE, lines([preamble(settings), ...ownFrontends(plan, settings, hasTable), successor(settings), ...pools(plan, settings)])];
+  const frontends = [...ownFrontends(plan, settings, hasTable), successor(settings)];
+  const backends = [...pools(plan, settings), ...keepAliveSections(keepAlive.addresses, plan.slotCount, settings)];
+  yield [CONFIG_FILE, lines([preamble(settings), ...frontends, ...backends])];
 }
 
 function lines(items: readonly string[]): string {
@@ -26,8 +37,9 @@ function lines(items: readonly string[]): string {
 }
 
 /**
- * Each request gets a new connection to an instance. A dead host then causes a failed connection attempt, which is safe to repeat
- * elsewhere, whereas a request on a reused connection would be lost. Keepalive probes end the requests that such a host already had.
+ * By default, a request gets a new connection to an instance. A dead host then causes a failed connection attempt, which is safe to repeat
+ * elsewhere. Keepalive probes end the requests that such a host already had. No client keeps an idle connection to an instance for
+ * itself, as HAProxy allows after an NTLM challenge: that connection could outlive its server's assignment to the service.
  */
 function preamble({ connectTimeoutMs, responseTimeoutMs, accessLog, maxHeaderSize }: IngressSettings): string {
   const probes = ["srvtcpka-idle 5s", "srvtcpka-intvl 2s", "srvtcpka-cnt 5", "clitcpka-idle 60s", "clitcpka-intvl 20s", "clitcpka-cnt 6"];
@@ -45,12 +57,14 @@ global
 defaults
   mode http
   balance roundrobin
-  option http-server-close
+  option allbackups
   http-reuse never
+  max-session-srv-conns 0
   retries ${RETRIES}
   option redispatch 1
   option idle-close-on-response
   timeout connect ${Math.ceil(connectTimeoutMs)}
+  timeout check 1s
   timeout server ${Math.ceil(responseTimeoutMs)}
   timeout client 75s
   timeout http-keep-alive 75s

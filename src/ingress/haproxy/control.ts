@@ -10,7 +10,7 @@ import { systemClock } from "../../util/async/clock.ts";
 import { inTurns } from "../../util/async/in-turns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Command } from "./commands.ts";
-import { FLAGS_FILE } from "./names.ts";
+import { FLAGS_FILE, KEEP_ALIVE_MAP } from "./names.ts";
 
 export const MASTER_SOCKET = "master.sock";
 
@@ -65,6 +65,11 @@ export class Control {
   async closeOldConnections(worker: number, backend: string, server: string): Promise<void> {
     const sessions = (await this.#sendToOld(worker, "show sess")).split("\n").filter((line) => line.includes(` be=${backend} srv=${server} `));
     for (const line of sessions) await this.#sendToOld(worker, `shutdown session ${line.split(":", 1)[0]}`);
+  }
+
+  /** Returns the name of the instance that a keep-alive server of an old worker leads to. */
+  async instanceBehind(worker: number, server: string): Promise<string | undefined> {
+    return /value="([^"]+)"/.exec(await this.#sendToOld(worker, `get map ${KEEP_ALIVE_MAP} ${server}`))?.[1];
   }
 
   /** Returns undefined for a worker of an earlier release. */

@@ -10,15 +10,15 @@ import { routingRules } from "./routing-rules.ts";
 /** HAProxy's usual formats, between the client's address and the service. */
 const HTTP_FIELDS = "%cp [%tr] %ft %b/%s %TR/%Tw/%Tc/%Tr/%Ta %ST %B %CC %CS %tsc %ac/%fc/%bc/%sc/%rc %sq/%bq %hr %hs %{+Q}r";
 const TCP_FIELDS = "%cp [%t] %ft %b/%s %Tw/%Tc/%Tt %B %ts %ac/%fc/%bc/%sc/%rc %sq/%bq";
-const SERVICE_FIELD = `service=%[be_name,map_str(${mapFile("services")},-)]`;
+const serviceField = (backend: string): string => `service=%[${backend},map_str(${mapFile("services")},-)]`;
 const LOG_RULES = {
   http: [
-    `  log-format '%[var(txn.client)]:${HTTP_FIELDS} ${SERVICE_FIELD}'`,
+    `  log-format '%[var(txn.client)]:${HTTP_FIELDS} ${serviceField("str(),concat(,txn.backend)")}'`,
     // No rule runs for an invalid request.
     `  error-log-format '%ci:${HTTP_FIELDS} service=-'`,
     "  capture request header host len 253",
   ],
-  tcp: [`  log-format '%ci:${TCP_FIELDS} ${SERVICE_FIELD}'`],
+  tcp: [`  log-format '%ci:${TCP_FIELDS} ${serviceField("be_name")}'`],
 };
 
 /** With one socket for both families, services would see IPv4 clients as ::ffff:192.0.2.1. */

@@ -6,6 +6,8 @@ export const CONFIG_DIRECTORY = "haproxy-config";
 export const CONFIG_FILE = `${CONFIG_DIRECTORY}/haproxy.cfg`;
 export const CERTIFICATE_LIST = `${CONFIG_DIRECTORY}/certificates.list`;
 export const FRONTEND_PREFIX = "port-";
+export const KEEP_ALIVE_PREFIX = "keepalive-";
+export const KEEP_ALIVE_MAP = `${CONFIG_DIRECTORY}/keepalive.map`;
 export const SUCCESSOR = "successor";
 /** This map has the key `readiness`, and gets the key `last` in a worker that stops without a successor. */
 export const FLAGS_FILE = `${CONFIG_DIRECTORY}/flags.map`;

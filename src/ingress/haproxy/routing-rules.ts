@@ -1,6 +1,7 @@
 /** The rules of HAProxy's configuration that find the route of a request, and apply it. */
 import type { IngressSettings } from "../settings.ts";
 import { featureRules } from "./feature-rules.ts";
+import { BACKEND_CHOICE, SERVER_CHOICE } from "./keep-alive-config.ts";
 import { FLAGS_FILE, mapFile, SUCCESSOR } from "./names.ts";
 import { respond } from "./responses.ts";
 
@@ -25,8 +26,10 @@ export function routingRules({ httpPort, httpsPort }: IngressSettings): string {
   http-request set-var(txn.path) path
   http-request set-var(txn.backend) var(txn.site),concat(,txn.path,/),map_beg(${mapFile("routes")}) if { var(txn.scheme) -m found }
   ${respond(404, "no service has a route for this host and path")} unless { var(txn.backend) -m found }
+${SERVER_CHOICE}
   http-request allow if { var(txn.backend) -m beg slot- }
 ${featureRules()}
-  use_backend %[var(txn.backend)] if { var(txn.backend) -m found }
+${SERVER_CHOICE}
+${BACKEND_CHOICE}
   default_backend ${SUCCESSOR}`;
 }

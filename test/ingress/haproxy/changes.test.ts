@@ -45,7 +45,7 @@ test("a removed instance gets no new request, drains until its last response, an
   await rig.untilDraining();
   rig.now += DELETE_AFTER_MS;
   await rig.ingress.maintain();
-  t.is((await rig.haproxy.control.stats({ of: "servers", backend: "slot-0", columns: [] })).length, 1);
+  t.is((await rig.haproxy.control.stats({ of: "servers", backend: "slot-0", columns: [] })).length, 2);
   await rig.apply({ web: service(["a.test"], next) });
   t.is(await rig.get("a.test"), "next");
   t.is(await rig.worker(), worker);

@@ -50,7 +50,6 @@ test("only a trusted proxy can set the forwarding headers", async (t) => {
   const headers = { ...Object.fromEntries(names.map((name) => [name, "forged"])), ...claimed };
   t.deepEqual(JSON.parse(await rig.get("a.test/headers", { headers })), {
     host: "a.test",
-    connection: "close",
     "x-forwarded-for": LOOPBACK,
     "x-forwarded-host": "a.test",
     "x-forwarded-port": String(rig.options.httpPort),

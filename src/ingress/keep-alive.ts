@@ -1,0 +1,171 @@
+/**
+ * Assigns the keep-alive servers of one HAProxy worker to instances, and keeps the map by which requests find them:
+ *
+ *     slot-2            2:9f3c…             the number of the pool's instances, and its id
+ *     0@slot-2          keepalive-0/s5      the servers that take turns
+ *     1@slot-2          keepalive-1/s0
+ *     9f3c…             slot-2              for retries
+ *     keepalive-0/s5    41d7…_10.0.0.5_80   the instance's name in its slot, for the daemon
+ *
+ * A pool for which there are too few servers has only the entry for retries, so its requests get new connections.
+ */
+import { hash } from "node:crypto";
+import type { Command } from "./haproxy/commands.ts";
+import { keepAliveServer, NO_ADDRESS, SERVERS_PER_BACKEND } from "./haproxy/keep-alive-config.ts";
+import { KEEP_ALIVE_MAP } from "./haproxy/names.ts";
+import { isLastResort, type Plan, type PlannedBackend } from "./plan.ts";
+
+export const MIN_SPARE_SERVERS = 256;
+const POOL_ID_LENGTH = 32;
+
+interface PoolState {
+  readonly planned: PlannedBackend;
+  /** The names of the instances, in the order of their turns. */
+  readonly turns: readonly string[];
+  readonly entries: ReadonlyMap<string, string>;
+}
+
+/** The addresses of the instances that should have a keep-alive server, by name. */
+function instancesOf({ servers, reusesConnections = true }: PlannedBackend): Map<string, string> {
+  return new Map(reusesConnections ? servers.entries().filter(([name]) => !isLastResort(name)) : []);
+}
+
+function httpPools({ backends }: Plan): [string, PlannedBackend][] {
+  return [...backends].filter(([, { poolKey }]) => poolKey !== undefined);
+}
+
+function serversNeeded(plan: Plan): number {
+  // Each instance is in its slot twice.
+  return httpPools(plan).reduce((sum, [, { servers, reusesConnections = true }]) => sum + (reusesConnections ? servers.size / 2 : 0), 0);
+}
+
+export class KeepAliveServers {
+  /** The address of each server, if it has an instance. */
+  readonly addresses: (string | undefined)[];
+  /** In the order in which they became free. */
+  readonly #free: Set<number>;
+  /** By `slot/name`. A removed instance keeps its server until `release`. */
+  readonly #assigned = new Map<string, number>();
+  readonly #pools = new Map<string, PoolState>();
+  readonly #waiting = new Set<string>();
+
+  /** The state in which a worker starts. */
+  constructor(plan: Plan) {
+    const needed = serversNeeded(plan);
+    const count = needed + Math.max(MIN_SPARE_SERVERS, needed / 2);
+    this.addresses = Array.from({ length: Math.ceil(count / SERVERS_PER_BACKEND) * SERVERS_PER_BACKEND });
+    this.#free = new Set(this.addresses.keys());
+    this.update(plan);
+  }
+
+  get hasWaitingPools(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  hasRoomFor(plan: Plan): boolean {
+    return serversNeeded(plan) <= this.addresses.length;
+  }
+
+  *mapEntries(): Generator<[string, string]> {
+    for (const { entries } of this.#pools.values()) yield* entries;
+    for (const [path, index] of this.#assigned) yield [keepAliveServer(index), path.split("/")[1]!];
+  }
+
+  /** Returns `backend/server` for the `slot/name` of an instance. */
+  serverOf(path: string): string | undefined {
+    const index = this.#assigned.get(path);
+    return index === undefined ? undefined : keepAliveServer(index);
+  }
+
+  /** The `slot/name` of each instance that has a server. */
+  instances(): Iterable<string> {
+    return this.#assigned.keys();
+  }
+
+  /** Returns the commands that make the same change in the worker. */
+  update(plan: Plan): Command[] {
+    const commands: Command[] = [];
+    for (const [slot, planned] of httpPools(plan)) {
+      const before = this.#pools.get(slot)?.planned;
+      const isSame = before?.servers === planned.servers && before.reusesConnections === planned.reusesConnections;
+      if (!isSame || this.#waiting.has(slot)) for (const command of this.#changePool(slot, planned)) commands.push(command);
+    }
+    for (const slot of this.#pools.keys()) {
+      if (!plan.backends.has(slot)) for (const command of this.#changePool(slot, undefined)) commands.push(command);
+    }
+    return commands;
+  }
+
+  /** A change of its address makes HAProxy close the idle connections of a removed instance's server. */
+  closeIdle(path: string): Command[] {
+    const index = this.#assigned.get(path);
+    return index === undefined ? [] : [this.#setAddress(index, undefined)];
+  }
+
+  /** Frees the server of a removed instance, after `closeIdle`. */
+  release(path: string): Command[] {
+    const index = this.#assigned.get(path);
+    if (index === undefined) return [];
+    this.#assigned.delete(path);
+    this.#free.add(index);
+    return [{ line: `del map ${KEEP_ALIVE_MAP} ${keepAliveServer(index)}` }];
+  }
+
+  *#changePool(slot: string, planned: PlannedBackend | undefined): Generator<Command> {
+    const before = this.#pools.get(slot);
+    const instances = planned === undefined ? new Map<string, string>() : instancesOf(planned);
+    const unassigned = [...instances.keys()].filter((name) => !this.#assigned.has(`${slot}/${name}`));
+    this.#waiting.delete(slot);
+    if (unassigned.length > this.#free.size) {
+      this.#waiting.add(slot);
+      instances.clear();
+    }
+    const enabled = new Set(before?.turns);
+    for (const [name, address] of instances) if (!enabled.has(name)) yield* this.#enable(slot, name, address);
+
+    const turns = nextTurns(before?.turns ?? [], new Set(instances.keys()));
+    const entries = planned === undefined ? new Map<string, string>() : this.#entriesOf(slot, planned, turns);
+    for (const [key, value] of entries) {
+      const previous = before?.entries.get(key);
+      if (previous !== value) yield { line: `${previous === undefined ? "add" : "set"} map ${KEEP_ALIVE_MAP} ${key} ${value}` };
+    }
+    for (const key of before?.entries.keys() ?? []) if (!entries.has(key)) yield { line: `del map ${KEEP_ALIVE_MAP} ${key}` };
+    for (const name of enabled) if (!instances.has(name)) yield { line: `disable server ${this.serverOf(`${slot}/${name}`)}` };
+    if (planned === undefined) this.#pools.delete(slot);
+    else this.#pools.set(slot, { planned, turns, entries });
+  }
+
+  *#enable(slot: string, name: string, address: string): Generator<Command> {
+    let index = this.#assigned.get(`${slot}/${name}`);
+    if (index === undefined) {
+      index = this.#free.values().next().value!;
+      this.#free.delete(index);
+      this.#assigned.set(`${slot}/${name}`, index);
+      yield { line: `add map ${KEEP_ALIVE_MAP} ${keepAliveServer(index)} ${name}` };
+    }
+    if (this.addresses[index] !== address) yield this.#setAddress(index, address);
+    yield { line: `enable server ${keepAliveServer(index)}` };
+  }
+
+  #setAddress(index: number, address: string | undefined): Command {
+    this.addresses[index] = address;
+    const target = address ?? NO_ADDRESS;
+    const colon = target.lastIndexOf(":");
+    const ip = target.slice(0, colon).replaceAll(/[[\]]/g, "");
+    return { line: `set server ${keepAliveServer(index)} addr ${ip} port ${target.slice(colon + 1)}`, success: /changed|no need to change/ };
+  }
+
+  #entriesOf(slot: string, { poolKey }: PlannedBackend, turns: readonly string[]): Map<string, string> {
+    const id = hash("sha256", poolKey!).slice(0, POOL_ID_LENGTH);
+    const entries = new Map([[id, slot]]);
+    for (const [turn, name] of turns.entries()) entries.set(`${turn}@${slot}`, this.serverOf(`${slot}/${name}`)!);
+    if (turns.length > 0) entries.set(slot, `${turns.length}:${id}`);
+    return entries;
+  }
+}
+
+/** As many instances as possible keep their turns, so that a change of one instance changes few entries. */
+function nextTurns(before: readonly string[], names: ReadonlySet<string>): string[] {
+  const others = names.difference(new Set(before.slice(0, names.size))).values();
+  return Array.from({ length: names.size }, (_, turn) => (names.has(before[turn]!) ? before[turn]! : others.next().value!));
+}
