@@ -63,9 +63,10 @@ export async function noteRoutes(client: Client, { routes: reported = [] }: Chan
 
 function defineGrants(command: Command, io: Io): void {
   const add = command.command("add <target> <principal>").description("grant a domain with its subdomains, a port, or ports such as 7000-7099");
-  clientCommand(add).action((target: string, principal: string) =>
+  add.addOption(add.createOption("--routes <action>", "required if the holder of a shorter domain has routes in it").choices(["remove", "keep"]));
+  clientCommand(add).action((target: string, principal: string, { routes: action = "" }: { routes?: string }) =>
     withClient(add, io, async (client) => {
-      await call(client, { method: "PUT", path: pathOf("grants", target), body: { principal } });
+      await call(client, { method: "PUT", path: `${pathOf("grants", target)}?routes=${action}`, body: { principal } });
       await client.done("add", target, `${target} is granted to ${principal}`);
     }),
   );

@@ -47,6 +47,16 @@ test("ports are public only on request, and never those on loopback", (t) => {
   t.deepEqual(routed.apps.web.routes, [{ host: "a.example", port: 3000 }]);
 });
 
+test("a route keeps its features, and a redirect needs no port", (t) => {
+  const routes = [
+    { host: "a.example", path: "/api", port: 80, stripPrefix: true, allow: ["10.0.0.0/8"], basicAuth: { secret: "users" } },
+    { host: "www.a.example", redirect: "a.example" },
+  ];
+  const { apps, notes } = translate(project(`x-mesarch: { routes: ${JSON.stringify(routes)} }`));
+  t.like(apps.web.routes, [routes[0], { ...routes[1], port: undefined }]);
+  t.regex(notes.join("\n"), /public: at www.a.example, redirect to a.example/);
+});
+
 test("the network modes host and none need no cluster network, and get no routes", (t) => {
   for (const [mode, parameters] of Object.entries({ host: [], none: ["network=none"] })) {
     const { apps, needsClusterNetwork } = translate(project(`network_mode: ${mode}, ports: [81]`), { publishes: true });

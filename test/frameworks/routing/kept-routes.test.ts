@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
@@ -86,4 +86,24 @@ test("an ingress that restarts before or after the restore decides in the same w
     table = await loadTable(directory);
   }
   t.deepEqual(table, serve(...tables));
+});
+
+test("a route stays protected if the restored store has it from before its protection", async (t) => {
+  const allow = ["10.0.0.0/8"];
+  const web = (lineage: string, isProtected: boolean) => {
+    const httpRoutes = [{ host: "shop.example", path: "/", tls: false, ...(isProtected && { allow }) }];
+    const pool = { name: "default", httpRoutes, tcpPorts: [7000], backends: [backend("a")], ...(isProtected && { allowByPort: { 7000: allow } }) };
+    return received(lineage, { services: { "/web": { owner: "alice", pools: [pool] } } });
+  };
+  const table = serve(web("first", true), web("second", false), web("second", false));
+  t.deepEqual(table.services, web("first", true).services);
+  t.is(summaryOf(table.kept)!.routes, 2);
+  t.is(tableToServe(table, web("second", true)).kept, undefined);
+  const directory = await mkdtemp(join(tmpdir(), "mesarch-table-"));
+  t.teardown(() => rm(directory, { recursive: true }));
+  await saveTable(directory, table);
+  t.deepEqual((await loadTable(directory))!.services, table.services);
+  // Release 0.3.0 reads this line, and ignores the protection.
+  const { pools } = JSON.parse((await readFile(join(directory, "table.jsonl"), "utf8")).split("\n")[0]!).value;
+  t.like(pools, [{ tcpPorts: [] }, { tcpPorts: [7000], backends: [] }]);
 });

@@ -3,16 +3,13 @@ import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { MesarchError, type User } from "../../../sdk/index.ts";
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
-import { inTurns } from "../../common/turns.ts";
 import { FEED_PATH } from "../../routing/feed.ts";
 import { resolveId } from "../definitions/ids.ts";
-import type { AcmeRecord, GrantRecord } from "../machine/records.ts";
+import type { AcmeRecord } from "../machine/records.ts";
 import { disableAcme, enableAcme } from "../machine/routing/acme-orders.ts";
-import { addGrant, dependentRoutes, removeGrant, requireGrant } from "../machine/routing/grants.ts";
 import { acceptRestore, restoreView } from "../machine/routing/restores.ts";
-import { unpublish } from "../machine/routing/unpublish.ts";
-import type { MachineAccess } from "../routing.ts";
 import { type ApiContext, isAdmin, visibleServices } from "./access.ts";
+import { giveGrant, withdrawGrant } from "./grant-changes.ts";
 import { bodyOf } from "./requests.ts";
 import { routingTable } from "./routing-table.ts";
 
@@ -32,7 +29,7 @@ export const routingRoutes: Routes<ApiContext> = {
   "PUT /mesarch/v1/grants/:target": async ({ services }, request, target) => {
     await requireAdmin(request.user, "grant domains and ports");
     const principal = (await bodyOf(request)).object((fields) => fields.require("principal").string());
-    await services.routing.machine.command((state) => addGrant(state, target, principal), true);
+    await giveGrant(services.routing.machine, target, principal, request.query.get("routes"));
     return { status: 204 };
   },
   "DELETE /mesarch/v1/grants/:target": async ({ services }, { user, query }, target) => {
@@ -66,32 +63,6 @@ export const routingRoutes: Routes<ApiContext> = {
     return { status: 204 };
   },
 };
-
-/** The grant is removed last, so that an interrupted request can be repeated. */
-async function withdrawGrant(machine: MachineAccess, target: string, routes: string | null): Promise<void> {
-  const grant = machine.read((state) => requireGrant(state, target));
-  if (routes === "remove") {
-    for (const id of await inTurns(dependentServices(machine, grant))) {
-      await machine.command((state) => unpublish(state, id, dependentRoutes(state, id, grant)));
-    }
-  }
-  const ids = routes === "keep" ? [] : await inTurns(dependentServices(machine, grant));
-  if (ids.length > 0) {
-    throw new MesarchError("conflict", `routes of ${ids.slice(0, 5).join(", ")}${ids.length > 5 ? " and others" : ""} depend on this grant`, {
-      remedy: "Add --routes remove to take them off the ingress, or --routes keep to prevent only new claims.",
-    });
-  }
-  await machine.command((state) => removeGrant(state, grant));
-}
-
-function* dependentServices({ read }: MachineAccess, grant: GrantRecord): Generator<undefined, string[]> {
-  const ids: string[] = [];
-  for (const id of read(({ routing }) => routing.claimsByService.keys())) {
-    if (read((state) => dependentRoutes(state, id, grant)).length > 0) ids.push(id);
-    yield;
-  }
-  return ids;
-}
 
 export async function maySeeAll(user: User): Promise<boolean> {
   const [isAllowed] = await user.may("view", [{ owner: { principal: "" } }]);

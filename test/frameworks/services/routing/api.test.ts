@@ -96,7 +96,11 @@ test("removing a grant takes back the routes that only it allowed, and only on r
   t.is(queries.routes("/old").length, 2);
   await succeed("DELETE /mesarch/v1/grants/shop.example?routes=remove");
   t.deepEqual(urlsOf(await call("GET /mesarch/v1/routes")).sort(), ["http://b.shop.example", "http://c.shop.example"]);
-  t.like(await call(`POST /mesarch/v1/rollback/web?version=${version}`, undefined, "ann"), { code: "refused" });
+  for (const user of ["ann", "admin"]) {
+    await succeed(APPLY, { ...routed("web", { host: "b.shop.example" }), mem: 99 }, "ann");
+    await succeed(`POST /mesarch/v1/rollback/web?version=${version}`, undefined, user);
+    t.deepEqual(urlsOf(queries.routes("/web")), ["http://b.shop.example"]);
+  }
 });
 
 test("a host has one owner and a route has one service, also within a file and in a rollback", async (t) => {

@@ -23,7 +23,7 @@ import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBy
 import { summarizeChange } from "./change-summary.ts";
 import { pinVersion } from "./image-digests.ts";
 import { renewOwner } from "./owners.ts";
-import { onlyScalesDown, type Proposed, propose, type Request } from "./proposal.ts";
+import { onlyGivesUp, type Proposed, propose, type Request } from "./proposal.ts";
 import { indexesFor, onlyScales } from "./scaling.ts";
 import { writeVersion } from "./stored-versions.ts";
 
@@ -116,7 +116,7 @@ function commit(
   if (after === undefined) updateService(state, service, { deployment, indexes });
   else {
     if (existing !== undefined) countCurrent(state, service, -1);
-    const stored = onlyScalesDown(proposed) && !hasRoomFor(state, service, after) ? service.record.version : version;
+    const stored = onlyGivesUp(proposed) && !hasRoomFor(state, service, after) ? service.record.version : version;
     const isExtra = stored === version ? isScaling : currentVersion(service).isScaling;
     const record = { version: stored, runVersion, app: after, isScaling: isExtra || undefined };
     addVersion(state, service, record, storedBytes(after));

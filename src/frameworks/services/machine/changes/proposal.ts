@@ -3,6 +3,7 @@ import { MesarchError, type Owner, sameContent } from "../../../../sdk/index.ts"
 import { type App, type Group, isStep } from "../../definitions/app.ts";
 import { differences, needsRestart } from "../../definitions/difference.ts";
 import { ancestorsOf } from "../../definitions/ids.ts";
+import { routesOf } from "../../definitions/routes.ts";
 import { checkLaunchable } from "../../launch/launchable.ts";
 import { stepAppOf } from "../../launch/release-step.ts";
 import type { ChangeOptions, ChangeResult, ResolvedImage, RolloutFailure, ServiceChange } from "../../views.ts";
@@ -244,8 +245,18 @@ function checkLocks(state: State, changes: readonly Proposed[]): void {
   if (locked.length > 0) throw new DeploymentConflictError(locked[0]!.id, [...new Set(locked.map(({ deployment }) => deployment!.id))]);
 }
 
-export function onlyScalesDown({ action, before, after, differences: changed }: ServiceChange): boolean {
+function onlyScalesDown({ action, before, after, differences: changed }: ServiceChange): boolean {
   return action === "scale" && changed.length <= 1 && (changed.length === 0 || after!.instances < before!.instances);
+}
+
+function onlyRemovesRoutes({ action, before, after, differences: changed }: ServiceChange): boolean {
+  if (action !== "update" || !changed.every(({ field }) => field === "routes" || field === "labelRoutes")) return false;
+  return routesOf(after).every((route) => routesOf(before).some((earlier) => sameContent(earlier, route)));
+}
+
+/** Such a change must remain possible at the owner's limit. It then overwrites the current version. */
+export function onlyGivesUp(change: ServiceChange): boolean {
+  return onlyScalesDown(change) || onlyRemovesRoutes(change);
 }
 
 function checkCapacity(state: State, changes: readonly Proposed[], groups: Overlay["groups"], creator: Owner | undefined): void {
@@ -255,8 +266,7 @@ function checkCapacity(state: State, changes: readonly Proposed[], groups: Overl
     if (after === undefined || action === "none") continue;
     const instances = after.instances - (before?.instances ?? 0);
     const everyHost = Number(after.everyHost === true) - Number(before?.everyHost === true);
-    // Scaling down must remain possible at the limit. It then overwrites the current version.
-    const bytes = onlyScalesDown(change) ? 0 : storedBytes(after);
+    const bytes = onlyGivesUp(change) ? 0 : storedBytes(after);
     growth.add((owner ?? creator!).principal, { objects: before === undefined ? 1 : 0, instances, bytes, everyHost });
   }
   for (const [id, group] of groups) {

@@ -3,14 +3,30 @@
  * is pending is stored with a dependency on its own service, which no user can define. That release then waits instead of rolling it out.
  */
 import { keys, type VersionRecord } from "../records.ts";
-import { withOriginalRoutes, withStoredRoutes } from "../routing/stored-routes.ts";
+import { closedKeysOf, withOriginalRoutes, withStoredRoutes } from "../routing/stored-routes.ts";
 import type { Service, State } from "../state.ts";
 
 /** The digest is stored outside the definition. Earlier releases would show it to Marathon's clients, and restart when a PUT lacks it. */
 export type StoredVersion = VersionRecord & { readonly imageDigest?: string | undefined };
 
+/** The service must have the version already. */
 export function writeVersion(state: State, service: Service, record: VersionRecord, isStepPending: boolean): void {
-  const { imageDigest, ...app } = withStoredRoutes(record.app);
+  const versions = [...service.versions.values()];
+  const newest = versions.at(-1)!;
+  const closedKeys = closedKeysOf(newest.app);
+  // Release 0.3.0 takes an old instance's port from the last version of its run version, so a route must be closed there too.
+  const lastVersions = new Map(record.version === newest.version ? versions.map((each) => [each.runVersion, each]) : []);
+  for (const { bytes: _bytes, ...earlier } of closedKeys.length === 0 ? [] : lastVersions.values()) {
+    const isOpen = new Set(closedKeys).difference(new Set(closedKeysOf(earlier.app))).size > 0;
+    const mayRun =
+      service.record.proven.includes(earlier.runVersion) || service.instances.values().some((each) => each.record.runVersion === earlier.runVersion);
+    if (isOpen && mayRun) put(state, service, earlier, service.record.pendingSteps?.includes(earlier.runVersion) === true, closedKeys);
+  }
+  put(state, service, record, isStepPending, closedKeys);
+}
+
+function put(state: State, service: Service, record: VersionRecord, isStepPending: boolean, closedKeys: readonly string[]): void {
+  const { imageDigest, ...app } = withStoredRoutes(record.app, closedKeys);
   const stored = isStepPending ? { ...app, dependencies: [...app.dependencies, app.id] } : app;
   state.put(service.record.owner.principal, keys.version(app.id, record.version), { ...record, app: stored, imageDigest }, { secret: true });
 }

@@ -77,6 +77,9 @@ export class RouteAdmission {
       const remedy = `Ask an admin to run: mesarch service grant add ${route.host?.replace("*.", "") ?? route.publicPort} ${principal}`;
       return new MesarchError("refused", `${serviceId}: ${name} is not granted to principal '${principal}'`, { remedy });
     }
+    if (this.#state.routing.withdrawals.values().some((isWithdrawn) => isWithdrawn(principal, route))) {
+      return new MesarchError("conflict", `${serviceId}: an admin is changing the grant of ${name}`, { remedy: "Repeat the request." });
+    }
     const others = [...(current?.claims ?? []), ...this.#added.get(name)].filter((claim) => !this.#released.has(claim));
     const rival = others.find((other) => other.principal !== principal || other.route.path === route.path);
     if (rival !== undefined) {

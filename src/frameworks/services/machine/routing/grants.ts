@@ -32,18 +32,22 @@ function grantChanged({ routing: { names, log } }: State, target: string): void 
   for (const host of [wildcardFor(target), ANY_HOST]) for (const { serviceId } of names.get(host)?.claims ?? []) log.record("services", serviceId);
 }
 
-/** Returns the routes of the service that its owner could not claim without this grant. */
-export function dependentRoutes(state: State, serviceId: string, grant: GrantRecord): Route[] {
-  const claims = state.routing.claimsByService.get(serviceId) ?? [];
-  const routes = claims.filter(({ principal }) => principal === grant.principal).map(({ route }) => route);
-  return routes.filter((route) => {
-    const [first, next] = grantsFor(state, route);
-    return first?.target === grant.target && next?.principal !== grant.principal;
-  });
+/** Whether the principal could not claim the route without this grant. */
+export function dependsOn(state: State, grant: GrantRecord, principal: string, route: Route): boolean {
+  if (principal !== grant.principal) return false;
+  const [first, next] = grantsFor(state, route);
+  return first?.target === grant.target && next?.principal !== principal;
 }
 
-export function addGrant(state: State, text: string, principal: string): void {
-  const { grants } = state.routing;
+/** Whether this new grant would take the route's name out of a domain that is granted to the principal. */
+export function isDisplacedBy(state: State, grant: GrantRecord, principal: string, route: Route): boolean {
+  if (principal === grant.principal || !`.${route.host ?? ""}`.endsWith(`.${grant.target}`)) return false;
+  const [first] = grantsFor(state, route);
+  return first?.principal === principal && first.target.length < grant.target.length;
+}
+
+/** Throws if it cannot be added. */
+export function checkedGrant({ routing: { grants } }: State, text: string, principal: string): GrantRecord {
   const grant = { ...parseTarget(text), principal };
   if (principal === "" || principal.length > MAX_PRINCIPAL_LENGTH) {
     throw new MesarchError("invalid", `a principal must have 1 to ${MAX_PRINCIPAL_LENGTH} characters`);
@@ -55,7 +59,12 @@ export function addGrant(state: State, text: string, principal: string): void {
   if (grants.size >= MAX_GRANTS && !grants.has(grant.target)) {
     throw new MesarchError("exhausted", `there may be at most ${MAX_GRANTS} grants`, { remedy: "Grant whole domains and ranges of ports." });
   }
-  grants.set(grant.target, grant);
+  return grant;
+}
+
+export function addGrant(state: State, text: string, principal: string): void {
+  const grant = checkedGrant(state, text, principal);
+  state.routing.grants.set(grant.target, grant);
   state.put("", keys.grant(grant.target), grant);
   grantChanged(state, grant.target);
 }

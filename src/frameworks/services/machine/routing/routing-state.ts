@@ -51,6 +51,8 @@ export class RoutingState {
   readonly challenges = new Map<string, string>();
   /** By target. */
   readonly grants = new Map<string, GrantRecord>();
+  /** One for each change of a grant that is in progress. It is true for the routes that a principal can no longer claim. */
+  readonly withdrawals = new Set<(principal: string, route: Route) => boolean>();
   /** By the id of the process, least recently seen first. */
   readonly ingresses = new Map<string, Ingress>();
   /** Since when ingresses have been able to reach this term. */

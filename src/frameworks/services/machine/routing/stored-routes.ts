@@ -2,10 +2,10 @@
  * The stored form of routes. Release 0.3.0 ignores their features, and may take over during an upgrade. So a route that would be unsafe
  * without them is stored with a port that no service has. That release then keeps the name for its owner, and forwards nothing.
  */
+import type { HttpRoute } from "../../../routing/table.ts";
 import { needsFeatures } from "../../../routing/wire-form.ts";
 import type { App } from "../../definitions/app.ts";
 import { type Route, routeKey, routesOf } from "../../definitions/routes.ts";
-import type { HttpRoute } from "../../../routing/table.ts";
 
 interface StoredRoute extends Route {
   readonly original?: Route;
@@ -26,7 +26,8 @@ function outlineOf(route: Route): HttpRoute {
   return { host, path, tls: false, allow: basicAuth === undefined ? allow : [], redirect, stripPrefix, h2c: protocol && true };
 }
 
-export function withStoredRoutes(app: App, closedKeys: readonly string[] = closedKeysOf(app)): App {
+export function withStoredRoutes(app: App, alsoClosed: readonly string[] = []): App {
+  const closedKeys = [...closedKeysOf(app), ...alsoClosed];
   if (closedKeys.length === 0) return app;
   return mapRoutes(app, (route): StoredRoute => {
     const { host, path, tls, publicPort } = route;

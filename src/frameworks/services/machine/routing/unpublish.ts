@@ -1,14 +1,43 @@
-/** Takes routes away from a service on an admin's request. */
-import { type Route, routeKey } from "../../definitions/routes.ts";
-import { change } from "../changes/commit.ts";
-import { currentVersion, type State } from "../state.ts";
+/**
+ * Takes routes away from their owner on an admin's request.
+ *
+ * The stored versions are changed in place. So no limit or rollout of the owner can prevent it, and no rollback brings a route back.
+ */
+import type { App } from "../../definitions/app.ts";
+import { type Route, routeKey, routesOf } from "../../definitions/routes.ts";
+import { addVersion, storedBytes } from "../changes/catalog.ts";
+import { writeVersion } from "../changes/stored-versions.ts";
+import { currentVersion, type Service, type State } from "../state.ts";
+import { recordEvent } from "../views/history.ts";
+import { saveRemoval } from "../volumes/removals.ts";
+import { indexRoutes } from "./claims.ts";
 
-/** Stores a version without these routes, which restarts no instance. */
-export function unpublish(state: State, id: string, routes: readonly Route[]): void {
-  if (routes.length === 0) return;
-  const { app } = currentVersion(state.services.get(id)!);
-  const removed = new Set(routes.map(routeKey));
-  const isKept = (route: Route): boolean => !removed.has(routeKey(route));
-  const edited = { ...app, routes: app.routes?.filter(isKept), labelRoutes: app.labelRoutes?.filter(isKept) };
-  change(state, { edits: [{ id, app: edited }] }, { force: true });
+/** @param id that of a service, which may have been removed. */
+export function unpublish(state: State, id: string, isWithdrawn: (principal: string, route: Route) => boolean): void {
+  const service = state.services.get(id);
+  if (service !== undefined) unpublishService(state, service, (route) => isWithdrawn(service.record.owner.principal, route));
+  for (const { record } of [...state.volumes.removalsById.get(id)]) {
+    const app = without(record.app, (route) => isWithdrawn(record.owner.principal, route));
+    if (app !== record.app) saveRemoval(state, { ...record, app });
+  }
+}
+
+function unpublishService(state: State, service: Service, isWithdrawn: (route: Route) => boolean): void {
+  const published = routesOf(currentVersion(service).app).filter(isWithdrawn);
+  for (const { bytes: _bytes, ...version } of [...service.versions.values()]) {
+    const app = without(version.app, isWithdrawn);
+    if (app === version.app) continue;
+    addVersion(state, service, { ...version, app }, storedBytes(app));
+    writeVersion(state, service, { ...version, app }, service.record.pendingSteps?.includes(version.runVersion) === true);
+  }
+  if (published.length === 0) return;
+  indexRoutes(state, service);
+  recordEvent(state, service, { kind: "rollout", message: `an admin has withdrawn ${published.map(routeKey).join(", ")}` });
+  state.dirty.add(service);
+}
+
+function without(app: App, isWithdrawn: (route: Route) => boolean): App {
+  if (!routesOf(app).some(isWithdrawn)) return app;
+  const isKept = (route: Route): boolean => !isWithdrawn(route);
+  return { ...app, routes: app.routes?.filter(isKept), labelRoutes: app.labelRoutes?.filter(isKept) };
 }

@@ -1,0 +1,75 @@
+/** Adds and removes grants. Both can take names from a principal, so the admin must say what happens to its routes. */
+import { MesarchError } from "../../../sdk/index.ts";
+import { inTurns } from "../../common/turns.ts";
+import { type Route, routesOf } from "../definitions/routes.ts";
+import { addGrant, checkedGrant, dependsOn, isDisplacedBy, removeGrant, requireGrant } from "../machine/routing/grants.ts";
+import { unpublish } from "../machine/routing/unpublish.ts";
+import type { State } from "../machine/state.ts";
+import type { MachineAccess } from "../routing.ts";
+
+interface GrantChange {
+  /** Whether the principal loses its right to this route. */
+  readonly affects: (state: State, principal: string, route: Route) => boolean;
+  /** Follows "routes of /shop/web". */
+  readonly conflict: string;
+  readonly commit: () => Promise<void>;
+}
+
+export function giveGrant(machine: MachineAccess, target: string, grantee: string, routes: string | null): Promise<void> {
+  const grant = machine.read((state) => checkedGrant(state, target, grantee));
+  return changeGrant(machine, routes, {
+    affects: (state, principal, route) => isDisplacedBy(state, grant, principal, route),
+    conflict: "use this domain by the grant of a shorter one",
+    commit: () => machine.command((state) => addGrant(state, target, grantee), true),
+  });
+}
+
+export function withdrawGrant(machine: MachineAccess, target: string, routes: string | null): Promise<void> {
+  const grant = machine.read((state) => requireGrant(state, target));
+  return changeGrant(machine, routes, {
+    affects: (state, principal, route) => dependsOn(state, grant, principal, route),
+    conflict: "depend on this grant",
+    commit: () => machine.command((state) => removeGrant(state, grant)),
+  });
+}
+
+/** The grant changes last, so that an interrupted request can be repeated. */
+async function changeGrant(machine: MachineAccess, routes: string | null, { affects, conflict, commit }: GrantChange): Promise<void> {
+  const { withdrawals } = machine.read(({ routing }) => routing);
+  const withdrawal = machine.read((state) => (principal: string, route: Route) => affects(state, principal, route));
+  withdrawals.add(withdrawal);
+  try {
+    const { published, stored } = routes === "keep" ? { published: [], stored: [] } : await inTurns(affectedServices(machine, withdrawal));
+    if (routes !== "remove" && published.length > 0) {
+      throw new MesarchError("conflict", `routes of ${published.slice(0, 5).join(", ")}${published.length > 5 ? " and others" : ""} ${conflict}`, {
+        remedy: "Add --routes remove to take them off the ingress, or --routes keep to prevent only new claims.",
+      });
+    }
+    for (const id of stored) await machine.command((state) => unpublish(state, id, withdrawal));
+    await commit();
+  } finally {
+    withdrawals.delete(withdrawal);
+  }
+}
+
+/** `stored` also has the services with such a route in an earlier version, and the removed ones. */
+function* affectedServices(
+  { read }: MachineAccess,
+  isAffected: (principal: string, route: Route) => boolean,
+): Generator<undefined, Record<"published" | "stored", string[]>> {
+  const { services, routing, volumes } = read((state) => state);
+  const published: string[] = [];
+  const stored = new Set<string>();
+  for (const [id, { record, versions }] of services) {
+    if (routing.claimsByService.get(id)?.some(({ principal, route }) => isAffected(principal, route))) published.push(id);
+    for (const { app } of versions.values()) {
+      if (routesOf(app).some((route) => isAffected(record.owner.principal, route))) stored.add(id);
+      yield;
+    }
+  }
+  for (const { record } of volumes.removals.values()) {
+    if (routesOf(record.app).some((route) => isAffected(record.owner.principal, route))) stored.add(record.app.id);
+    yield;
+  }
+  return { published, stored: [...stored] };
+}
