@@ -47,6 +47,8 @@ export class HostIsolation {
   readonly #users = new Map<string, { readonly uid: number; readonly isFinal: boolean }>();
   /** Undefined while the network is not isolated. */
   #target: { readonly settings: Membership["settings"]; readonly labels: Labels } | undefined;
+  /** Those of the last update, by listed policy or by the text of a starting policy. */
+  #accesses = new Map<NetworkPolicy | string, Access>();
   #isSupported = false;
   /** Set while isolation is being switched on, and the policies of running containers have not arrived. */
   #switching: Promise<void> | undefined;
@@ -198,10 +200,11 @@ export class HostIsolation {
       const policy = policies.of(runId, subject);
       if (policy !== undefined) listed.set(runId, policy);
       const key = policy ?? JSON.stringify(subject.policy);
-      const access = shared.get(key) ?? accessOf(policy ?? subject.policy);
+      const access = shared.get(key) ?? this.#accesses.get(key) ?? accessOf(policy ?? subject.policy);
       shared.set(key, access);
       return ports.map((port) => ({ ...port, runId, access }));
     });
+    this.#accesses = shared;
     await policies.keep(listed);
     return endpoints;
   }

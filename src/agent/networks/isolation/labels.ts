@@ -14,9 +14,14 @@ export const ANONYMOUS: Sender = "anonymous";
 export const CONNECTION_MARKS = 0x6d00_0000;
 const MAX_CACHED = 100_000;
 
+interface Derived {
+  readonly address: string;
+  readonly mark: number;
+}
+
 export class Labels {
   readonly key: string;
-  readonly #digests = new Map<string, string>();
+  readonly #cache = new Map<string, Derived>();
 
   constructor(key: string) {
     this.key = key;
@@ -24,24 +29,27 @@ export class Labels {
 
   /** A unicast MAC address. Its first byte is never 02, with which the tunnel's own addresses begin. */
   addressOf(sender: Sender): string {
-    const digest = this.#digest(sender);
-    return `${digest[0]}${"6e"[Number.parseInt(digest[1]!, 16) % 2]}:${digest.slice(2, 12).match(/../g)!.join(":")}`;
+    return this.#derive(sender).address;
   }
 
   /** Stands for the label on a packet's way from the routing to the tunnel. */
   packetMarkOf(sender: Sender): string {
-    return `0x${this.#digest(sender).slice(12, 20)}`;
+    return String(this.#derive(sender).mark);
   }
 
   /** Tells a run's connections from those of an earlier run with the same address. */
   connectionMarkOf(runId: string): number {
-    return CONNECTION_MARKS + Number.parseInt(this.#digest(`run ${runId}`).slice(0, 4), 16);
+    return CONNECTION_MARKS + (this.#derive(`run ${runId}`).mark & 0xffff);
   }
 
-  #digest(text: string): string {
-    if (this.#digests.size >= MAX_CACHED) this.#digests.clear();
-    const digest = this.#digests.get(text) ?? createHmac("sha256", this.key).update(text).digest("hex").slice(0, 20);
-    this.#digests.set(text, digest);
-    return digest;
+  #derive(text: string): Derived {
+    const known = this.#cache.get(text);
+    if (known !== undefined) return known;
+    const digest = createHmac("sha256", this.key).update(text).digest();
+    const bytes = [(digest[0]! & 0xf8) | 0x06, ...digest.subarray(1, 6)];
+    const derived = { address: bytes.map((byte) => byte.toString(16).padStart(2, "0")).join(":"), mark: digest.readUInt32BE(6) };
+    if (this.#cache.size >= MAX_CACHED) this.#cache.clear();
+    this.#cache.set(text, derived);
+    return derived;
   }
 }
