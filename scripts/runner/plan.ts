@@ -12,7 +12,7 @@ const ISOLATED =
  * Files that run applications on several hosts, and assert that no request fails. Five of them together overload a small machine,
  * and clients time out. So they run after the others, one for each core.
  */
-const HEAVY = /^test\/e2e\/(application|host-loss|patroni|project|shop-example|tutorial|volume-backups|volume-copies)\.test/;
+const HEAVY = /^test\/e2e\/(application|host-loss|isolation|patroni|project|shop-example|tutorial|volume-backups|volume-copies)\.test/;
 /** Assigns the other files to shared processes, so that each uses about the same CPU time. The last pattern matches the remainder. */
 const GROUP_PATTERNS = [
   /^test\/agent\/(containers|images|networks)\//,

@@ -10,6 +10,7 @@ const PROGRAMS = [
   "ip",
   "bridge",
   "busybox",
+  "nft",
   "iptables",
   "ip6tables",
   "iptables-save",

@@ -32,6 +32,9 @@ export interface AppClusterOptions {
   readonly without?: readonly string[];
   /** More lines for the configuration files, by daemon. */
   readonly configs?: Readonly<Record<string, string>>;
+  readonly setupFlags?: string;
+  /** Runs on each host before `mesarch setup`. */
+  readonly install?: (host: IsolatedHost) => Promise<void>;
 }
 
 export class AppCluster extends HostCluster {
@@ -41,12 +44,13 @@ export class AppCluster extends HostCluster {
   readonly client: Remote<typeof Client> = this.outside.load(import.meta.resolve("./client.ts"));
   readonly #registry: Remote<typeof Registry> = this.outside.load(import.meta.resolve("./registry.ts"));
 
-  static async start({ hosts = 1, masters = hosts, without, configs = {} }: AppClusterOptions = {}): Promise<AppCluster> {
+  static async start({ hosts = 1, masters = hosts, without, configs = {}, setupFlags, install }: AppClusterOptions = {}): Promise<AppCluster> {
     await using onFailure = new AsyncDisposableStack();
     const cluster = onFailure.use(new AppCluster(await isolatedHosts(hosts + 1, { runsContainers: true }), masters));
     await cluster.#registry.start(cluster.outside.address, [REGISTRY, "outside.example"]);
     const extended = Object.entries(configs).map(([daemon, text]) => [daemon, (CONFIGS[daemon] ?? "") + text]);
-    await cluster.setUp({ ...CONFIGS, ...Object.fromEntries(extended) }, without);
+    for (const host of cluster.hosts) await install?.(host);
+    await cluster.setUp({ ...CONFIGS, ...Object.fromEntries(extended) }, without, setupFlags);
     await eventually("the services framework", () => cluster.admin.callServices("GET", "/v2/deployments"));
     onFailure.move();
     return cluster;

@@ -25,14 +25,14 @@ export class HostCluster implements AsyncDisposable {
   protected async prepare(_host: IsolatedHost): Promise<void> {}
 
   /** `configs` has the text of configuration files, by daemon. */
-  protected async setUp(configs: Readonly<Record<string, string>>, without: readonly string[] = []): Promise<void> {
+  protected async setUp(configs: Readonly<Record<string, string>>, without: readonly string[] = [], setupFlags = ""): Promise<void> {
     for (const host of this.hosts) {
       for (const [daemon, text] of Object.entries(configs)) host.write(`/etc/mesarch/${daemon}.yaml`, text);
       await this.prepare(host);
     }
     const first = this.hosts[0]!;
     const flags = without.length === 0 ? "" : `--without ${without.join()}`;
-    const joins = (await first.sh(`mesarch setup ${flags}`)).split("\n").filter((line) => line.startsWith("mesarch join "));
+    const joins = (await first.sh(`mesarch setup ${flags} ${setupFlags}`)).split("\n").filter((line) => line.startsWith("mesarch join "));
     const join = (asMaster: boolean): string => `${joins.find((line) => line.includes("--master") === asMaster)} --timeout 2m`;
     for (const host of this.hosts.slice(1, this.#masters)) await host.sh(`${join(true)} ${flags}`);
     for (const host of this.hosts.slice(this.#masters)) await host.sh(join(false));
