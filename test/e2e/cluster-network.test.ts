@@ -24,7 +24,7 @@ onHosts("19.1 after setup and join, containers and hosts reach containers on oth
   hosts = await isolatedHosts(3, { runsContainers: true });
   [h1, h2, outside] = hosts.hosts;
   for (const host of [h1, h2]) {
-    await installContainerTools(host, ["nft", "unbound"]);
+    await installContainerTools(host, ["unbound"]);
     host.write("/etc/mesarch/agent.yaml", CONTAINER_AGENT);
     await host.sh("iptables -P FORWARD DROP");
   }
