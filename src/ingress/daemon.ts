@@ -41,7 +41,10 @@ export async function serveIngress(
       onCurrent: () => void (confirmedAt = performance.now()),
       onError: onUpdateError,
     }),
-    repeat(MAINTAIN_MS, signal, () => ingress.maintain().catch(onMaintainError)),
+    repeat(MAINTAIN_MS, signal, async () => {
+      do await ingress.maintain().catch(onMaintainError);
+      while (ingress.hasMoreTurns && !signal.aborted);
+    }),
     repeat(SAVE_MS, signal, () => ingress.save().catch(onSaveError)),
     repeat(HOST_CHECK_MS, signal, () => host.refresh(signal).catch(onHostError)),
     updateReadiness(ingress, host, signal, onMaintainError),

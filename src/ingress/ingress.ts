@@ -2,14 +2,16 @@
 import { join } from "node:path";
 import type { ReceivedTable } from "../frameworks/routing/feed-copy.ts";
 import { keptBackendsOf, type ServedTable, summaryOf, tableToServe } from "../frameworks/routing/kept-routes.ts";
-import type { IngressStatus, KeptSummary, RoutingTable } from "../frameworks/routing/table.ts";
+import type { IngressStatus, KeptSummary, RoutingTable, WaitingOwner } from "../frameworks/routing/table.ts";
+import { boundedWaiting, waitingOwner } from "../frameworks/routing/waiting.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { Semaphore } from "../util/async/semaphore.ts";
 import { memoized } from "../util/base/memoized.ts";
 import { listenError } from "../util/net/ports.ts";
 import { ProgramUpdates } from "../util/programs/program-updates.ts";
 import { failureReason } from "../util/programs/run-program.ts";
-import { CertificateFilter } from "./certificates.ts";
+import { Certificates } from "./certificates.ts";
+import { checkCertificates } from "./haproxy/check-certificates.ts";
 import { configFiles } from "./haproxy/config.ts";
 import type { Processes } from "./haproxy/control.ts";
 import { FRONTEND_PREFIX, READY } from "./haproxy/names.ts";
@@ -17,8 +19,12 @@ import { Haproxy } from "./haproxy/process.ts";
 import { KeepAliveServers } from "./keep-alive.ts";
 import { OldWorkers } from "./old-workers.ts";
 import { instanceOf, newLayout, type Plan, planFor, poolsOf } from "./plan.ts";
+import { WorkerPorts } from "./ports.ts";
 import { NOT_READY, type NotReadyReason } from "./readiness.ts";
+import { ReloadBudget } from "./reload-budget.ts";
+import { nextTurn, type Turn } from "./service-turns.ts";
 import { type IngressSettings, ownPorts } from "./settings.ts";
+import { SpareSlots } from "./spare-slots.ts";
 import { emptyTable, loadTable, saveTable } from "./stored-table.ts";
 import { Traffic } from "./traffic.ts";
 import { validTable } from "./valid-table.ts";
@@ -39,6 +45,12 @@ export interface IngressOptions extends IngressSettings {
 /** Returns true if the problem with this key has not been logged yet. */
 type NoteProblem = (key: string) => boolean;
 
+/** By owner: the host names and public ports whose changes need a reload. */
+type ReloadNeeds = Map<string, Set<string | number>>;
+
+/** No principal has this name. It is charged for the reloads that open the ingress's own ports. */
+const INGRESS_ITSELF = "\0";
+
 /** Unavailable ports and failed reloads are tried again after this time. */
 export const RETRY_MS = 5_000;
 const UPDATE_CHECK_MS = 10_000;
@@ -51,7 +63,8 @@ const serverNames = memoized(({ backends }: Plan) => new Set(backends.values().f
 export class Ingress {
   readonly #options: IngressOptions;
   readonly #haproxy: Haproxy;
-  readonly #certificates: CertificateFilter;
+  readonly #certificates: Certificates;
+  readonly #reloads: ReloadBudget;
   readonly #oldWorkers: OldWorkers;
   readonly #updates: ProgramUpdates;
   readonly #traffic = new Traffic();
@@ -62,7 +75,12 @@ export class Ingress {
   #worker: Worker | undefined;
   /** An earlier daemon's HAProxy may be ahead of the saved table, so it is left alone until the framework sends one. */
   #isAdopted = false;
-  #ports: ReadonlySet<number> = new Set();
+  #ports = new WorkerPorts([]);
+  #slots: SpareSlots | undefined;
+  /** The services that the worker has. They are behind the table during a large change. */
+  #turn: Turn = { services: new Map(), lingering: [], isLast: true };
+  #hasMoreTurns = false;
+  #waiting: readonly WaitingOwner[] = [];
   #failedPorts: readonly number[] = [];
   #draining: readonly string[] = [];
   #problems: ReadonlySet<string> = new Set();
@@ -75,7 +93,14 @@ export class Ingress {
   private constructor(options: IngressOptions) {
     this.#options = options;
     this.#haproxy = new Haproxy(options.directory);
-    this.#certificates = new CertificateFilter(options.program, options.directory);
+    this.#certificates = new Certificates({
+      control: this.#haproxy.control,
+      check: (certificates) => checkCertificates(options.program, options.directory, certificates),
+      // HAProxy's buffers are larger than this by more than the rest of a command.
+      maxLength: options.maxHeaderSize,
+      now: options.now,
+    });
+    this.#reloads = new ReloadBudget(2 * options.maxOldWorkers);
     this.#oldWorkers = new OldWorkers(this.#haproxy.control);
     this.#updates = new ProgramUpdates({ recordFile: join(options.directory, "program.json"), versionArgs: ["-v"], now: options.now });
   }
@@ -123,23 +148,30 @@ export class Ingress {
     });
   }
 
+  /** A large change is partly applied. Call `maintain` again without a pause. */
+  get hasMoreTurns(): boolean {
+    return this.#hasMoreTurns;
+  }
+
   get problemCount(): number {
     return this.#problems.size;
   }
 
   status(): IngressStatus {
     const { advertiseHost: host, httpPort, httpsPort } = this.#options;
-    const ifOpen = (port: number): number | undefined => (this.#ports.has(port) ? port : undefined);
+    const ifOpen = (port: number): number | undefined => (this.#ports.open.has(port) ? port : undefined);
     return {
       host,
       httpPort: ifOpen(httpPort),
       httpsPort: ifOpen(httpsPort),
       failedPorts: this.#failedPorts,
       draining: this.#draining,
+      ...(this.#waiting.length > 0 && { waiting: this.#waiting }),
       ...(this.#table?.kept && keptIn(this.#table)),
     };
   }
 
+  /** Resolves after the first turn, in which every owner has its part. Backends that leave in later turns count as draining. */
   apply(table: ReceivedTable): Promise<void> {
     return this.#exclusively(async () => {
       // Readiness is part of the configuration file.
@@ -154,12 +186,14 @@ export class Ingress {
   /** Restarts HAProxy if it has exited or was updated, retries what has failed, and updates the draining instances. Call it periodically. */
   maintain(): Promise<void> {
     return this.#exclusively(async () => {
+      const hasMoreTurns = this.#hasMoreTurns;
+      this.#hasMoreTurns = false;
       await this.#haproxy.limitLog();
       const processes = await this.#inspect();
       if (this.#isAdopted && processes?.worker !== undefined) return;
       if (await this.#isProgramReplaced()) return await this.#reconcile({ mustReload: true });
       const isDue = this.#retryAt === undefined ? this.#worker === undefined : this.#options.now() >= this.#retryAt;
-      await (isDue ? this.#reconcile() : this.#drain(processes));
+      await (isDue || hasMoreTurns ? this.#reconcile() : this.#drain(processes));
     });
   }
 
@@ -202,7 +236,11 @@ export class Ingress {
       this.#retryAt = undefined;
     }
     const frontends = processes?.worker === undefined ? [] : await this.#haproxy.control.stats({ of: "frontends", columns: [] });
-    this.#ports = new Set(frontends.flatMap(({ proxy }) => (proxy.startsWith(FRONTEND_PREFIX) ? [Number(proxy.slice(FRONTEND_PREFIX.length))] : [])));
+    const ports = frontends.flatMap(({ proxy }) => (proxy.startsWith(FRONTEND_PREFIX) ? [Number(proxy.slice(FRONTEND_PREFIX.length))] : []));
+    const open: number[] = [];
+    // The worker also lists the frontends that it has closed.
+    for (const port of ports) if ((await listenError({ host: this.#options.ip, port })) !== undefined) open.push(port);
+    this.#ports = new WorkerPorts(open);
     return processes;
   }
 
@@ -234,82 +272,123 @@ export class Ingress {
     const valid = validTable(this.#table ?? emptyTable(), (key) => {
       if (isNew(`entry ${key}`)) log.warn("an invalid part of the routing table is ignored", { key });
     });
-    const certificates = await this.#certificates.usable(valid.certificates, (host, reason) => {
-      if (isNew(`certificate ${host}`)) log.warn("HAProxy cannot use a certificate", { host, reason });
-    });
-    const wanted = await this.#availablePorts(valid, isNew);
-    const ports = this.#postponesReload(wanted, processes, isNew) ? this.#ports : wanted;
-    const own = ownPorts(this.#options);
-    this.#failedPorts = routedPorts(valid).filter((port) => own.includes(port) || !ports.has(port));
-    this.#problems = problems;
-    await this.#change({ ...valid, certificates: ports.has(this.#options.httpsPort) ? certificates : new Map() }, ports, mustReload);
+    const isAvailable = (port: number): Promise<boolean> => this.#isAvailable(port, isNew);
+    this.#certificates.want(this.#options.httpsPort === 0 ? { ...valid, certificates: new Map() } : valid);
+    this.#hasMoreTurns = false;
+    this.#waiting = [];
+    try {
+      // This comes first, so that routes follow their instances also while reloads fail, as with a full disk.
+      const needs = await this.#takeTurn(valid, isAvailable);
+      if (needs === undefined || mustReload) await this.#reload(valid, isAvailable);
+      else await this.#reloadWithinBudget(valid, needs, processes?.oldWorkers ?? [], isNew);
+    } finally {
+      for (const [host, reason] of this.#certificates.rejected()) {
+        if (isNew(`certificate ${host}`)) log.warn("HAProxy cannot use a certificate", { host, reason });
+      }
+      const own = ownPorts(this.#options);
+      this.#failedPorts = routedPorts(valid).filter((port) => own.includes(port) || !this.#ports.open.has(port));
+      this.#problems = problems;
+    }
     if (problems.size === 0) this.#retryAt = undefined;
     await this.#drain(await this.#haproxy.processes());
   }
 
   /** HAProxy refuses a whole configuration if it cannot bind one port, so each new port is tried first. */
-  async #availablePorts(table: RoutingTable, isNew: NoteProblem): Promise<Set<number>> {
-    const { ip, log, reservedPorts = [] } = this.#options;
-    const routed = routedPorts(table).filter((port) => !reservedPorts.includes(port));
-    const ports = new Set<number>();
-    for (const port of new Set([...ownPorts(this.#options), ...routed])) {
-      const reason = this.#ports.has(port) ? undefined : await listenError({ host: ip, port });
-      if (reason === undefined) ports.add(port);
-      else if (isNew(`port ${port}`)) log.warn("the ingress cannot listen on a port, and keeps trying", { port, reason });
+  async #isAvailable(port: number, isNew: NoteProblem): Promise<boolean> {
+    const { ip, log } = this.#options;
+    const reason = this.#ports.open.has(port) ? undefined : await listenError({ host: ip, port });
+    if (reason !== undefined && isNew(`port ${port}`)) log.warn("the ingress cannot listen on a port, and keeps trying", { port, reason });
+    return reason === undefined;
+  }
+
+  /** Returns the owner of each port on which the ingress should listen. */
+  #wantedPorts(services: RoutingTable["services"]): Map<number, string> {
+    const { reservedPorts = [] } = this.#options;
+    const owners = new Map<number, string>();
+    for (const { owner = "", pools } of services.values()) {
+      for (const { tcpPorts } of pools) for (const port of tcpPorts) if (!reservedPorts.includes(port)) owners.set(port, owner);
     }
-    return ports;
+    for (const port of ownPorts(this.#options)) owners.set(port, INGRESS_ITSELF);
+    return owners;
   }
 
-  /** Each old worker takes memory, and stopping one would drop its connections. So at the limit, a change of ports waits. */
-  #postponesReload(ports: ReadonlySet<number>, processes: Processes | undefined, isNew: NoteProblem): boolean {
-    const { maxOldWorkers, log } = this.#options;
-    const count = processes?.oldWorkers.length ?? 0;
-    if (this.#worker === undefined || count < maxOldWorkers || ports.symmetricDifference(this.#ports).size === 0) return false;
-    if (isNew("old workers")) log.warn("a change of public ports waits until an old HAProxy worker has finished", { count });
-    return true;
-  }
-
-  async #change(table: RoutingTable, ports: ReadonlySet<number>, mustReload: boolean): Promise<void> {
-    const plan = this.#worker && planFor(table, this.#worker.plan);
-    const fits = !mustReload && plan !== undefined && this.#worker!.hasRoomFor(plan) && plan.ports.symmetricDifference(ports).size === 0;
-    if (fits && (await this.#update(plan))) return;
+  /** Changes the running worker, and returns what it cannot do. Returns undefined if the worker must be replaced. */
+  async #takeTurn(table: RoutingTable, isAvailable: (port: number) => Promise<boolean>): Promise<ReloadNeeds | undefined> {
+    const worker = this.#worker;
+    if (worker === undefined) return undefined;
+    const slots = this.#slots!;
+    const refused = slots.admit(table.services);
+    const turn = nextTurn(this.#turn.services, table.services);
     try {
-      await this.#reload(planFor(table, newLayout(table, ports, ownPorts(this.#options))));
-    } catch (error) {
-      // The existing routes must keep following their instances, also with a full disk.
-      if (plan !== undefined && !fits) await this.#update(plan);
-      throw error;
-    }
-  }
-
-  /** Returns false if the change needs a reload, as the removal of the first certificate does. */
-  async #update(plan: Plan): Promise<boolean> {
-    try {
-      await this.#worker!.update(plan);
-      return true;
+      await worker.update(planFor({ ...table, services: turn.services }, worker.plan, (key) => slots.has(key)));
+      this.#turn = turn;
+      await this.#ports.update(this.#haproxy.control, new Set(this.#wantedPorts(turn.services).keys()), isAvailable);
+      const hasMoreCertificates = this.#ports.open.has(this.#options.httpsPort) && (await this.#certificates.takeTurn());
+      this.#hasMoreTurns = hasMoreCertificates || !turn.isLast;
     } catch (error) {
       this.#options.log.info("a change needs a reload", { reason: (error as Error).message });
       await this.#recordTraffic();
       this.#worker = undefined;
-      return false;
+      return undefined;
     }
+    const needs: ReloadNeeds = new Map();
+    const need = (owner: string, name: string | number): unknown => needs.set(owner, (needs.get(owner) ?? new Set()).add(name));
+    for (const [owner, host] of [...refused, ...this.#certificates.awaitingReload()]) need(owner, host);
+    for (const [port, owner] of this.#wantedPorts(table.services)) if (!this.#ports.configured.has(port)) need(owner, port);
+    // Their routes work meanwhile, so none is named.
+    for (const id of worker.servicesWithoutRoom()) need(turn.services.get(id)!.owner ?? "", "");
+    return needs;
   }
 
-  async #reload(plan: Plan): Promise<void> {
+  /** Reloads if one of the owners has the budget for it. The changes of the others then take effect too. */
+  async #reloadWithinBudget(table: RoutingTable, needs: ReloadNeeds, oldWorkers: readonly number[], isNew: NoteProblem): Promise<void> {
+    const { log, now } = this.#options;
+    const isAvailable = (port: number): Promise<boolean> => this.#isAvailable(port, isNew);
+    const waiting: WaitingOwner[] = [];
+    for (const [owner, names] of needs) {
+      const reason = this.#reloads.obstacle(owner, oldWorkers, now());
+      if (reason !== undefined) {
+        waiting.push(waitingOwner(owner, reason, names));
+        if (isNew(`reloads ${owner}`)) log.warn("an owner has used up its reloads of HAProxy, so its changes wait", { owner, reason });
+        continue;
+      }
+      for (const name of names) {
+        if (typeof name === "number" && !(await isAvailable(name))) continue;
+        const [replaced, startedAt] = [this.#worker!.pid, now()];
+        const after = await this.#reload(table, isAvailable);
+        return this.#reloads.charge(owner, replaced, after, startedAt, now());
+      }
+    }
+    this.#waiting = boundedWaiting(waiting);
+  }
+
+  /** Starts a worker with the whole table, except for certificates that have not had their turn. Returns the old workers. */
+  async #reload(table: RoutingTable, isAvailable: (port: number) => Promise<boolean>): Promise<readonly number[]> {
     const { program, maxOldWorkers, log } = this.#options;
+    const ports = new Set<number>();
+    for (const port of this.#wantedPorts(table.services).keys()) if (await isAvailable(port)) ports.add(port);
+    const plan = planFor(table, newLayout(table, ports, ownPorts(this.#options)));
+    if (this.#worker === undefined) await this.#certificates.checkAll();
+    const certificates = this.#certificates.nextList();
     await this.#recordTraffic();
     const keepAlive = new KeepAliveServers(plan);
-    const files = configFiles(plan, keepAlive, this.#options, this.#table !== undefined, this.#readiness);
+    const config = configFiles(plan, keepAlive, this.#options, this.#table !== undefined, this.#readiness);
+    const files = [certificates.files(), config].values().flatMap((each) => each);
     const { worker, oldWorkers } = await this.#updates.recordStart(program, () => this.#haproxy.load(program, files));
     this.#worker = new Worker(this.#haproxy.control, worker!, plan, keepAlive);
     this.#workerReadiness = this.#readiness;
-    this.#ports = plan.ports;
+    this.#ports = new WorkerPorts(plan.ports);
+    this.#slots = new SpareSlots(plan);
+    this.#turn = { services: table.services, lingering: [], isLast: true };
+    this.#certificates.started(certificates);
+    this.#hasMoreTurns = this.#certificates.hasSteps;
     log.info("started an HAProxy worker", { worker, ports: plan.ports.size, routes: plan.maps.routes.size });
-    // The reloads that cannot wait are rare, but their workers need a bound too.
+    // The budget keeps owners below this limit. The reloads that cannot wait are rare, but their workers need a bound too.
     for (const pid of oldWorkers.slice(0, -2 * maxOldWorkers)) {
       log.warn("too many old HAProxy workers have connections, so the oldest is stopped", { worker: pid });
       this.#haproxy.signal("SIGTERM", pid);
     }
+    return oldWorkers;
   }
 
   async #drain(processes: Processes | undefined): Promise<void> {
@@ -317,7 +396,7 @@ export class Ingress {
     if (worker === undefined) return;
     const current = await worker.drain(this.#options.now());
     const old = await this.#oldWorkers.drain(processes?.oldWorkers ?? [], (server) => !serverNames(worker.plan).has(server), worker.plan.primaries);
-    this.#draining = [...new Set([...current, ...old].map(instanceOf))];
+    this.#draining = [...new Set([...current, ...old, ...this.#turn.lingering].map(instanceOf))];
   }
 
   async #recordTraffic(): Promise<void> {

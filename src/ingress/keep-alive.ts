@@ -62,6 +62,10 @@ export class KeepAliveServers {
     return this.#waiting.size > 0;
   }
 
+  waitingPools(): Iterable<string> {
+    return this.#waiting;
+  }
+
   hasRoomFor(plan: Plan): boolean {
     return serversNeeded(plan) <= this.addresses.length;
   }

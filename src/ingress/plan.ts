@@ -12,7 +12,6 @@ import { hostPort } from "../core/model/host-port.ts";
 import { type Backend, type HttpRoute, isProtected, type Pool, type RoutingTable } from "../frameworks/routing/table.ts";
 import { memoized } from "../util/base/memoized.ts";
 import { allowValue, type PlacedRoute, routeMaps } from "./route-maps.ts";
-import { pemOf } from "./valid-table.ts";
 
 export const MIN_SPARE_SLOTS = 64;
 const LAST_RESORT = "_last";
@@ -45,12 +44,10 @@ export interface Plan extends Layout {
   /** The TCP backends whose only server is a primary. */
   readonly primaries: ReadonlySet<string>;
   readonly maps: Readonly<Record<(typeof MAPS)[number], ReadonlyMap<string, string>>>;
-  /** PEM, by host. */
-  readonly certificates: ReadonlyMap<string, string>;
-  /** False if pools were left out for lack of slots. */
-  readonly isComplete: boolean;
 }
 
+export const slotKey = (serviceId: string, pool: Pool): string => `${serviceId} ${pool.name}`;
+export const needsSlot = ({ httpRoutes }: Pool): boolean => httpRoutes.some(({ redirect }) => redirect === undefined);
 export const slotBackend = (slot: number): string => `slot-${slot}`;
 export const tcpBackend = (port: number): string => `tcp-${port}`;
 export const instanceOf = (server: string): string => server.split("_", 1)[0]!;
@@ -73,15 +70,18 @@ export function newLayout(table: RoutingTable, ports: ReadonlySet<number>, ownPo
   return { ports, tcpPorts: ports.difference(new Set(ownPorts)), slotCount, slots: new Map() };
 }
 
-/** The table must be a result of `validTable`. */
-export function planFor(table: RoutingTable, { ports, tcpPorts, slotCount, slots: taken }: Layout): Plan {
+/** The table must be a result of `validTable`. `hasSlot` decides by `slotKey` which pools get a slot; see spare-slots.ts. */
+export function planFor(
+  table: RoutingTable,
+  { ports, tcpPorts, slotCount, slots: taken }: Layout,
+  hasSlot: (key: string) => boolean = () => true,
+): Plan {
   const slots = new Map(taken);
   const backends = new Map<string, PlannedBackend>();
   const primaries = new Set<string>();
   const placed: PlacedRoute[] = [];
   const allowed = new Map<string, string>();
   const instances = new Map<string, string>();
-  let isComplete = true;
   for (const [serviceId, { pools }] of table.services) {
     for (const pool of pools) {
       const backend = { serviceId, servers: serversOf(pool) };
@@ -89,16 +89,15 @@ export function planFor(table: RoutingTable, { ports, tcpPorts, slotCount, slots
       if (pool.isPrimary === true) for (const port of pool.tcpPorts) primaries.add(tcpBackend(port));
       for (const port of pool.tcpPorts)
         if (tcpPorts.has(port) && pool.allowByPort?.[port]) allowed.set(String(port), allowValue(pool.allowByPort[port]));
-      const key = `${serviceId} ${pool.name}`;
+      const key = slotKey(serviceId, pool);
       const place = (routes: readonly HttpRoute[], backend?: string): void =>
         void placed.push(...routes.map((route) => ({ route, backend, poolKey: key })));
-      if (pool.httpRoutes.every(({ redirect }) => redirect !== undefined)) {
+      if (!needsSlot(pool)) {
         place(pool.httpRoutes);
         continue;
       }
       const slot = slots.get(key) ?? slots.size;
-      if (slot === slotCount) {
-        isComplete = false;
+      if (!hasSlot(key)) {
         // Their requests must not fall back to another route.
         place(pool.httpRoutes.filter(isProtected));
         continue;
@@ -113,7 +112,6 @@ export function planFor(table: RoutingTable, { ports, tcpPorts, slotCount, slots
   }
   const challenges = new Map(table.challenges.entries().map(([token, body]) => [`/.well-known/acme-challenge/${token}`, body]));
   const services = new Map(backends.entries().map(([name, { serviceId }]) => [name, serviceId.replaceAll(/[^\w./-]/g, "_")]));
-  const certificates = new Map(table.certificates.entries().map(([host, certificate]) => [host, pemOf(certificate)]));
   const maps = { ...routeMaps(placed), instances, challenges, services, ports: allowed };
-  return { ports, tcpPorts, slotCount, slots, backends, primaries, maps, certificates, isComplete };
+  return { ports, tcpPorts, slotCount, slots, backends, primaries, maps };
 }

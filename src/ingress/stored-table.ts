@@ -1,8 +1,9 @@
 /** The last routing table on disk, from which HAProxy starts while the framework is unavailable. Each line is one entry. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { shareCertificates } from "../frameworks/routing/certificate-ids.ts";
 import type { ServedTable } from "../frameworks/routing/kept-routes.ts";
-import type { RoutedService, RoutingTable } from "../frameworks/routing/table.ts";
+import type { Certificate, RoutedService, RoutingTable } from "../frameworks/routing/table.ts";
 import { fromWire, toWire } from "../frameworks/routing/wire-form.ts";
 import { systemClock } from "../util/async/clock.ts";
 import { inTurns } from "../util/async/in-turns.ts";
@@ -17,6 +18,8 @@ interface RestoreSection {
 
 export const TABLE_FILE = "table.jsonl";
 const TURN_MS = 5;
+/** A certificate is saved once. Its other hosts have lines of this kind, which releases up to 0.3.0 ignore. */
+const SAME_AS = "sameAs";
 
 export function emptyTable(): RoutingTable {
   return { services: new Map(), certificates: new Map(), challenges: new Map() };
@@ -31,9 +34,13 @@ function sectionsOf({ services, certificates, lineage, frameworkId, kept }: Serv
 export async function saveTable(directory: string, table: ServedTable): Promise<void> {
   const lines: Buffer[] = [];
   for (const [kind, entries] of Object.entries(sectionsOf(table))) {
+    const firstKeys = new Map<unknown, string>();
     await inTurns<[string, unknown]>(systemClock, TURN_MS, entries ?? [], ([key, value]) => {
       const stored = kind === "services" ? toWire(value as RoutedService) : value;
-      lines.push(Buffer.from(`${JSON.stringify({ kind, key, value: stored })}\n`));
+      const first = firstKeys.get(value);
+      if (first === undefined && (kind === "certificates" || kind === "keptCertificates")) firstKeys.set(value, key);
+      const line = first === undefined ? { kind, key, value: stored } : { kind: SAME_AS, key, value: [kind, first] };
+      lines.push(Buffer.from(`${JSON.stringify(line)}\n`));
     });
   }
   await replaceFile(join(directory, TABLE_FILE), Buffer.concat(lines), { mode: 0o600, isDurable: true });
@@ -47,6 +54,12 @@ export async function loadTable(directory: string): Promise<ServedTable | undefi
   const sections = new Map<string, Map<string, unknown>>();
   await inTurns(systemClock, TURN_MS, text.split("\n").filter(Boolean), (line) => {
     const { kind, key, value } = JSON.parse(line) as { kind: string; key: string; value: unknown };
+    if (kind === SAME_AS) {
+      const [sectionKind, first] = value as [string, string];
+      const entries = sections.get(sectionKind)!;
+      entries.set(key, entries.get(first));
+      return;
+    }
     const entry = kind === "services" ? fromWire(value as RoutedService) : value;
     sections.set(kind, (sections.get(kind) ?? new Map<string, unknown>()).set(key, entry));
   }).catch(() => {
@@ -54,6 +67,7 @@ export async function loadTable(directory: string): Promise<ServedTable | undefi
     throw new Error(`${path} is damaged`);
   });
   const section = <T>(kind: string): Map<string, T> => (sections.get(kind) ?? new Map()) as Map<string, T>;
+  shareCertificates(section<Certificate>("certificates"));
   const { lineage, frameworkId, isTracked, keptFrameworkId } = Object.fromEntries(section("restore")) as RestoreSection;
   const kept: ServedTable["kept"] =
     isTracked === undefined

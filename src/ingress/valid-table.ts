@@ -56,6 +56,7 @@ const validService = memoized((service: RoutedService): RoutedService => {
     httpRoutes.every(hasValidFeatures) && Object.values(allowByPort).every(areRanges);
   if (service.pools.every((pool) => isValid(pool) && hasValidParts(pool))) return service;
   return {
+    owner: service.owner,
     pools: service.pools.map(({ name, httpRoutes, tcpPorts, backends, allowByPort = {} }) => ({
       name,
       httpRoutes: httpRoutes.filter(isRoute).map(closedIfInvalid),

@@ -26,8 +26,10 @@ export class Worker {
     this.#keepAlive = keepAlive;
   }
 
-  hasRoomFor(plan: Plan): boolean {
-    return plan.isComplete && this.#keepAlive.hasRoomFor(plan);
+  /** Returns the ids of the services that only a reload can give keep-alive servers. */
+  servicesWithoutRoom(): string[] {
+    if (!this.#keepAlive.hasWaitingPools || this.#keepAlive.hasRoomFor(this.plan)) return [];
+    return Array.from(this.#keepAlive.waitingPools(), (slot) => this.plan.backends.get(slot)!.serviceId);
   }
 
   /** After a rejection, the worker's state is unknown, and it must be replaced. */

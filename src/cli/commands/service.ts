@@ -33,7 +33,7 @@ import { defineImagesCommand } from "../services/images.ts";
 import { chosenStreams, printServiceLogs } from "../services/logs.ts";
 import { API, call, details, outputSource, pathOf } from "../services/requests.ts";
 import { followRollout } from "../services/rollout.ts";
-import { defineRouteCommands, noteRoutes } from "../services/routes.ts";
+import { defineRouteCommands, noteInvalidCertificates, noteRoutes } from "../services/routes.ts";
 import { defineRun } from "../services/run.ts";
 import { noteSharing } from "../services/sharing.ts";
 import { changesText, services, statusText } from "../services/views.ts";
@@ -283,6 +283,7 @@ function defineSecrets(command: Command, io: Io): void {
       const body = file === "-" ? Buffer.from(given.toString("latin1").replace(/\r?\n$/, ""), "latin1") : given;
       await call(client, { method: "PUT", path: pathOf("secrets", name), body });
       await client.done("set", name, `secret ${name} is stored; running instances get it when they are restarted`);
+      await noteInvalidCertificates(client, name, body);
     }),
   );
   const list = command.command("list").alias("ls").description("list the names of your secrets");

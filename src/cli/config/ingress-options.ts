@@ -46,7 +46,7 @@ export const ingressOptions = {
   }),
   maxHeaderSize: bytes({ doc: "Greatest size of the headers of a request or response", default: "64KiB", min: 16_384, max: 1_048_576, group }),
   maxOldWorkers: integer({
-    doc: "Number of earlier HAProxy workers with open connections at which changes of public ports wait",
+    doc: "Number of earlier HAProxy workers with open connections that one owner's changes may cause",
     default: 32,
     min: 1,
     max: 128,

@@ -1,7 +1,8 @@
 /** The commands for routes, grants and ACME. */
 import type { Command } from "commander";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
-import type { AcmeView, GrantView, RouteView } from "../../frameworks/services/views.ts";
+import type { AcmeView, GrantView, RenewalView, RouteView } from "../../frameworks/services/views.ts";
+import { certificatesIn } from "../../util/base/pem.ts";
 import { printable } from "../../util/base/printable.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
 import { readInput } from "../input-file.ts";
@@ -61,6 +62,14 @@ export async function noteRoutes(client: Client, { routes: reported = [] }: Chan
   }
 }
 
+/** Call it after a secret was stored. The request is only for the warning, so it may fail. */
+export async function noteInvalidCertificates(client: Client, name: string, value: Uint8Array): Promise<void> {
+  if (certificatesIn(value).length === 0) return;
+  const current = (await call(client, { path: `${API}/routes` }).catch(() => [])) as RouteView[];
+  const messages = current.flatMap(({ problem }) => (problem?.code === "certificate_not_valid" ? [problem.message] : []));
+  for (const message of new Set(messages)) if (message.endsWith(name)) client.note(printable(`warning: ${message}`));
+}
+
 function defineGrants(command: Command, io: Io): void {
   const add = command.command("add <target> <principal>").description("grant a domain with its subdomains, a port, or ports such as 7000-7099");
   add.addOption(add.createOption("--routes <action>", "required if the holder of a shorter domain has routes in it").choices(["remove", "keep"]));
@@ -102,6 +111,14 @@ function defineAcme(command: Command, io: Io): void {
   const show = command.command("show").description("show the authority and the contact address");
   clientCommand(show).action(() =>
     withClient(show, io, async (client) => client.document({ kind: "Acme", ...((await call(client, { path: `${API}/acme` })) as AcmeView) })),
+  );
+  const renew = command.command("renew <name>").description("order a host name's certificate now, as far as its owner's budget allows");
+  clientCommand(renew).action((name: string) =>
+    withClient(renew, io, async (client) => {
+      const { nextOrderAt, obstacle } = (await call(client, { method: "POST", path: pathOf("acme/renew", name) })) as RenewalView;
+      const when = obstacle === undefined ? "now" : `at ${new Date(nextOrderAt).toISOString()}, because ${obstacle}`;
+      await client.done("renew", name, printable(`the certificate of ${name} is ordered ${when}; mesarch service routes shows the result`));
+    }),
   );
   const disable = command.command("disable").description("stop ordering and renewing certificates");
   clientCommand(disable).action(() =>

@@ -1,6 +1,7 @@
 /** Assembles the pages of a feed into tables. */
+import { shareCertificates } from "./certificate-ids.ts";
 import { type FeedEntry, type FeedPage, LINEAGE_LENGTH } from "./feed.ts";
-import type { RoutingTable } from "./table.ts";
+import type { Certificate, RoutingTable } from "./table.ts";
 import { fromWire } from "./wire-form.ts";
 
 /** The table with the facts by which an ingress handles a restore of etcd; see `FeedEntry`. */
@@ -22,16 +23,19 @@ export class FeedCopy {
     this.#frameworkId = frameworkId;
     if (startsSnapshot) this.#entries = copyOf(undefined);
     this.#lineage = position.feed.slice(0, LINEAGE_LENGTH);
-    for (const { kind, key, value } of entries) {
+    for (const entry of entries) {
+      const { kind, key } = entry;
+      const value = kind === "certificates" && entry.sameAs !== undefined ? this.#entries.certificates.get(entry.sameAs) : entry.value;
       // A newer framework may send other kinds.
       if (!Object.hasOwn(this.#entries, kind)) continue;
       if (value === undefined) this.#entries[kind].delete(key);
-      else this.#entries[kind].set(key, kind === "services" ? fromWire(value) : value);
+      else this.#entries[kind].set(key, kind === "services" ? fromWire(entry.value!) : value);
     }
   }
 
   /** Call it after a complete page. Later pages do not change the result. */
   table(): ReceivedTable {
+    shareCertificates(this.#entries.certificates as Map<string, Certificate>);
     return { ...copyOf(this.#entries), lineage: this.#lineage, frameworkId: this.#frameworkId } as ReceivedTable;
   }
 }

@@ -26,15 +26,18 @@ export interface FeedPosition {
 export interface FeedRequest extends IngressStatus {
   /** Identifies the process. */
   readonly id: string;
+  /** The reader understands `sameAs`. Releases up to 0.3.0 do not. */
+  readonly sharesCertificates?: boolean | undefined;
   readonly received?: FeedPosition | undefined;
   /** The position of the table that is in effect. */
   readonly applied?: FeedPosition | undefined;
 }
 
-/** An entry without a value is deleted. */
+/** An entry without a value or `sameAs` is deleted. */
 export type FeedEntry =
   | { readonly kind: "services"; readonly key: string; readonly value?: RoutedService | undefined }
-  | { readonly kind: "certificates"; readonly key: string; readonly value?: Certificate | undefined }
+  /** `sameAs` is a host whose certificate the reader has received, and which this one has too. */
+  | { readonly kind: "certificates"; readonly key: string; readonly value?: Certificate | undefined; readonly sameAs?: string | undefined }
   | { readonly kind: "challenges"; readonly key: string; readonly value?: string | undefined }
   /** By service id: the backend ids of the instances from before a restore that still serve, whether or not the service has routes. */
   | { readonly kind: "survivors"; readonly key: string; readonly value?: readonly string[] | undefined }

@@ -39,7 +39,7 @@ export async function followRoutingTable(options: FollowerOptions): Promise<void
   while (!signal.aborted) {
     let pauseMs = BATCH_MS;
     try {
-      const page = await poll(options, { id, received, applied });
+      const page = await poll(options, { id, sharesCertificates: true, received, applied });
       if (page === undefined) continue;
       copy.add(page);
       received = page.position;

@@ -4,6 +4,7 @@
  * The ingress then keeps the routes and certificates that the new table lacks. It gives one up when the table has it again, when
  * another owner has its name, or when an admin accepts the restore. A kept route leads only to instances of its own owner.
  */
+import { certificateId } from "./certificate-ids.ts";
 import type { ReceivedTable } from "./feed-copy.ts";
 import { MAX_KEPT_BACKENDS } from "./feed.ts";
 import {
@@ -89,7 +90,14 @@ export function keptBackendsOf({ kept }: ServedTable): string[] {
 
 function keepAll(table: ServedTable): Kept {
   const names = new Names(table);
-  const certificates = new Map(table.certificates.entries().map(([host, { chain, key }]) => [host, { chain, key, owner: names.ownerOf(host) }]));
+  const shared = new Map<string, OwnedCertificate>();
+  const certificates = new Map<string, OwnedCertificate>();
+  for (const [host, certificate] of table.certificates) {
+    const owner = names.ownerOf(host);
+    const id = `${certificateId(certificate)} ${owner}`;
+    if (!shared.has(id)) shared.set(id, { chain: certificate.chain, key: certificate.key, owner });
+    certificates.set(host, shared.get(id)!);
+  }
   return { services: table.services, certificates, frameworkId: table.frameworkId, isTracked: false };
 }
 

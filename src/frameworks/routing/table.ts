@@ -11,7 +11,7 @@ export const DIGEST_BYTES = 12;
 export interface RoutingTable {
   /** By service id. Only services with routes are listed. */
   readonly services: ReadonlyMap<string, RoutedService>;
-  /** By the `host` of a route. A route with TLS has no entry until its first certificate is issued. */
+  /** By the `host` of a route. A route with TLS has no entry until its first certificate is issued. Many hosts may share one. */
   readonly certificates: ReadonlyMap<string, Certificate>;
   /** By token: the body of the response to `GET /.well-known/acme-challenge/TOKEN`. Both are base64url, the body with one dot. */
   readonly challenges: ReadonlyMap<string, string>;
@@ -96,10 +96,22 @@ export interface IngressStatus {
   readonly failedPorts?: readonly number[] | undefined;
   /** The ids of backends that have left the table and still have requests or connections. Their kills wait, for a limited time. */
   readonly draining?: readonly string[] | undefined;
+  /** The owners whose changes wait for a reload of HAProxy. Releases up to 0.3.0 do not send it. */
+  readonly waiting?: readonly WaitingOwner[] | undefined;
   /** Undefined unless it serves routes or certificates that the framework has lost; see kept-routes.ts. */
   readonly kept?: KeptSummary | undefined;
   /** The ids of the backends of kept routes that no pool of the framework can take over. The framework does not replace them. */
   readonly keptBackends?: readonly string[] | undefined;
+}
+
+/** The owner's earlier reloads have left too many old workers behind, or have taken too much time. */
+export type WaitReason = "old_workers" | "reload_rate";
+
+/** See waiting.ts. */
+export interface WaitingOwner {
+  readonly owner: string;
+  readonly reason: WaitReason;
+  readonly names: readonly string[];
 }
 
 export interface KeptSummary {

@@ -27,7 +27,7 @@ export class Routing {
     this.machine.read((state) => reportIngress(state, request));
     this.notify();
     await this.until(({ settings, routing }) => received?.feed !== settings.idPrefix || received.revision !== routing.log.revision, POLL_MS, signal);
-    return this.machine.read((state) => feedPage(state, received));
+    return this.machine.read((state) => feedPage(state, received, request.sharesCertificates));
   }
 
   /** Resolves when the condition holds, the time is over, or the signal fires. */

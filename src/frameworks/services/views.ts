@@ -121,6 +121,8 @@ export interface RouteView {
   /** Such as `sticky` or `redirect to shop.example`. */
   readonly features?: readonly string[] | undefined;
   readonly certificateExpiresAt?: number | undefined;
+  /** For `tls: auto`: the earliest time of the next order. */
+  readonly nextOrderAt?: number | undefined;
   readonly problem?: RouteProblem | undefined;
 }
 
@@ -128,11 +130,13 @@ export interface RouteProblem {
   readonly code:
     | "no_ingress"
     | "port_unavailable"
+    | "reload_waiting"
     | "conflict"
     | "passwords_unusable"
     | "acme_disabled"
     | "certificate_pending"
     | "certificate_failed"
+    | "certificate_not_valid"
     | "certificate_expiring";
   readonly message: string;
 }
@@ -157,6 +161,12 @@ export interface GrantView {
   /** A domain, a port, or a range such as `7000-7099`. */
   readonly target: string;
   readonly principal: string;
+}
+
+export interface RenewalView {
+  readonly nextOrderAt: number;
+  /** Why the order does not begin now. */
+  readonly obstacle?: string | undefined;
 }
 
 export interface AcmeView {

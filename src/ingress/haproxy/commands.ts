@@ -2,7 +2,6 @@
 import { isLastResort, type Plan } from "../plan.ts";
 import { serverOptions } from "./backends.ts";
 import { mapCommands, portsAfterServers, portsBeforeServers } from "./map-commands.ts";
-import { CERTIFICATE_LIST, certificateEntry, certificateFile } from "./names.ts";
 
 export interface Command {
   readonly line: string;
@@ -32,23 +31,7 @@ export function* commandsBetween(before: Plan, after: Plan, disabled: Pick<Reado
     }
     yield { line: `enable server ${server}` };
   }
-  for (const [host, pem] of after.certificates) {
-    if (before.certificates.get(host) !== pem) yield* setCertificate(host, pem, !before.certificates.has(host));
-  }
   yield* mapCommands(before, after);
   for (const [server] of serversOnlyIn(before, after)) yield { line: `disable server ${server}` };
   yield* portsAfterServers(before, after);
-  for (const host of before.certificates.keys()) {
-    if (after.certificates.has(host)) continue;
-    yield { line: `del ssl crt-list ${CERTIFICATE_LIST} ${certificateFile(host)}`, success: /deleted in crtlist/ };
-    yield { line: `del ssl cert ${certificateFile(host)}`, success: /' deleted!/ };
-  }
-}
-
-function* setCertificate(host: string, pem: string, isNew: boolean): Generator<Command> {
-  const file = certificateFile(host);
-  if (isNew) yield { line: `new ssl cert ${file}`, success: /New empty certificate store/ };
-  yield { line: `set ssl cert ${file}`, payload: pem, success: /Transaction created/ };
-  yield { line: `commit ssl cert ${file}`, success: /Success!/ };
-  if (isNew) yield { line: `add ssl crt-list ${CERTIFICATE_LIST}`, payload: certificateEntry(host), success: /Success!/ };
 }

@@ -5,7 +5,7 @@ import type { IngressSettings } from "../settings.ts";
 import { pools } from "./backends.ts";
 import { ownFrontends, successor } from "./frontends.ts";
 import { keepAliveSections } from "./keep-alive-config.ts";
-import { CERTIFICATE_LIST, certificateEntry, certificateFile, CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
+import { CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
 
 /** With the default connect timeout, the attempts last longer than the cluster takes to notice a silent host. */
 const RETRIES = 20;
@@ -23,10 +23,8 @@ export function* configFiles(
   readiness: string,
 ): Generator<[string, string]> {
   for (const name of MAPS) yield [mapFile(name), lines(Array.from(plan.maps[name], ([key, value]) => `${key} ${value}`))];
-  for (const [host, pem] of plan.certificates) yield [certificateFile(host), `${pem}\n`];
   yield [KEEP_ALIVE_MAP, lines(Array.from(keepAlive.mapEntries(), ([key, value]) => `${key} ${value}`))];
   yield [FLAGS_FILE, `readiness ${readiness}\n`];
-  yield [CERTIFICATE_LIST, lines(Array.from(plan.certificates.keys(), certificateEntry))];
   const frontends = [...ownFrontends(plan, settings, hasTable), successor(settings)];
   const backends = [...pools(plan, settings), ...keepAliveSections(keepAlive.addresses, plan.slotCount, settings)];
   yield [CONFIG_FILE, lines([preamble(settings), ...frontends, ...backends])];

@@ -19,8 +19,6 @@ const CURRENT_WORKER = "@1";
 const NO_WORKER = "Can't find the target PID";
 const TIMEOUT_MS = 30_000;
 const MAX_SOCKET_PATH_BYTES = 103;
-/** A command must fit into one of HAProxy's buffers, which have 16 KiB. */
-const MAX_PAYLOAD_BYTES = 14_000;
 const EXIT_CHECK_MS = 20;
 const TURN_MS = 5;
 const STAT_TYPES = { frontends: 1, backends: 2, servers: 4 } as const;
@@ -52,7 +50,6 @@ export class Control {
   }
 
   async run({ line, payload, success = /^$/ }: Command): Promise<void> {
-    if ((payload?.length ?? 0) > MAX_PAYLOAD_BYTES) throw new MesarchError("refused", `the payload of "${line}" is too large`);
     const response = await this.#send(`${CURRENT_WORKER} ${line}${payload === undefined ? "" : ` <<\n${payload}\n`}`);
     if (!success.test(response)) throw new MesarchError("refused", `HAProxy refused "${line}": ${response.slice(0, 300)}`);
   }

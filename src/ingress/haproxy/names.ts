@@ -1,5 +1,4 @@
 /** The names of a worker's files and proxies. All paths are relative to the ingress's directory. */
-import { hash } from "node:crypto";
 import type { MAPS } from "../plan.ts";
 
 export const CONFIG_DIRECTORY = "haproxy-config";
@@ -15,7 +14,4 @@ export const FLAGS_FILE = `${CONFIG_DIRECTORY}/flags.map`;
 export const READY = "ok";
 
 export const mapFile = (name: (typeof MAPS)[number]): string => `${CONFIG_DIRECTORY}/${name}.map`;
-/** A host name can be too long for a file name. */
-export const certificateFile = (host: string): string => `${CONFIG_DIRECTORY}/${hash("sha256", host)}.pem`;
-/** The SNI filter keeps a certificate from being used for its other names, which may belong to other owners. */
-export const certificateEntry = (host: string): string => `${certificateFile(host)} ${host}`;
+export const certificateFile = (id: string): string => `${CONFIG_DIRECTORY}/${id}.pem`;

@@ -120,13 +120,13 @@ test("no request fails while instances, owners of a route and ports change", asy
   t.deepEqual([...results], ["ok"]);
 });
 
-test("new services need a reload only when the spare slots run out", async (t) => {
+test("new services need a reload only when their owner's share of the spare slots runs out", async (t) => {
   const rig = await openRig(t);
   const web = await rig.instance("web");
   const services = (count) => Object.fromEntries(Array.from({ length: count }, (_, i) => [i, service([`s${i + 1}.test`], web)]));
   await rig.apply({});
   for (const [count, reloads] of [
-    [MIN_SPARE_SLOTS, 1],
+    [MIN_SPARE_SLOTS / 2, 1],
     [1_000, 2],
     [1_001, 2],
   ]) {

@@ -62,7 +62,12 @@ export async function openRig(t, settings = {}) {
       if (!settings.staysUnchecked) await rig.ingress.setReadiness(undefined);
     },
 
-    apply(services, certificates = {}, challenges = {}) {
+    async apply(services, certificates = {}, challenges = {}) {
+      await rig.firstTurn(services, certificates, challenges);
+      while (rig.ingress.hasMoreTurns) await rig.ingress.maintain();
+    },
+
+    firstTurn(services, certificates = {}, challenges = {}) {
       const map = (entries) => new Map(Object.entries(entries));
       return rig.ingress.apply({ services: map(services), certificates: map(certificates), challenges: map(challenges) });
     },

@@ -2,10 +2,11 @@
 import { systemClock } from "../../../sdk/index.ts";
 import { withDeadline } from "../../../util/async/abort.ts";
 import type { Log } from "../../common/framework.ts";
-import { beginOrder, completeOrder, failOrder, nextOrder, setChallenge } from "../machine/routing/acme-orders.ts";
+import { beginOrder, completeOrder, failOrder, ORDER_TIMEOUT_MS, pauseOrders, setChallenge } from "../machine/routing/acme-orders.ts";
 import { isAppliedEverywhere } from "../machine/routing/ingresses.ts";
+import { nextOrder } from "../machine/routing/order-schedule.ts";
 import type { Routing } from "../routing.ts";
-import { orderCertificate } from "./order.ts";
+import { orderCertificate, PausedError } from "./order.ts";
 
 type IssuerLog = Pick<Log, "info" | "warn">;
 
@@ -13,7 +14,6 @@ type IssuerLog = Pick<Log, "info" | "warn">;
 const CHECK_MS = 1_000;
 /** An order continues without an ingress that has not applied its challenge by then: the authority may reach another one. */
 const PUBLISH_TIMEOUT_MS = 20_000;
-const ORDER_TIMEOUT_MS = 300_000;
 
 /** Runs until the signal fires. */
 export function startIssuer(routing: Routing, log: IssuerLog, signal: AbortSignal): void {
@@ -42,8 +42,10 @@ async function issue(routing: Routing, host: string, log: IssuerLog, signal: Abo
     await routing.until((state) => isAppliedEverywhere(state, revision), PUBLISH_TIMEOUT_MS, signal);
   };
   const needsSpace = read((state) => state.routing.certificates.get(host)?.issued === undefined);
+  let directory = "";
   try {
     const settings = await command((state) => beginOrder(state, host));
+    directory = settings.directory;
     // This fails while the store is nearly full. A renewal continues, because it only replaces a record.
     if (needsSpace) await command(() => {}, true);
     using deadline = withDeadline(signal, ORDER_TIMEOUT_MS, systemClock);
@@ -53,9 +55,13 @@ async function issue(routing: Routing, host: string, log: IssuerLog, signal: Abo
   } catch (error) {
     if (signal.aborted) return;
     const message = error instanceof Error ? error.message : String(error);
-    const reason = tokens.length > 0 ? `${message}. Check that ${host} leads to port 80 of the ingress` : message;
+    const pause = error instanceof PausedError ? error.pause : undefined;
+    const reason = tokens.length > 0 && pause === undefined ? `${message}. Check that ${host} leads to port 80 of the ingress` : message;
     log.warn("cannot obtain a certificate", { host, reason });
-    await command((state) => failOrder(state, host, reason)).catch(() => {});
+    await command((state) => {
+      if (pause !== undefined) pauseOrders(state, host, directory, pause, reason);
+      failOrder(state, host, reason);
+    }).catch(() => {});
   } finally {
     for (const token of tokens) read((state) => setChallenge(state, token, undefined));
   }

@@ -7,7 +7,7 @@ import { json } from "../../common/routes.ts";
 import { CLIENT_HEADER } from "../../common/service-access.ts";
 import { inTurns } from "../../common/turns.ts";
 import { type FeedPosition, type FeedRequest, MAX_REPORTED } from "../../routing/feed.ts";
-import { INGRESS_PRINCIPAL, type KeptSummary } from "../../routing/table.ts";
+import { INGRESS_PRINCIPAL, type KeptSummary, type WaitingOwner } from "../../routing/table.ts";
 import { PORT_RANGE } from "../definitions/read-values.ts";
 import { type ApiContext, isAdmin } from "./access.ts";
 
@@ -40,10 +40,22 @@ function readRequest(fields: Fields): FeedRequest {
     httpsPort: fields.get("httpsPort")?.integer(PORT_RANGE),
     failedPorts: list("failedPorts").map((port) => port.integer(PORT_RANGE)),
     draining: list("draining").map((id) => id.string(64)),
+    waiting: list("waiting").map((each) => each.object(readWaiting)),
+    sharesCertificates: fields.get("sharesCertificates")?.boolean(),
     kept: fields.get("kept")?.object(readKept),
     keptBackends: list("keptBackends").map((id) => id.string(64)),
     received: fields.get("received")?.object(readPosition),
     applied: fields.get("applied")?.object(readPosition),
+  };
+}
+
+function readWaiting(fields: Fields): WaitingOwner {
+  const names = fields.require("names").list(MAX_REPORTED);
+  return {
+    owner: fields.require("owner").string(64),
+    // A newer ingress may have other reasons.
+    reason: fields.require("reason").string(64) === "old_workers" ? "old_workers" : "reload_rate",
+    names: names.map((each) => each.string(64)),
   };
 }
 

@@ -6,8 +6,11 @@ import { json, jsonList, type Routes } from "../../common/routes.ts";
 import { FEED_PATH } from "../../routing/feed.ts";
 import { resolveId } from "../definitions/ids.ts";
 import type { AcmeRecord } from "../machine/records.ts";
-import { disableAcme, enableAcme } from "../machine/routing/acme-orders.ts";
+import { disableAcme, enableAcme, requestRenewal } from "../machine/routing/acme-orders.ts";
+import { nextAttempt } from "../machine/routing/order-schedule.ts";
 import { acceptRestore, restoreView } from "../machine/routing/restores.ts";
+import type { State } from "../machine/state.ts";
+import type { RenewalView } from "../views.ts";
 import { type ApiContext, isAdmin, visibleServices } from "./access.ts";
 import { giveGrant, withdrawGrant } from "./grant-changes.ts";
 import { bodyOf } from "./requests.ts";
@@ -56,6 +59,23 @@ export const routingRoutes: Routes<ApiContext> = {
     const accountKey = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" }).toString();
     await services.routing.machine.command((state) => enableAcme(state, { ...settings, accountKey }), true);
     return { status: 204 };
+  },
+  "POST /mesarch/v1/acme/renew/:host": async ({ services }, { user }, name) => {
+    const { read, command } = services.routing.machine;
+    const host = name.toLowerCase();
+    const ownerIn = ({ routing }: State): string | undefined => routing.names.get(host)?.principal;
+    const principal = read(ownerIn);
+    const notFound = new MesarchError("not_found", "none of your routes has this host name", { remedy: "See mesarch service routes." });
+    if (principal === undefined || (await user.may("view", [{ owner: { principal } }]))[0] !== true) throw notFound;
+    await user.require("change", { owner: { principal } });
+    const renewal = await command((state): RenewalView => {
+      // The name may have passed to another owner while the masters were asked.
+      if (ownerIn(state) !== principal) throw notFound;
+      requestRenewal(state, host);
+      const { at, obstacle } = nextAttempt(state, host);
+      return { nextOrderAt: at, obstacle };
+    });
+    return json(renewal);
   },
   "DELETE /mesarch/v1/acme": async ({ services }, { user }) => {
     await requireAdmin(user, "change the ACME settings");

@@ -16,6 +16,8 @@ import { parseTaskId, predatesRestore } from "./instances/task-ids.ts";
 import type {
   AcmeRecord,
   CertificateRecord,
+  OrderBudgetRecord,
+  StandbyRecord,
   EndedRecord,
   GrantRecord,
   GroupRecord,
@@ -33,6 +35,7 @@ import { awaitDependencies, joinDeployment } from "./rollout/deployments.ts";
 import { adoptStep } from "./rollout/release-steps.ts";
 import { indexesRunning } from "./rollout/rollout-rules.ts";
 import { rememberCertificate } from "./routing/acme-orders.ts";
+import { rememberStandby } from "./routing/standbys.ts";
 import { indexRoutes, noteSurvivor } from "./routing/claims.ts";
 import { beginDrain } from "./routing/ingresses.ts";
 import { loadRestore } from "./routing/restores.ts";
@@ -148,6 +151,16 @@ const loaders = {
   },
   "certificate/": (state, value): Loaded => {
     rememberCertificate(state, parse<CertificateRecord>(value));
+    return "";
+  },
+  "standby/": (state, value): Loaded => {
+    const record = parse<StandbyRecord>(value);
+    rememberStandby(state, record);
+    return record.principal;
+  },
+  "orders/": (state, value): Loaded => {
+    const record = parse<OrderBudgetRecord>(value);
+    state.routing.orderBudgets.set(record.principal, record);
     return "";
   },
 } satisfies Record<string, (state: State, value: Uint8Array, key: string) => Loaded>;

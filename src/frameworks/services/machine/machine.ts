@@ -30,6 +30,7 @@ import {
 } from "./placement/draining.ts";
 import { converge } from "./rollout/converge.ts";
 import { pruneCertificates } from "./routing/acme-orders.ts";
+import { reviewStandbys } from "./routing/standbys.ts";
 import { isSettling, settleRestore } from "./routing/restores.ts";
 import type { Settings } from "./settings.ts";
 import { type DeadlineKey, State } from "./state.ts";
@@ -70,6 +71,7 @@ const deadlineHandlers: Readonly<Record<DeadlineKey extends `${infer Kind}:${str
   selection: selectHosts,
   oneOff: expireOneOff,
   seal: requestSeal,
+  standby: reviewStandbys,
 };
 
 /** All times are milliseconds since 1970, from a clock that never goes back. */

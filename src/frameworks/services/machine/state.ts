@@ -83,7 +83,7 @@ export interface Backoff {
 }
 
 export type DeadlineKey =
-  `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphan" | "orphanLookup" | "replacements" | "selection" | "oneOff" | "seal"}:${string}`;
+  `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphan" | "orphanLookup" | "replacements" | "selection" | "oneOff" | "seal" | "standby"}:${string}`;
 
 const utf8 = new TextEncoder();
 

@@ -194,3 +194,16 @@ test("only admins accept a restore, and tenants do not see what it has left over
   await succeed("POST /mesarch/v1/accept-restore");
   t.like((await poll()).entries, [{ kind: "acceptedLineages", value: true }]);
 });
+
+test("only a name's owner and admins may ask for its renewal", async (t) => {
+  const { call, succeed } = await startApi(t);
+  const renew = (principal, name = "shop.example") => call(`POST /mesarch/v1/acme/renew/${name}`, undefined, principal);
+  await succeed("PUT /mesarch/v1/grants/shop.example", { principal: "ann" });
+  await succeed(APPLY, [routed("web", { host: "shop.example", tls: "auto" }), routed("plain", { host: "plain.shop.example" })], "ann");
+  t.like(await renew("ann"), { code: "conflict" });
+  await succeed("PUT /mesarch/v1/acme", { directory: "https://ca.invalid/" });
+  for (const principal of ["ann", "admin"]) t.deepEqual(Object.keys(await renew(principal)), ["nextOrderAt"]);
+  for (const principal of ["viewer", "operator", "ci"]) t.like(await renew(principal), { code: "refused" });
+  t.deepEqual(await renew("bob"), await renew("bob", "unknown.example"));
+  t.like(await renew("ann", "plain.shop.example"), { code: "invalid" });
+});

@@ -1,12 +1,8 @@
 import test from "ava";
-import {
-  beginOrder,
-  completeOrder,
-  enableAcme,
-  failOrder,
-  nextOrder,
-  orderDueAt,
-} from "../../../../src/frameworks/services/machine/routing/acme-orders.ts";
+import { FeedCopy } from "../../../../src/frameworks/routing/feed-copy.ts";
+import { feedPage } from "../../../../src/frameworks/services/machine/routing/feed-pages.ts";
+import { beginOrder, completeOrder, enableAcme, failOrder } from "../../../../src/frameworks/services/machine/routing/acme-orders.ts";
+import { nextOrder, orderDueAt } from "../../../../src/frameworks/services/machine/routing/order-schedule.ts";
 import { putSecret, removeSecret } from "../../../../src/frameworks/services/machine/changes/secrets.ts";
 import { SimulatedCluster } from "../driver.ts";
 import { DAY_MS, selfSigned } from "./self-signed.ts";
@@ -75,7 +71,7 @@ test("orders back off across takeovers, until the settings are stored again", (t
   const { cluster, publish, waitMs } = start();
   publish("auto");
   cluster.command((state) => enableAcme(state, settings));
-  for (const minutes of [1, 3, 9, 27, 60, 60]) {
+  for (const minutes of [1, 3, 9, 27, 81, 243, 729, 1_440, 1_440]) {
     cluster.command((state) => beginOrder(state, host));
     cluster.takeOver();
     t.is(Math.round(waitMs() / 60_000), minutes);
@@ -106,4 +102,88 @@ test("a certificate is stored encrypted, is due after two thirds of its life, an
   cluster.command((state) => failOrder(state, host, "no such name"));
   t.regex(problem().message, /expires at .* no such name/);
   t.is(reader.read().certificates[host].key, key);
+});
+
+test("a certificate of many hosts is sent once, and to an earlier release for each host", async (t) => {
+  const { cluster, store } = start();
+  const hosts = Array.from({ length: 640 }, (_, i) => `h${i}.${host}`);
+  store((await selfSigned(`*.${host}`, cluster.now)).pem);
+  for (let i = 0; i < hosts.length; i += 32) {
+    cluster.apply({ id: `/s${i}`, instances: 0, routes: hosts.slice(i, i + 32).map((each) => ({ host: each, tls: { secret: "tls" } })) });
+  }
+  const readers = [true, false].map((shares) => ({ shares, copy: new FeedCopy(), position: undefined }));
+  for (let round = 0; round < 2; round++) {
+    const { pem, key } = await selfSigned(`*.${host}`, cluster.now);
+    store(pem);
+    for (const reader of readers) {
+      let sent = 0;
+      for (let page; page?.isComplete !== true; reader.position = page.position) {
+        page = JSON.parse(JSON.stringify(cluster.machine.command(cluster.now, (state) => feedPage(state, reader.position, reader.shares))));
+        sent += page.entries.filter(({ value }) => value?.key !== undefined).length;
+        reader.copy.add(page);
+      }
+      const { certificates } = reader.copy.table();
+      t.deepEqual([sent, certificates.size], [reader.shares ? 1 : hosts.length, hosts.length]);
+      t.like([...new Set(certificates.values())], [{ key }]);
+      t.is(new Set(certificates.values()).size, 1);
+    }
+  }
+});
+
+test("an expired certificate is better than none, but replaces no working one", async (t) => {
+  const { cluster, reader, publish, store, problem } = start();
+  const [expired, good, next] = await Promise.all([-100, -1, -1].map((days) => selfSigned(host, cluster.now + days * DAY_MS)));
+  const served = () => reader.read().certificates[host].key;
+  store(expired.pem);
+  publish({ secret: "tls" });
+  t.is(served(), expired.key);
+  store(good.pem);
+  for (const change of [() => store(expired.pem), () => store(expired.pem), () => cluster.takeOver()]) {
+    change();
+    t.is(served(), good.key);
+  }
+  t.like(problem(), { code: "certificate_not_valid" });
+  store(next.pem);
+  t.is(served(), next.key);
+
+  cluster.command((state) => putSecret(state, "", "other", Buffer.from(expired.pem)));
+  publish({ secret: "other" });
+  t.is(served(), next.key);
+  publish(undefined);
+  cluster.run(0);
+  t.false(cluster.store.keys().some((key) => key.startsWith("standby/")));
+});
+
+for (const source of ["secret", "ACME"]) {
+  test(`a certificate from ${source} that is not valid yet takes over when it is, also after a takeover`, async (t) => {
+    const { cluster, reader, publish, store } = start();
+    const [good, early] = await Promise.all([-1, 3].map((days) => selfSigned(host, cluster.now + days * DAY_MS)));
+    const issue = (pem) => cluster.command((state) => completeOrder(state, host, settings.directory, pem));
+    const replace = source === "ACME" ? issue : store;
+    replace(good.pem);
+    publish(source === "ACME" ? "auto" : { secret: "tls" });
+    replace(early.pem);
+    cluster.takeOver();
+    for (const [days, { key }] of [
+      [2, good],
+      [2, early],
+    ]) {
+      cluster.skip(days * DAY_MS);
+      cluster.run(0);
+      t.is(reader.read().certificates[host].key, key);
+    }
+  });
+}
+
+test("a secret's certificate stays until ACME has issued one, and an expired one from ACME is a failure", async (t) => {
+  const { cluster, reader, publish, store } = start();
+  const [own, issued, expired] = await Promise.all([-1, -1, -100].map((days) => selfSigned(host, cluster.now + days * DAY_MS)));
+  const issue = ({ pem }) => cluster.command((state) => completeOrder(state, host, settings.directory, pem));
+  store(own.pem);
+  publish({ secret: "tls" });
+  publish("auto");
+  t.is(reader.read().certificates[host].key, own.key);
+  issue(issued);
+  t.throws(() => issue(expired), { message: /expired/ });
+  t.is(reader.read().certificates[host].key, issued.key);
 });

@@ -3,6 +3,7 @@ import { MesarchError, type Owner } from "../../../../sdk/index.ts";
 import { keys, secretName } from "../records.ts";
 import { holdsPasswords, requirePasswords } from "../routing/password-files.ts";
 import { requireCertificate } from "../routing/secret-certificates.ts";
+import { keepIfNeeded, reviewStandbys, servedCertificate } from "../routing/standbys.ts";
 import type { State } from "../state.ts";
 import { Usage } from "../usage.ts";
 
@@ -35,9 +36,12 @@ export function putSecret(state: State, principal: string, source: string, value
   for (const host of hosts) requireCertificate(name, value, host);
   if (holdsPasswords(state, principal, name)) requirePasswords(name, value);
   for (const host of hosts) state.routing.log.record("certificates", host);
+  const previous = Array.from(hosts, (host) => [host, servedCertificate(state, host)] as const);
   forget(state, principal, name);
   rememberSecret(state, principal, name, new Uint8Array(value));
+  for (const [host, certificate] of previous) keepIfNeeded(state, host, certificate);
   state.put(principal, key, value, { secret: true });
+  reviewStandbys(state, key);
   passwordsChanged(state, key);
 }
 

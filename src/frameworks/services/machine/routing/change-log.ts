@@ -31,6 +31,11 @@ export class ChangeLog {
     if (this.#changes.length >= this.#compactionLength) this.#compact();
   }
 
+  /** Returns the revision of the entry's latest change, or Infinity if it has none. */
+  revisionOf(kind: Change["kind"], key: string): number {
+    return this.#latest.get(idOf({ kind, key }))?.revision ?? Infinity;
+  }
+
   canContinue({ revision, snapshotRevision }: FeedPosition): boolean {
     return revision <= this.revision && Math.max(revision, snapshotRevision) >= this.#horizon;
   }

@@ -6,6 +6,7 @@ import { currentVersion, isRemoving, type Service, type State } from "../state.t
 import { reviewCertificateUse } from "./acme-orders.ts";
 import type { Claim, ClaimedName } from "./routing-state.ts";
 import { secretKeyOf } from "./secret-certificates.ts";
+import { keepIfNeeded, reviewStandbysSoon, servedCertificate, sourceOf } from "./standbys.ts";
 
 /** Call it when the service's current version has changed, or its removal has begun. */
 export function indexRoutes(state: State, service: Service): void {
@@ -63,6 +64,9 @@ function setClaims(state: State, name: string, claims: readonly Claim[]): void {
   const { names, hostsBySecret, acmeHosts, log } = state.routing;
   const before = names.get(name);
   const after = claims.length === 0 ? undefined : resolve(claims);
+  const hasNewSource = after?.tls !== undefined && after.principal === before?.principal && !sameContent(before.tls, after.tls);
+  const previous = hasNewSource ? servedCertificate(state, name) : undefined;
+  reviewStandbysSoon(state, sourceOf(state, name));
   if (after === undefined) names.delete(name);
   else names.set(name, after);
   if (typeof before?.tls === "object") hostsBySecret.delete(secretKeyOf(before.principal, before.tls.secret), name);
@@ -70,6 +74,7 @@ function setClaims(state: State, name: string, claims: readonly Claim[]): void {
   if (after?.tls === "auto") acmeHosts.add(name);
   else acmeHosts.delete(name);
   reviewCertificateUse(state, name);
+  keepIfNeeded(state, name, previous);
   log.record("certificates", name, after?.tls !== undefined);
 }
 

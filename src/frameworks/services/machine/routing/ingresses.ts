@@ -22,7 +22,7 @@ const EXPIRY_MS = 3 * POLL_MS;
 const RECONNECT_MS = 3_000;
 const MAX_INGRESSES = 256;
 
-export function reportIngress(state: State, { id, applied, received: _received, ...status }: FeedRequest): void {
+export function reportIngress(state: State, { id, applied, received: _received, sharesCertificates: _shares, ...status }: FeedRequest): void {
   const { ingresses } = state.routing;
   const appliedRevision = applied?.feed === state.settings.idPrefix ? applied.revision : -1;
   ingresses.delete(id);

@@ -1,6 +1,7 @@
 /** Parses a certificate chain with its key. Only what was parsed is passed on, so that an ingress never loads a user's own bytes. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { accept, type Checked, refuse } from "../../../../core/model/checked.ts";
+import { memoized } from "../../../../util/base/memoized.ts";
 import type { Certificate } from "../../../routing/table.ts";
 
 export interface ParsedCertificate {
@@ -11,6 +12,11 @@ export interface ParsedCertificate {
 const MAX_CHAIN_LENGTH = 8;
 const CURVES: readonly string[] = ["prime256v1", "secp384r1", "secp521r1"];
 const BEGIN = "-----BEGIN CERTIFICATE-----";
+
+const dnsNames = memoized(({ leaf }: ParsedCertificate): ReadonlySet<string> => {
+  const names = leaf.subjectAltName?.toLowerCase().split(", ") ?? [];
+  return new Set(names.filter((name) => name.startsWith("dns:")).map((name) => name.slice("dns:".length)));
+});
 
 export function parseCertificate(pem: string): Checked<ParsedCertificate> {
   const blocks = pem.split(BEGIN).slice(1);
@@ -29,9 +35,18 @@ export function parseCertificate(pem: string): Checked<ParsedCertificate> {
   }
 }
 
-export function coversHost({ leaf }: ParsedCertificate, host: string): boolean {
-  if (host.startsWith("*")) return leaf.subjectAltName?.toLowerCase().split(", ").includes(`dns:${host}`) === true;
-  return leaf.checkHost(host) !== undefined;
+export function isValidAt({ leaf }: ParsedCertificate, time: number): boolean {
+  return leaf.validFromDate.getTime() <= time && time < leaf.validToDate.getTime();
+}
+
+/** The common cases are looked up in a set, because `checkHost` reads all of a certificate's names for each host. */
+export function coversHost(parsed: ParsedCertificate, host: string): boolean {
+  const names = dnsNames(parsed);
+  if (names.has(host)) return true;
+  if (host.startsWith("*")) return false;
+  const [label = "", ...parent] = host.split(".");
+  if (parent.length >= 2 && /^[a-z0-9-]+$/.test(label) && names.has(`*.${parent.join(".")}`)) return true;
+  return parsed.leaf.checkHost(host) !== undefined;
 }
 
 /** OpenSSL refuses to serve weaker ones. It does not check the signature of a root. */

@@ -1,19 +1,28 @@
 /** The URLs of a service, and why they may not work. */
 import { hostPort } from "../../../../core/model/host-port.ts";
 import { sameContent } from "../../../../sdk/index.ts";
+import type { WaitReason } from "../../../routing/table.ts";
+import { findWait } from "../../../routing/waiting.ts";
 import { ANY_HOST, featuresOf } from "../../definitions/routes.ts";
 import type { RouteProblem, RouteView } from "../../views.ts";
 import type { State } from "../state.ts";
 import { isInEffect } from "./claims.ts";
 import { areIngressesKnown, liveIngresses } from "./ingresses.ts";
 import { PASSWORDS_REMEDY, usersOf } from "./password-files.ts";
+import { nextAttempt, orderDueAt } from "./order-schedule.ts";
 import type { Claim, Ingress } from "./routing-state.ts";
 import { secretCertificate } from "./secret-certificates.ts";
+import { standbyOf } from "./standbys.ts";
 
-type CertificateStatus = Pick<RouteView, "certificateExpiresAt" | "problem">;
+type CertificateStatus = Pick<RouteView, "certificateExpiresAt" | "nextOrderAt" | "problem">;
 
 const EXPIRY_WARNING_MS = 14 * 86_400_000;
 const CONFLICT: RouteProblem = { code: "conflict", message: "an older service has the same route. Remove it from one of them" };
+
+const WAIT_REASONS: Readonly<Record<WaitReason, string>> = {
+  old_workers: "Earlier reloads have left too many old workers with open connections. It continues when one ends, or an admin raises max-old-workers",
+  reload_rate: "Your changes have caused many reloads in a short time. It continues by itself",
+};
 
 export function routeViews(state: State, serviceId: string): RouteView[] | undefined {
   const claims = state.routing.claimsByService.get(serviceId);
@@ -23,7 +32,8 @@ export function routeViews(state: State, serviceId: string): RouteView[] | undef
     const view = claim.route.host === undefined ? tcpView(state, claim, ingresses) : httpView(state, claim, ingresses);
     if (!isInEffect(state, claim)) return { serviceId, url: view.url, problem: CONFLICT };
     const features = featuresOf(claim.route);
-    return { serviceId, ...view, ...(features.length > 0 && { features }), ...passwordStatus(state, claim) };
+    const waiting = waitingProblem(claim, ingresses);
+    return { serviceId, ...view, ...(waiting && { problem: waiting }), ...(features.length > 0 && { features }), ...passwordStatus(state, claim) };
   });
 }
 
@@ -43,6 +53,17 @@ export function acmeCounts(state: State): Record<"valid" | "pending" | "failing"
     else counts[code === "certificate_pending" ? "pending" : "failing"] += 1;
   }
   return counts;
+}
+
+function waitingProblem({ principal, route }: Claim, ingresses: readonly Ingress[]): RouteProblem | undefined {
+  for (const { host, waiting = [], failedPorts = [] } of ingresses) {
+    const wait = findWait(waiting, principal, route.host ?? route.publicPort!);
+    if (wait === undefined) continue;
+    const subject =
+      wait.isCertain || failedPorts.includes(route.publicPort!) ? "a change of this route waits" : "changes of many of your routes wait";
+    return { code: "reload_waiting", message: `${subject} for a reload of the ingress on ${host}. ${WAIT_REASONS[wait.reason]}` };
+  }
+  return undefined;
 }
 
 function tcpView(state: State, { route: { publicPort = 0 } }: Claim, ingresses: readonly Ingress[]): Omit<RouteView, "serviceId"> {
@@ -85,6 +106,14 @@ function secretStatus(state: State, principal: string, secret: string, host: str
   const parsed = secretCertificate(state, principal, secret, host);
   if (!parsed.ok) return { problem: { code: "certificate_failed", message: `the secret ${secret} cannot be used: ${parsed.error}` } };
   const certificateExpiresAt = parsed.value.leaf.validToDate.getTime();
+  const validFrom = parsed.value.leaf.validFromDate.getTime();
+  const standby = standbyOf(state, host);
+  if (standby !== undefined || validFrom > state.now) {
+    const fault = validFrom > state.now ? `is not valid before ${timeText(validFrom)}` : `expired at ${timeText(certificateExpiresAt)}`;
+    const effect = standby === undefined ? "Clients reject it until then" : "The previous certificate stays in use meanwhile";
+    const message = `the certificate in the secret ${secret} ${fault}. ${effect}. To replace it, run mesarch service secret set ${secret}`;
+    return { certificateExpiresAt: standby?.expiresAt ?? certificateExpiresAt, problem: { code: "certificate_not_valid", message } };
+  }
   if (certificateExpiresAt > state.now + EXPIRY_WARNING_MS) return { certificateExpiresAt };
   const message = `${expiryText(state, certificateExpiresAt)}. Replace it with mesarch service secret set ${secret}`;
   return { certificateExpiresAt, problem: { code: "certificate_expiring", message } };
@@ -92,18 +121,25 @@ function secretStatus(state: State, principal: string, secret: string, host: str
 
 function acmeStatus(state: State, host: string): CertificateStatus {
   const { acme, certificates } = state.routing;
-  const { issued, attempt } = certificates.get(host) ?? {};
+  const { issued, attempt, isRequested } = certificates.get(host) ?? {};
+  const certificateExpiresAt = standbyOf(state, host)?.expiresAt ?? issued?.expiresAt;
+  const dueAt = orderDueAt(state, host);
+  const next = dueAt <= state.now || attempt !== undefined ? nextAttempt(state, host) : undefined;
+  const nextOrderAt = acme && (next?.at ?? dueAt);
   const withProblem = (code: RouteProblem["code"], reason: string): CertificateStatus => {
-    const current = issued === undefined ? "there is no certificate yet" : expiryText(state, issued.expiresAt);
-    return { certificateExpiresAt: issued?.expiresAt, problem: { code, message: `${current}; ${reason}` } };
+    const current = certificateExpiresAt === undefined ? "there is no certificate yet" : expiryText(state, certificateExpiresAt);
+    return { certificateExpiresAt, nextOrderAt, problem: { code, message: `${current}; ${reason}` } };
   };
-  if (acme === undefined) return withProblem("acme_disabled", "an admin must choose an authority: mesarch service acme enable letsencrypt");
-  if (attempt?.error !== undefined && attempt.settingsId === acme.id) {
-    return withProblem("certificate_failed", `the order failed, and is repeated at ${timeText(attempt.retryAt)}: ${attempt.error}`);
+  if (nextOrderAt === undefined) return withProblem("acme_disabled", "an admin must choose an authority: mesarch service acme enable letsencrypt");
+  const when = `${timeText(nextOrderAt)}${next?.obstacle === undefined ? "" : `, because ${next.obstacle}`}`;
+  if (attempt?.error !== undefined && attempt.settingsId === acme?.id) {
+    return withProblem("certificate_failed", `the order failed, and is repeated at ${when}: ${attempt.error}`);
   }
-  if (issued === undefined) return withProblem("certificate_pending", "it is being ordered");
-  const isOverdue = state.now > (issued.renewAt + issued.expiresAt) / 2;
-  return isOverdue ? withProblem("certificate_expiring", "its renewal is overdue") : { certificateExpiresAt: issued.expiresAt };
+  const isOverdue = issued !== undefined && state.now > (issued.renewAt + issued.expiresAt) / 2;
+  if (next?.obstacle !== undefined) return withProblem(isOverdue ? "certificate_expiring" : "certificate_pending", `the order waits until ${when}`);
+  if (isOverdue) return withProblem("certificate_expiring", "its renewal is overdue");
+  if (issued === undefined || isRequested === true) return withProblem("certificate_pending", "it is being ordered");
+  return { certificateExpiresAt, nextOrderAt };
 }
 
 function expiryText({ now }: State, expiresAt: number): string {

@@ -2,7 +2,7 @@
 import type { IngressStatus } from "../../../routing/table.ts";
 import type { Route } from "../../definitions/routes.ts";
 import { Counter, MultiMap } from "../indexes.ts";
-import type { AcmeRecord, CertificateRecord, GrantRecord, RestoreRecord } from "../records.ts";
+import type { AcmeRecord, CertificateRecord, GrantRecord, OrderBudgetRecord, RestoreRecord, StandbyRecord } from "../records.ts";
 import { ChangeLog } from "./change-log.ts";
 
 export interface Claim {
@@ -47,6 +47,10 @@ export class RoutingState {
   readonly certificates = new Map<string, CertificateRecord>();
   /** The hosts that have a certificate's record but no longer need it, oldest first. */
   readonly unusedCertificates = new Set<string>();
+  /** By source. */
+  readonly standbys = new Map<string, readonly StandbyRecord[]>();
+  /** By principal. */
+  readonly orderBudgets = new Map<string, OrderBudgetRecord>();
   /** By token. They are not stored: the next term begins a new order. */
   readonly challenges = new Map<string, string>();
   /** By target. */

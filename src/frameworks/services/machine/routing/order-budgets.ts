@@ -1,0 +1,55 @@
+/**
+ * All owners share one ACME account, and so its limits. Each owner has token buckets for its orders and their failures. Renewals have
+ * their own, so that new names cannot use them up. The buckets belong to the owner, so no change of routes refills them.
+ */
+import { type AuthorityLimit, keys, type OrderBudgetRecord, type OrderKind } from "../records.ts";
+import type { State } from "../state.ts";
+
+/** One bucket allows 110 orders in three hours. Let's Encrypt allows an account 300. */
+export const ORDERS = { burst: 50, refillMs: 180_000 } as const;
+export const FAILURES = { burst: 10, refillMs: 600_000 } as const;
+
+const FULL = { orders: 0, failures: 0 } as const;
+
+export function budgetOf({ routing }: State, principal: string): OrderBudgetRecord {
+  const settingsId = routing.acme?.id ?? "";
+  const record = routing.orderBudgets.get(principal);
+  return record?.settingsId === settingsId ? record : { principal, settingsId, buckets: {}, lastOrderAt: 0, limit: record?.limit };
+}
+
+/** Returns the times from which each bucket has a token. */
+export function tokensAt({ buckets }: OrderBudgetRecord, kind: OrderKind): { orders: number; failures: number } {
+  const { orders, failures } = buckets[kind] ?? FULL;
+  return { orders: orders - (ORDERS.burst - 1) * ORDERS.refillMs, failures: failures - (FAILURES.burst - 1) * FAILURES.refillMs };
+}
+
+/** An order counts as failed until `refundFailure`, so that one which ends in a takeover counts too. */
+export function chargeOrder(state: State, principal: string, kind: OrderKind): void {
+  const { now } = state;
+  const budget = budgetOf(state, principal);
+  const { orders, failures } = budget.buckets[kind] ?? FULL;
+  const charged = { orders: Math.max(orders, now) + ORDERS.refillMs, failures: Math.max(failures, now) + FAILURES.refillMs };
+  store(state, { ...budget, buckets: { ...budget.buckets, [kind]: charged }, lastOrderAt: now });
+}
+
+export function refundFailure(state: State, principal: string, kind: OrderKind): void {
+  const budget = budgetOf(state, principal);
+  const { orders, failures } = budget.buckets[kind] ?? FULL;
+  store(state, { ...budget, buckets: { ...budget.buckets, [kind]: { orders, failures: failures - FAILURES.refillMs } } });
+}
+
+export function limitOwner(state: State, principal: string, limit: AuthorityLimit): void {
+  const budget = budgetOf(state, principal);
+  store(state, { ...budget, limit: combined(state, budget.limit, limit) });
+}
+
+/** Returns a limit that includes both. */
+export function combined({ now }: State, old: AuthorityLimit | undefined, added: AuthorityLimit): AuthorityLimit {
+  if (old?.directory !== added.directory || old.until <= now) return added;
+  return { ...(old.until > added.until ? old : added), domain: old.domain === added.domain ? added.domain : undefined };
+}
+
+function store(state: State, record: OrderBudgetRecord): void {
+  state.routing.orderBudgets.set(record.principal, record);
+  state.put("", keys.orderBudget(record.principal), record);
+}
