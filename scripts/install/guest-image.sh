@@ -14,7 +14,7 @@ if [ -d "$image" ]; then echo "$image"; exit; fi
 rm -rf "$PWD/.tools/guest/$release"-*
 mkdir -p "$image.partial"
 root=$image.partial/root
-system=linux-image-cloud-amd64,initramfs-tools,systemd-sysv,udev,dbus,kmod,qemu-guest-agent,procps,iproute2,libatomic1,openssl,curl,apparmor
+system=linux-image-cloud-amd64,initramfs-tools,systemd-sysv,udev,dbus,kmod,qemu-guest-agent,procps,iproute2,libatomic1,openssl,curl,apparmor,tcpdump
 optional="ufw firewalld systemd-resolved"
 mmdebstrap --variant=minbase --include="$system" \
   --dpkgopt='path-exclude=/usr/share/doc/*' --dpkgopt='path-exclude=/usr/share/man/*' --dpkgopt='path-exclude=/usr/share/locale/*' \

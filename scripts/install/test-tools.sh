@@ -14,7 +14,8 @@ install_programs() {
   scripts/install/unpack-debian.sh etcd-client prometheus pebble $containers $networks $shells $libraries
   scripts/install/common-programs.sh iproute2:bin/ip iproute2:sbin/bridge curl:usr/bin/curl jq:usr/bin/jq \
     haproxy:usr/sbin/haproxy unbound:usr/sbin/unbound keepalived:usr/sbin/keepalived redis-server:usr/bin/redis-server wrk:usr/bin/wrk \
-    btrfs-progs:bin/btrfs btrfs-progs:sbin/mkfs.btrfs buildah:usr/bin/buildah nginx:usr/sbin/nginx
+    btrfs-progs:bin/btrfs btrfs-progs:sbin/mkfs.btrfs buildah:usr/bin/buildah nginx:usr/sbin/nginx \
+    wireguard-tools:usr/bin/wg wireguard-go:usr/bin/wireguard-go tcpdump:usr/bin/tcpdump
   scripts/install/conda-programs.sh restic rclone
   [ -x /usr/lib/postgresql/15/bin/initdb ] || scripts/install/common-programs.sh postgresql-15:usr/lib/postgresql/15/bin/initdb
   scripts/install/patroni.sh

@@ -1,7 +1,7 @@
 /** Applies the leader's updates of the cluster network to the host, one at a time, and reports what the host has (19.5). */
-import { completeUpdate, membershipAfter } from "../core/agent/cluster-network.ts";
+import { completeUpdate, membershipAfter, routesDigest } from "../core/agent/cluster-network.ts";
 import type { Membership, NetworkHost } from "../core/interfaces/network-host.ts";
-import { RANGE_FULL, routeHash, settingsError, subnetText } from "../core/model/cluster-network.ts";
+import { RANGE_FULL, settingsError, subnetText } from "../core/model/cluster-network.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { delay } from "../util/async/abort.ts";
 import type { Clock } from "../util/async/clock.ts";
@@ -110,7 +110,7 @@ export class NetworkMember {
       this.#applied = undefined;
       this.#problem = message;
     }
-    const report = JSON.stringify([this.#problem, this.#isolationProblem]);
+    const report = JSON.stringify([this.#problem, this.#isolationProblem, this.#host.publicKey]);
     if (session === undefined || session !== this.#session || session.reported === report) return;
     session.reported = report;
     session.send(this.#claim());
@@ -131,13 +131,12 @@ export class NetworkMember {
   }
 
   #claim(): NetworkClaim {
-    let routesDigest = 0;
-    for (const [subnet, endpoint] of this.#wanted?.routes ?? []) routesDigest += routeHash(subnet, endpoint);
     return {
       subnet: this.#wanted?.subnet ?? 0,
       endpoint: this.#host.endpoint,
       problem: this.#problem,
-      routesDigest,
+      routesDigest: routesDigest(this.#wanted),
+      publicKey: this.#host.publicKey,
       isolationProblem: this.#isolationProblem,
       labelKey: this.#labelKey,
       isEncrypted: this.#settings?.isEncrypted,

@@ -7,6 +7,7 @@ import type { Input, SessionId } from "../core/master/step/input.ts";
 import type { Output } from "../core/master/step/output.ts";
 import type { Policy } from "../core/authorization/policy.ts";
 import { type EdgeCaller, plainCaller } from "../core/model/caller.ts";
+import { isPublicKey } from "../core/model/cluster-network.ts";
 import { limits } from "../core/model/limits.ts";
 import { acceptOrigin } from "./call-traces.ts";
 import type { AgentMessage, Greeting, MasterBatch, MasterList, MasterMessage } from "../wire/gen/mesarch/v1/agents.ts";
@@ -354,7 +355,7 @@ function toInput({ session, parts }: Stream, body: NonNullable<AgentMessage["bod
       const texts = {
         problem: problem.slice(0, LONGEST_DOUBT),
         isolationProblem: isolationProblem?.slice(0, LONGEST_DOUBT),
-        publicKey: publicKey?.slice(0, LONGEST_DOUBT),
+        publicKey: isPublicKey(publicKey) ? publicKey : undefined,
         labelKey: labelKey?.slice(0, LONGEST_DOUBT),
       };
       return { kind: "agentNetworkClaim", session, claim: { subnet, endpoint, routesDigest, isEncrypted, ...texts } };

@@ -19,7 +19,8 @@ function start(t, stored?) {
     if (seen.failure !== "") throw new Error(seen.failure);
     seen.applied.push(membership?.subnet);
   };
-  const member = new NetworkMember({ endpoint: 1, stored, check: async () => {}, checkIsolation, apply }, clock, { info() {}, warn() {} });
+  const host = { endpoint: 1, publicKey: undefined, stored, check: async () => {}, checkIsolation, apply };
+  const member = new NetworkMember(host, clock, { info() {}, warn() {} });
   member.run((subnet) => seen.lost.push(subnet), stop.signal).catch(() => {});
   const pass = async (ms: number) => {
     for (let passed = 0; passed <= ms; passed += 100) await turn().then(() => clock.advance(100));
@@ -28,7 +29,7 @@ function start(t, stored?) {
     member.receive(update, (claim) => seen.claims.push(claim));
     return pass(300);
   };
-  return { seen, pass, receive, ready: () => member.ready(stop.signal) };
+  return { seen, host, pass, receive, ready: () => member.ready(stop.signal) };
 }
 
 test("19.5 an agent applies its stored subnet without a leader, claims it, and gives it up for another", async (t) => {
@@ -94,4 +95,17 @@ test("19.7 no container joins an isolated network on a host that cannot isolate 
   await pass(11_000);
   await ready();
   t.like(seen.claims.at(-1), { problem: "", isolationProblem: "" });
+});
+
+test("26.2 an agent claims again when its host's key has changed", async (t) => {
+  const { seen, pass, receive, host } = start(t, { settings, subnet: FIRST, routes: new Map() });
+  await receive({ settings });
+  for (const key of ["first", "first", "second"]) {
+    host.publicKey = key;
+    await pass(11_000);
+  }
+  t.deepEqual(
+    seen.claims.map(({ publicKey }) => publicKey),
+    [undefined, "first", "second"],
+  );
 });

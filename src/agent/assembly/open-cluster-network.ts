@@ -27,6 +27,7 @@ export async function openClusterNetwork(assembly: Assembly, { runtime }: TaskHo
   const { ip, networks } = options;
   const host = await VxlanHost.open({
     file: paths.clusterNetwork,
+    runs: paths.networks,
     ip,
     plugins: networks.plugins,
     runsContainers: runtime !== undefined,

@@ -6,6 +6,7 @@ import { type AddressRange, contains } from "../../core/model/cluster-network.ts
 export interface HostRoute extends AddressRange {
   readonly device: string;
   readonly hasGateway: boolean;
+  readonly metric: number;
 }
 
 export function readRouteTable(): Promise<string> {
@@ -16,9 +17,10 @@ export function readRouteTable(): Promise<string> {
 export function parseRoutes(table: string): HostRoute[] {
   const lines = table.split("\n").slice(1);
   return lines.flatMap((line) => {
-    const [device = "", destination = "", gateway, , , , , mask = ""] = line.split("\t");
+    const [device = "", destination = "", gateway, , , , metric, mask = ""] = line.split("\t");
     if (mask === "" || Number(`0x${mask}`) === 0) return [];
-    return { device, start: parseRouteAddress(destination), size: 2 ** 32 - parseRouteAddress(mask), hasGateway: gateway !== "00000000" };
+    const range = { start: parseRouteAddress(destination), size: 2 ** 32 - parseRouteAddress(mask) };
+    return { device, ...range, hasGateway: gateway !== "00000000", metric: Number(metric) };
   });
 }
 

@@ -23,8 +23,10 @@ export async function checkFirewall(agent: AgentConfig | undefined, paths: HostP
   if (agent === undefined || process.platform !== "linux") return [];
   if (process.geteuid?.() !== 0) return [skipped("firewall", "only root can read the host's firewall", "Run this command as root.")];
   const devices = await listDevices().catch(() => []);
-  const tunnel = devices.find(({ ifname }) => ifname === TUNNEL_DEVICE)?.linkinfo?.info_data;
-  const address = tunnel?.local ?? agent.advertiseHost ?? agent.detectedAddress ?? "";
+  const { linkinfo, link_netnsid: namespace } = devices.find(({ ifname }) => ifname === TUNNEL_DEVICE) ?? {};
+  const tunnel = linkinfo?.info_data;
+  // An encrypted tunnel has WireGuard's port, but not the host's address.
+  const address = (namespace === undefined ? tunnel?.local : undefined) ?? agent.advertiseHost ?? agent.detectedAddress ?? "";
   const device = devices.find(({ addr_info: all = [] }) => all.some(({ local }) => local === address))?.ifname ?? "";
   const [firewalld, ufw, nftables, iptables, ports, routes] = await Promise.all([
     outputOf("firewall-cmd", "--list-all-zones"),

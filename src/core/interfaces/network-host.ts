@@ -7,6 +7,8 @@ export interface Membership {
   readonly subnet: number;
   /** Includes the host's own subnet. */
   readonly routes: Routes;
+  /** The WireGuard key of each subnet's host, as far as it is known. It is empty unless `settings.isEncrypted` is true. */
+  readonly publicKeys?: ReadonlyMap<number, string> | undefined;
   /** From `NetworkUpdate`. It is present whenever `settings.isIsolated` is true. */
   readonly labelKey?: string | undefined;
 }
@@ -15,6 +17,8 @@ export interface Membership {
 export interface NetworkHost {
   /** The host's IPv4 address, or 0. */
   readonly endpoint: number;
+  /** The host's WireGuard key as of the last `check` or `apply`. It is undefined if the host cannot encrypt. */
+  readonly publicKey?: string | undefined;
   /** The membership that the previous agent process stored. */
   readonly stored: Membership | undefined;
   /** Rejects if the host cannot join a network with these settings. */

@@ -98,6 +98,18 @@ export function routeHash(subnet: number, endpoint: number): number {
   return scramble(scramble(subnet) ^ endpoint);
 }
 
+/** In an encrypted network, the digest also includes this hash of each known key. */
+export function keyHash(subnet: number, publicKey: string): number {
+  let hash = scramble(subnet);
+  for (let index = 0; index < publicKey.length; index += 1) hash = scramble(hash ^ publicKey.charCodeAt(index));
+  return hash;
+}
+
+/** Whether the text is 32 bytes in canonical base64. `wg` rejects a whole configuration for one other key. */
+export function isPublicKey(text: string | undefined): text is string {
+  return text !== undefined && /^[A-Za-z\d+/]{42}[AEIMQUYcgkosw048]=$/.test(text);
+}
+
 function scramble(value: number): number {
   const once = Math.imul(value ^ (value >>> 16), 0x9e3779b1);
   const twice = Math.imul(once ^ (once >>> 15), 0x9e3779b1);

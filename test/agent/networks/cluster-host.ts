@@ -18,19 +18,30 @@ export async function open(ip: string, plugins: string, agent = "first"): Promis
   mkdirSync(`/run/${agent}`, { recursive: true });
   firewall = new Firewall();
   const forwarding = new Forwarding(firewall);
-  host = await VxlanHost.open({ file: `/run/${agent}/cluster-network`, ip, plugins, runsContainers: true, firewall, forwarding, clock });
+  host = await VxlanHost.open({
+    file: `/run/${agent}/cluster-network`,
+    runs: "/run/runs",
+    ip,
+    plugins,
+    runsContainers: true,
+    firewall,
+    forwarding,
+    clock,
+  });
 }
 
 /** Subnets are given by their index in the range. */
-export function apply(own: number, endpoints: Record<number, string>, settings = {}): Promise<void> {
+export function apply(own: number, endpoints: Record<number, string>, settings = {}, keys: Record<number, string> = {}): Promise<void> {
   const routes = new Map(Object.entries(endpoints).map(([index, endpoint]) => [subnetOf(index), parseAddress(endpoint)!]));
-  return host.apply({ settings: { ...SETTINGS, ...settings }, subnet: subnetOf(own), routes });
+  const publicKeys = new Map(Object.entries(keys).map(([index, key]) => [subnetOf(index), key]));
+  return host.apply({ settings: { ...SETTINGS, ...settings }, subnet: subnetOf(own), publicKeys, routes });
 }
 
 export const applyStored = () => host.apply(host.stored);
 export const repair = () => firewall.repair();
 export const leave = () => host.apply(undefined);
-export const check = () => host.check(SETTINGS);
+export const check = (settings = {}) => host.check({ ...SETTINGS, ...settings });
+export const publicKey = () => host.publicKey;
 export const paths = async () => (await host.testPaths()).map(({ outcome }) => outcome).join();
 export const mtu = () => host.configuration().plugins[0]["mtu"];
 export const pid = () => process.pid;

@@ -41,6 +41,7 @@ export async function start(index: number, plugins: string, daemonUid: number): 
   const forwarding = new Forwarding(firewall);
   const host = await VxlanHost.open({
     file: "/run/cluster-network",
+    runs: "/run/networks",
     ip: `192.168.77.${index}`,
     plugins,
     runsContainers: true,

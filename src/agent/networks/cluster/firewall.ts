@@ -11,20 +11,15 @@ export const UNTRACKED_PREFIX = "MESARCH-RAW";
 /** A packet is compared only with the endpoints that share its last six bits: about 128 rules at most for 4,096 agents. */
 const BUCKETS = 64;
 
-export function firewallRules({ settings: { range, port }, subnet }: Membership, peers: Routes): Tables {
+export function firewallRules({ settings: { range, port, isEncrypted }, subnet }: Membership, peers: Routes): Tables {
   const vxlan = `-p udp -m udp --dport ${port}`;
-  const buckets = Map.groupBy(new Set(peers.values()), (endpoint) => endpoint % BUCKETS);
-  const sources = [...buckets].flatMap(([bucket, endpoints]) => [
-    `${PREFIX}-IN -s 0.0.0.${bucket}/0.0.0.${BUCKETS - 1} -j ${PREFIX}-${bucket}`,
-    ...endpoints.map((endpoint) => `${PREFIX}-${bucket} -s ${addressText(endpoint)}/32 -j ACCEPT`),
-  ]);
   return {
     // Here no rule of the filter table can override a DROP, and an ACCEPT still leaves the decision to the host's firewall.
     mangle: [
       `INPUT ${vxlan} -j ${PREFIX}-IN`,
       `${PREFIX}-IN -i mesarch+ -j DROP`,
-      ...sources,
-      `${PREFIX}-IN -j DROP`,
+      // WireGuard authenticates its peers, and may send from another of a host's addresses than the advertised one.
+      ...(isEncrypted === true ? [] : sourceRules(peers)),
       // Masquerading would give a container's own VXLAN packets the address of an agent.
       `FORWARD ${vxlan} -j ${PREFIX}-FWD`,
       `${PREFIX}-FWD ! -o mesarch+ -j DROP`,
@@ -39,6 +34,15 @@ export function firewallRules({ settings: { range, port }, subnet }: Membership,
       `${PREFIX}-IN -p udp -m udp --dport ${PROBE_PORT} -j REJECT --reject-with icmp-port-unreachable`,
     ],
   };
+}
+
+function sourceRules(peers: Routes): string[] {
+  const buckets = Map.groupBy(new Set(peers.values()), (endpoint) => endpoint % BUCKETS);
+  const accepted = [...buckets].flatMap(([bucket, endpoints]) => [
+    `${PREFIX}-IN -s 0.0.0.${bucket}/0.0.0.${BUCKETS - 1} -j ${PREFIX}-${bucket}`,
+    ...endpoints.map((endpoint) => `${PREFIX}-${bucket} -s ${addressText(endpoint)}/32 -j ACCEPT`),
+  ]);
+  return [...accepted, `${PREFIX}-IN -j DROP`];
 }
 
 /** Each inner connection has its own source port in the tunnel, so the kernel would track it three times. */

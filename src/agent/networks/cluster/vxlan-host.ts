@@ -1,5 +1,5 @@
 /** Implements a host's part of the cluster network with the kernel's VXLAN and the CNI bridge. */
-import { readFile, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import type { Membership, NetworkHost } from "../../../core/interfaces/network-host.ts";
 import {
   CLUSTER_NETWORK,
@@ -9,7 +9,6 @@ import {
   parseRange,
   type PathResult,
   type Routes,
-  settingsError,
   SUBNET_SIZE,
   subnetText,
 } from "../../../core/model/cluster-network.ts";
@@ -26,15 +25,33 @@ import { readRouteTable } from "../host-routes.ts";
 import { checkIsolation } from "../isolation/support.ts";
 import { findPlugin } from "../plugins.ts";
 import type { VerifiedListings } from "../tools.ts";
-import { BRIDGE_DEVICE, detectMtu, ensurePeers, ensureTunnel, listDevices, removeDevices } from "./devices.ts";
+import { ensureContainerMtu } from "./container-mtu.ts";
+import {
+  BRIDGE_DEVICE,
+  detectMtu,
+  type Device,
+  ensurePeers,
+  ensureTunnel,
+  forbidPlainText,
+  listDevices,
+  removeDevices,
+  removeDiscardRoute,
+  tunnelMtu,
+  type Underlay,
+} from "./devices.ts";
 import { firewallRules, needsTracking, PREFIX, UNTRACKED_PREFIX, untrackedRules } from "./firewall.ts";
+import { HostKey } from "./host-key.ts";
 import { becomeOwner, otherOwner, refuseOtherOwner } from "./host-owner.ts";
 import { testPaths } from "./paths.ts";
 import { rangeConflict } from "./ranges.ts";
+import { membershipText, readMembership } from "./stored-membership.ts";
+import { ensureKeys, ensureWireGuard, removeWireGuard, wireGuardConfiguration } from "./wireguard.ts";
 
 export interface VxlanHostOptions {
   /** The absolute path at which the membership is stored. */
   readonly file: string;
+  /** Has a directory with the network namespace of each run. */
+  readonly runs: string;
   /** The address that the agent advertises. */
   readonly ip: string;
   /** Directories with CNI plugins, separated by colons. */
@@ -53,7 +70,10 @@ const TRACKING_CHECK_MS = 60_000;
 /** The kernel entries that a membership requires. */
 interface Target {
   readonly membership: Membership;
+  readonly publicKey: string | undefined;
   readonly peers: Routes;
+  /** The other hosts' endpoints as the tunnel sees them. */
+  readonly tunnelPeers: Routes;
   readonly rules: Tables;
   readonly verified: VerifiedListings;
 }
@@ -62,7 +82,10 @@ export class VxlanHost implements NetworkHost {
   readonly endpoint: number;
   readonly stored: Membership | undefined;
   readonly #options: VxlanHostOptions;
+  readonly #key: HostKey;
   #written: Membership | undefined;
+  /** False once this process has removed what an encrypted network leaves on the host. */
+  #mayHaveWireGuard = true;
   #target: Target | undefined;
   #active: { readonly subnet: number; readonly peers: Routes; readonly mtu: number } | undefined;
   #tracking: { readonly port: number; readonly checkAt: number } | undefined;
@@ -72,6 +95,11 @@ export class VxlanHost implements NetworkHost {
     this.#options = options;
     this.endpoint = parseAddress(options.ip) ?? 0;
     this.stored = this.#written = stored;
+    this.#key = new HostKey(`${options.file}-key`, options.clock);
+  }
+
+  get publicKey(): string | undefined {
+    return this.#key.publicKey;
   }
 
   /** Changes nothing on the host. An unreadable file counts as none, because the registry has the subnet too. */
@@ -79,12 +107,14 @@ export class VxlanHost implements NetworkHost {
     return new VxlanHost(options, await readMembership(options.file).catch(() => undefined));
   }
 
-  async check({ range }: NetworkSettings): Promise<void> {
+  async check({ range, isEncrypted }: NetworkSettings): Promise<void> {
+    await this.#key.refresh();
     await this.#checkPrerequisites();
     await refuseOtherOwner(this.#options.file);
     detectMtu(await listDevices(), this.endpoint);
     const conflict = rangeConflict(range, await readRouteTable());
     if (conflict !== undefined) throw new Error(conflict);
+    if (isEncrypted === true) this.#key.requirePrivateKey();
   }
 
   checkIsolation(): Promise<void> {
@@ -101,18 +131,29 @@ export class VxlanHost implements NetworkHost {
   async #apply(membership: Membership | undefined): Promise<void> {
     if (membership === undefined) return this.#leave();
     if (this.#active === undefined) await this.#checkPrerequisites();
+    if (this.#written !== undefined && this.#written.subnet !== membership.subnet) await this.#retireKey();
     await this.#store(membership).catch((error: unknown) => {
       // A full disk must not stop the updates of routes. The next call stores them.
       if (membership.subnet !== this.#written?.subnet) throw error;
     });
     await becomeOwner(this.#options.file);
-    if (this.#target?.membership !== membership) this.#target = targetOf(membership, this.endpoint);
-    const { peers, rules, verified } = this.#target;
+    const { settings } = membership;
+    const devices = await listDevices();
+    // This comes first, so that no failure leaves a plain tunnel behind.
+    if (settings.isEncrypted === true) await this.#forbidPlainText(devices, settings.range);
+    else await this.#removeEncryption();
+    await this.#key.refresh();
+    if (this.#target?.membership !== membership || this.#target.publicKey !== this.publicKey) {
+      this.#target = targetOf(membership, this.endpoint, this.publicKey);
+    }
+    const { peers, tunnelPeers, rules, verified } = this.#target;
     // The filter must exist before the tunnel opens its port.
     await this.#options.firewall.set(PREFIX, rules);
     await this.#ensureUntracked(membership.settings.port);
-    const mtu = await ensureTunnel(membership, this.endpoint);
-    await ensurePeers(peers, verified);
+    const mtu = tunnelMtu(devices, settings, this.endpoint);
+    await ensureTunnel(membership, await this.#ensureUnderlay(this.#target, mtu), mtu);
+    await ensurePeers(tunnelPeers, verified);
+    await ensureContainerMtu(devices, mtu, this.#options.runs);
     await this.#options.forwarding.ensure();
     this.#active = { subnet: membership.subnet, peers, mtu };
     await this.#checkContainers();
@@ -140,6 +181,32 @@ export class VxlanHost implements NetworkHost {
     return this.#test;
   }
 
+  async #ensureUnderlay({ membership, peers, verified }: Target, mtu: number): Promise<Underlay> {
+    if (membership.settings.isEncrypted !== true) return { endpoint: this.endpoint };
+    const privateKey = this.#key.requirePrivateKey();
+    const namespace = await ensureWireGuard(membership, mtu);
+    await ensureKeys(namespace, () => wireGuardConfiguration(membership, peers, privateKey), verified);
+    return { endpoint: membership.subnet, namespace };
+  }
+
+  async #forbidPlainText(devices: readonly Device[], range: string): Promise<void> {
+    this.#mayHaveWireGuard = true;
+    await forbidPlainText(devices, range);
+  }
+
+  async #removeEncryption(): Promise<void> {
+    if (!this.#mayHaveWireGuard) return;
+    await removeWireGuard();
+    await removeDiscardRoute();
+    this.#mayHaveWireGuard = false;
+  }
+
+  /** A key serves one subnet. The registry may still list it for the old subnet, and WireGuard has one peer for each key. */
+  async #retireKey(): Promise<void> {
+    if ((await otherOwner(this.#options.file)) === undefined) await removeWireGuard();
+    await this.#key.delete();
+  }
+
   async #ensureUntracked(port: number): Promise<void> {
     const { firewall, clock } = this.#options;
     if (this.#tracking?.port === port && clock.now() < this.#tracking.checkAt) return;
@@ -164,7 +231,7 @@ export class VxlanHost implements NetworkHost {
 
   async #store(membership: Membership): Promise<void> {
     if (membership === this.#written) return;
-    await replaceFile(this.#options.file, JSON.stringify({ ...membership, routes: [...membership.routes] }), { mode: 0o600, isDurable: true });
+    await replaceFile(this.#options.file, membershipText(membership), { mode: 0o600, isDurable: true });
     this.#written = membership;
   }
 
@@ -173,30 +240,26 @@ export class VxlanHost implements NetworkHost {
     this.#active = this.#tracking = undefined;
     if ((await otherOwner(this.#options.file)) === undefined) {
       await removeDevices();
+      await this.#removeEncryption();
       for (const prefix of [PREFIX, UNTRACKED_PREFIX]) await this.#options.firewall.set(prefix, {});
       await this.#options.forwarding.ensure();
     }
+    await this.#key.delete();
     await rm(this.#options.file, { force: true });
     this.#written = undefined;
   }
 }
 
-function targetOf(membership: Membership, ownEndpoint: number): Target {
+function targetOf(membership: Membership, ownEndpoint: number, publicKey: string | undefined): Target {
   const peers = peersOf(membership, ownEndpoint);
-  return { membership, peers, rules: firewallRules(membership, peers), verified: new Map() };
+  const tunnelPeers = membership.settings.isEncrypted === true ? new Map(peers.keys().map((subnet) => [subnet, subnet])) : peers;
+  return { membership, publicKey, peers, tunnelPeers, rules: firewallRules(membership, peers), verified: new Map() };
 }
 
 /** Omits the subnets of an earlier range, and those of earlier agents on this host. */
 function peersOf({ settings, subnet: own, routes }: Membership, ownEndpoint: number): Routes {
   const range = parseRange(settings.range)!;
   return new Map(routes.entries().filter(([subnet, endpoint]) => isSubnetOf(range, subnet) && subnet !== own && endpoint !== ownEndpoint));
-}
-
-async function readMembership(file: string): Promise<Membership | undefined> {
-  const { settings, subnet, routes, labelKey } = JSON.parse(await readFile(file, "utf8")) as Omit<Membership, "routes"> & {
-    routes: [number, number][];
-  };
-  return settingsError(settings) === undefined ? { settings, subnet, routes: new Map(routes), labelKey } : undefined;
 }
 
 async function requirePackage(name: string, programs: readonly string[], path: string): Promise<void> {

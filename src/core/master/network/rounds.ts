@@ -19,8 +19,9 @@ const TAKEOVER_MS = 1_000;
 /** The version of the routes does not show that an unreachable agent has become idle, so rounds also repeat. */
 const ROUND_INTERVAL_MS = 60_000;
 /** The unit is one entry of a scan of the routes, about 10 ns. */
-const COST = { turn: 400_000, visit: 2_000, searchedSubnet: 10, sentRoute: 10, writtenByte: 10 };
+const COST = { turn: 400_000, visit: 2_000, searchedSubnet: 10, sentRoute: 10, sentKey: 20, writtenByte: 10 };
 const OLDER_AGENT: NetworkClaim = { subnet: 0, endpoint: 0, routesDigest: 0, problem: "it runs an older version" };
+const NO_ROUTES = { isComplete: true, subnets: [], endpoints: [], publicKeys: [] };
 
 interface Turn {
   spent: number;
@@ -120,17 +121,20 @@ function visit(state: MasterState, tx: Tx, stream: AgentStream, turn: Turn): voi
   if (isSupported && !isAwaitingClaims(state)) turn.spent += sendAssignment(state, tx, stream, stream.network);
 }
 
-/** Returns its cost. An agent without a subnet gets no routes. */
+/** Returns its cost. An agent without a subnet gets no routes. Neither does one that would use them without encryption (26.4). */
 function sendAssignment(state: MasterState, tx: Tx, stream: AgentStream, session: NetworkSession): number {
   const { agents } = state.tables;
-  const { claim, sent } = session;
-  const { version, digest, size } = agents.subnets;
-  const { subnet } = agents.get(stream.agentId)!.network!;
-  if (sent?.subnet === subnet && (subnet === 0 || sent.version === version)) return 0;
+  const { settings, claim, sent } = session;
+  const { digest, keysDigest, size } = agents.subnets;
+  const { subnet, publicKey } = agents.get(stream.agentId)!.network!;
+  const isEncrypted = settings!.isEncrypted === true;
+  const version = subnet === 0 || (isEncrypted && publicKey === undefined) ? undefined : agents.subnets.version;
+  if (sent?.subnet === subnet && sent.version === version) return 0;
   session.sent = { subnet, version };
-  if (sent === undefined && subnet !== 0 && claim!.subnet === subnet && claim!.routesDigest === digest) return 0;
+  const hasRoutes = claim!.subnet === subnet && claim!.routesDigest === digest + (isEncrypted ? keysDigest : 0);
+  if (sent === undefined && version !== undefined && hasRoutes) return 0;
   const known = sent?.subnet === subnet ? sent.version : undefined;
-  const routes = subnet === 0 ? { isComplete: true, subnets: [], endpoints: [] } : agents.subnets.changesSince(known);
+  const routes = version === undefined ? NO_ROUTES : agents.subnets.changesSince(known, isEncrypted);
   tell(tx, stream, { $case: "network", value: { ...settingsUpdate(state), assignment: { subnet, ...routes } } });
-  return size + routes.subnets.length * COST.sentRoute;
+  return size + routes.subnets.length * COST.sentRoute + routes.publicKeys.length * COST.sentKey;
 }

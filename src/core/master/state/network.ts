@@ -6,8 +6,8 @@ export interface NetworkSession {
   /** The settings with which the claim was requested. */
   readonly settings: NetworkSettings | undefined;
   claim?: NetworkClaim;
-  /** The last assignment: the agent's subnet, and the version of the routes. */
-  sent?: { readonly subnet: number; readonly version: number };
+  /** The last assignment: the agent's subnet, and the version of the routes if it got any. */
+  sent?: { readonly subnet: number; readonly version: number | undefined };
 }
 
 export class NetworkRounds {

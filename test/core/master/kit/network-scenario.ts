@@ -1,7 +1,7 @@
 /** A scenario whose agents follow the updates of the cluster network. */
-import { membershipAfter } from "../../../../src/core/agent/cluster-network.ts";
+import { membershipAfter, routesDigest } from "../../../../src/core/agent/cluster-network.ts";
 import type { Membership } from "../../../../src/core/interfaces/network-host.ts";
-import { parseAddress, routeHash } from "../../../../src/core/model/cluster-network.ts";
+import { parseAddress } from "../../../../src/core/model/cluster-network.ts";
 import { AgentDouble } from "./agent-double.ts";
 import { Scenario } from "./scenario.ts";
 
@@ -11,6 +11,7 @@ class Member extends AgentDouble {
   /** Undefined for an agent of 0.3.0. */
   isolationProblem: string | undefined = "";
   publicKey: string | undefined;
+  endpoint: number | undefined;
   isAsked = false;
 
   override hear(message): void {
@@ -44,9 +45,13 @@ export class Network extends Scenario {
       for (const [index, member] of this.members.entries()) {
         if (!member.isAsked) continue;
         member.isAsked = false;
-        const { subnet = 0, routes = [], settings, labelKey } = member.membership ?? {};
-        const routesDigest = [...routes].reduce((sum, route) => sum + routeHash(...route), 0);
-        const claim = { subnet, endpoint: parseAddress("192.168.0.1")! + index, problem: member.problem, routesDigest };
+        const { subnet = 0, settings, labelKey } = member.membership ?? {};
+        const claim = {
+          subnet,
+          endpoint: member.endpoint ?? parseAddress("192.168.0.1")! + index,
+          problem: member.problem,
+          routesDigest: routesDigest(member.membership),
+        };
         const protection = { isolationProblem: member.isolationProblem, publicKey: member.publicKey, labelKey, isEncrypted: settings?.isEncrypted };
         this.step({ kind: "agentNetworkClaim", session: member.session, claim: { ...claim, ...protection } });
       }

@@ -91,6 +91,8 @@ export interface NetworkAssignment {
   /** Two lists of the same length. */
   subnets: number[];
   endpoints: number[];
+  /** A third such list while the network is encrypted. An empty or missing key leaves the agent the one that it has for that route (26.3). */
+  publicKeys: string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -99,6 +101,7 @@ export interface NetworkClaim {
   subnet: number;
   endpoint: number;
   problem: string;
+  /** It includes the peers' keys while the network is encrypted. */
   routesDigest: number;
   /** The host's WireGuard key, in base64. Absent if it cannot encrypt. */
   publicKey?:
@@ -593,7 +596,7 @@ export const NetworkUpdate: MessageFns<NetworkUpdate> = {
 };
 
 function createBaseNetworkAssignment(): NetworkAssignment {
-  return { subnet: 0, isComplete: false, subnets: [], endpoints: [] };
+  return { subnet: 0, isComplete: false, subnets: [], endpoints: [], publicKeys: [] };
 }
 
 export const NetworkAssignment: MessageFns<NetworkAssignment> = {
@@ -617,6 +620,9 @@ export const NetworkAssignment: MessageFns<NetworkAssignment> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    for (const v of message.publicKeys) {
+      writer.uint32(42).string(v!);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -676,6 +682,11 @@ export const NetworkAssignment: MessageFns<NetworkAssignment> = {
 
             break;
           }
+          case 5: {
+            if (tag !== 42) break;
+            message.publicKeys = appended(message.publicKeys, reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -695,6 +706,7 @@ export const NetworkAssignment: MessageFns<NetworkAssignment> = {
     message.isComplete = object.isComplete ?? false;
     message.subnets = object.subnets?.map((e) => e) || [];
     message.endpoints = object.endpoints?.map((e) => e) || [];
+    message.publicKeys = object.publicKeys?.map((e) => e) || [];
     return message;
   },
 };
