@@ -95,6 +95,7 @@ function defineAdd(command: Command, io: Io): void {
       "set a variable to a secret that you stored with mesarch service secret set; may be repeated",
       repeatable,
     )
+    .option("--network-group <name>", "join only this group of an isolated network, and default to --network cluster; may be repeated", repeatable)
     .option("--uri <URI>", "fetch this URI into the task's working directory, extracting archives; may be repeated", repeatable)
     .option("--volume <SOURCE:TARGET[:ro]>", "mount a host file or directory into the task; may be repeated", repeatable)
     .option(

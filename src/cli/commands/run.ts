@@ -2,16 +2,18 @@
 import { type Command, Option } from "commander";
 import { cleanText } from "../../util/base/clean-text.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import { printable } from "../../util/base/printable.ts";
 import { checkClient, connectionOptions } from "../config/client-options.ts";
 import { decimal, duration, integer, isBlank, onOff, text, type Values } from "../config/declare.ts";
 import { parseCores, parseMebibytes } from "../../util/base/units.ts";
 import { priorityOptions } from "../config/priority-options.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { parseConstraint } from "../run/constraints.ts";
+import { CLUSTER_NETWORK } from "../../core/model/cluster-network.ts";
 import { DETACHED_LABEL } from "../../core/model/labels.ts";
 import { readSnapshot } from "../../frameworks/common/waiting/snapshot.ts";
 import type { ContainerOptions } from "../../sdk/tasks/container.ts";
-import { connectScheduler, OperatorClient, type SchedulerSession } from "../../sdk/index.ts";
+import { ApiClient, connectScheduler, OperatorClient, type SchedulerSession } from "../../sdk/index.ts";
 import { traceOfEnvironment } from "../../sdk/tracing.ts";
 import { renewed } from "../client.ts";
 import type { Define } from "../commands.ts";
@@ -22,6 +24,7 @@ import { frameworkCredentials, tenantUserOf } from "../security/framework-identi
 import { userIdentity } from "../security/user-identity.ts";
 import { addOptions, compileOptions, repeatable } from "../options.ts";
 import { Job } from "../run/job.ts";
+import { joinsGroups, type NetworkFlags, requestAccess } from "../run/network-access.ts";
 import { PrefixedOutput } from "../run/output.ts";
 import { agentsWithVolumes, parseRunVolumes } from "../run/volumes.ts";
 import { watchPlaces } from "../run/waiting.ts";
@@ -76,6 +79,8 @@ export const define: Define = (command, io) => {
     .option("--publish <[HOST:]CONTAINER[/udp]>", "publish a container port on a host port, by default any free one; may be repeated", repeatable)
     .option("--public", "let every source reach the ports of --port and --publish, also if the cluster restricts access to its own hosts")
     .option("--network <name>", "connect the task to this network, with its own IP address; default: the host's network, or bridge with --publish")
+    .option("--service-group <group>", "join this project of yours: resolve and reach its services by their short names; default to --network cluster")
+    .option("--network-group <name>", "join only this group of an isolated network, and default to --network cluster; may be repeated", repeatable)
     .option("--constraint <field:OP:value>", "run only on agents with this attribute, for example rack:EQUALS:r1; operators: EQUALS, LIKE, UNLIKE, IS; may be repeated", repeatable)
     .option("-t, --tty", "allocate a terminal for the task; connect to it with mesarch task attach")
     .option("-d, --detach", "print the ids and exit while the tasks keep running; their framework is removed a minute or two after they have ended")
@@ -95,7 +100,7 @@ cluster kills them ${ATTACHED_FAILOVER_SECONDS} s after it has a leader again. T
     .action((words: string[], flags: RunFlags) => run(command, words, flags, io));
 };
 
-interface RunFlags {
+interface RunFlags extends NetworkFlags {
   readonly env?: string[];
   readonly secret?: string[];
   readonly port?: string[];
@@ -140,6 +145,9 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
   const note = (line: string): void => void (flags.quiet !== true && tell(line));
   const masters = { masters: config.masters, mastersFile: mastersCache(io.env), identity: userIdentity(config.identity, io.env), trace: traceOfEnvironment(io.env) };
   using operator = new OperatorClient({ ...masters, timeoutMs: config.timeout });
+  const services = new ApiClient({ name: "services", operator, identity: masters.identity, timeoutMs: config.timeout });
+  const access = joinsGroups(flags) ? await requestAccess(services, flags) : undefined;
+  if (access?.warning !== undefined) tell(`warning: no short name resolves, because ${printable(access.warning)}`);
   // Only a certificate for all roles may raise a task above the priority of its role.
   const certifiedRole = priority === undefined || priority === "batch" ? config.role : "%";
   const credentials = await frameworkCredentials(operator, { ...masters, role: certifiedRole, user: config.user });
@@ -166,7 +174,7 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
   const job = new Job(session, {
     instances: config.instances,
     task: taskOptions,
-    extras,
+    extras: { ...extras, access },
     repeatPreempted,
     constraints,
     volumes: volumes.uses,
@@ -195,7 +203,9 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
   }
 }
 
-function containerOptions({ image, pull: forcePull, volume, network }: RunFlags, mounts: readonly string[]): ContainerOptions | undefined {
+function containerOptions(flags: RunFlags, mounts: readonly string[]): ContainerOptions | undefined {
+  const { image, pull: forcePull, volume } = flags;
+  const network = joinsGroups(flags) ? (flags.network ?? CLUSTER_NETWORK) : flags.network;
   if (forcePull === true && image === undefined) throw new UsageError("--pull requires --image");
   const volumes = mounts.length === 0 ? volume : [...(volume ?? []), ...mounts];
   const options = { image, forcePull, volumes, network };

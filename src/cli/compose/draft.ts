@@ -5,6 +5,7 @@ import type { App, Image, MountedFile, Volume } from "../../frameworks/services/
 import type { Variables } from "./interpolate.ts";
 import type { LocalImage } from "./local-images.ts";
 import type { Mount } from "./mount.ts";
+import type { ProjectNetwork } from "./network-groups.ts";
 import { entriesOf, type Keys, type Report } from "./report.ts";
 import type { LocalFiles } from "./sources.ts";
 import type { Layout, Placement } from "./store-layout.ts";
@@ -20,6 +21,8 @@ export interface Project {
   readonly local: LocalFiles;
   readonly report: Report;
   readonly network: string;
+  /** The top-level `networks`, by their keys. */
+  readonly networks: ReadonlyMap<string, ProjectNetwork>;
   readonly publishes: boolean;
   /** The cluster is on loopback, so names below `localhost` lead to its ingress. */
   readonly isLocal: boolean;

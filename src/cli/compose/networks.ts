@@ -2,7 +2,8 @@
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import { readAlias } from "../../frameworks/services/definitions/ids.ts";
 import type { Draft, Project } from "./draft.ts";
-import { entriesOf, type Keys, type Report } from "./report.ts";
+import { joinNetworks } from "./network-groups.ts";
+import { entriesOf, type Keys } from "./report.ts";
 
 const USE_THE_NAME = "Use the service's name: the cluster chooses its address.";
 
@@ -17,7 +18,10 @@ export function readNetwork(draft: Draft): void {
   } else fields["networks"] = [{ name: project.network }];
   project.report.attempt(() => addAlias(draft, keys.self, draft.name));
   for (const key of ["container_name", "hostname"]) keys.read(key, (field) => field.isEmpty || addAlias(draft, field));
-  for (const [name, network] of keys.read("networks", entriesOf) ?? []) {
+  const networks = keys.read("networks", entriesOf) ?? [];
+  const names = networks.map(([name]) => name);
+  if (draft.network === "project") joinNetworks(draft, names);
+  for (const [name, network] of networks) {
     if (name !== "default") project.report.attempt(() => draft.declared("networks", network, name));
     project.report.attempt(() => project.report.object(network, (each) => readAttachment(draft, each)));
   }
@@ -65,23 +69,4 @@ export function checkFixedAddresses({ fixedAddresses, report }: Project, definit
     if (isUsed) report.refuse(field, `the project uses ${address}, but no service can have a fixed address`, USE_THE_NAME);
     else report.warn(field, "has no effect", USE_THE_NAME);
   }
-}
-
-/** Reads the top-level `networks`. */
-export function checkNetworks(field: Field, report: Report): void {
-  const networks = entriesOf(field);
-  if (networks.length > 0) {
-    report.warn(
-      field,
-      "isolate nothing here: all containers of the cluster reach each other and the outside",
-      "Let each server authenticate its clients.",
-    );
-  }
-  const check = (keys: Keys): void => {
-    keys.read("driver", (driver) => driver.oneOf(["bridge", "overlay"]));
-    keys.withoutEffect("external", "Services of other projects have names such as db.other-project.services.mesarch.");
-    for (const key of ["ipam", "driver_opts", "enable_ipv4", "enable_ipv6"]) keys.withoutEffect(key, "The cluster network assigns IPv4 addresses.");
-    keys.ignore("name", "labels", "attachable", "internal");
-  };
-  for (const [, network] of networks) report.attempt(() => report.object(network, check));
 }

@@ -32,6 +32,7 @@ const COMPOSE_KEYS: Readonly<Record<string, string>> = {
   mem: "deploy.resources",
   resourceLimits: "deploy.resources",
   container: "image, volumes and ports",
+  networkGroups: "networks",
   networks: "the top-level x-mesarch.network",
 };
 

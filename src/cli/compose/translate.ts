@@ -10,7 +10,8 @@ import { readDependencies } from "./dependencies.ts";
 import { Draft, type Project } from "./draft.ts";
 import type { Variables } from "./interpolate.ts";
 import { Loader } from "./load.ts";
-import { checkFixedAddresses, checkNetworks } from "./networks.ts";
+import { readNetworks, warnUnlessIsolated } from "./network-groups.ts";
+import { checkFixedAddresses } from "./networks.ts";
 import { describeProblems, entriesOf, Keys, Report } from "./report.ts";
 import { readDeploy, translateService } from "./service.ts";
 import type { LocalFiles, SourceFile } from "./sources.ts";
@@ -31,6 +32,8 @@ export interface ComposeInput extends Pick<Project, "publishes" | "isLocal">, Om
   readonly profiles: readonly string[];
   /** The definitions that the project has in the cluster. They decide what must stay as it is. */
   readonly deployed?: readonly App[] | undefined;
+  /** Undefined if the cluster is not known. */
+  readonly isIsolated?: boolean | undefined;
 }
 
 export interface Translation extends Pick<Project, "httpPorts" | "localImages"> {
@@ -62,7 +65,9 @@ export function translateCompose(input: ComposeInput): Translation {
     network: own.get("network")?.string(),
     stableAddresses: own.flag("stableAddresses"),
   }));
-  keys.read("networks", (field) => checkNetworks(field, report));
+  const network = settings?.network ?? CLUSTER_NETWORK;
+  const networks = readNetworks(keys, { name, dockerName: variables.get("COMPOSE_PROJECT_NAME")! }, report);
+  warnUnlessIsolated(keys, report, input.isIsolated, network === CLUSTER_NETWORK);
   keys.unsupported("models", "Run the model's server as a service.");
   keys.ignore("version", "name", "include", "services", "volumes", "configs", "secrets");
   keys.refuseUnknown();
@@ -74,7 +79,8 @@ export function translateCompose(input: ComposeInput): Translation {
     variables,
     local: localFilesOf(input),
     report,
-    network: settings?.network ?? CLUSTER_NETWORK,
+    network,
+    networks,
     deployed,
     stableAddresses: settings?.stableAddresses,
     hasOldDefaults: hasOldDefaults(deployed, settings?.stableAddresses),

@@ -1,4 +1,5 @@
 /** Turns a file, or the options of `mesarch cron add`, into the jobs to send. */
+import { CLUSTER_NETWORK } from "../../core/model/cluster-network.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { describeProblem, DocumentError, documentOf } from "../../frameworks/common/documents/document.ts";
 import { parseDocument } from "../../frameworks/common/documents/parse.ts";
@@ -11,6 +12,7 @@ import { crontabAdvice } from "./crontab.ts";
 export interface JobFlags {
   readonly env?: string[];
   readonly serviceSecret?: string[];
+  readonly networkGroup?: string[];
   readonly uri?: string[];
   readonly volume?: string[];
   readonly constraint?: string[];
@@ -30,6 +32,7 @@ const OPTION_NAMES: Readonly<Record<string, string>> = {
   container: "--image or --volume",
   runAsUser: "--user",
   serviceGroup: "--service-group",
+  networkGroups: "--network-group",
   uris: "--uri",
 };
 
@@ -47,7 +50,8 @@ export function jobsOfFile(path: string, content: Uint8Array): { readonly jobs: 
 }
 
 export function jobOfOptions(name: string, words: readonly string[], options: Values<typeof jobOptions>, flags: JobFlags): JobDefinition {
-  const { schedule, overlap, catchUp, epsilon, retries, retryDelay, timeLimit, cpus, mem, disk, gpus, role, image, network, serviceGroup } = options;
+  const { schedule, overlap, catchUp, epsilon, retries, retryDelay, timeLimit, cpus, mem, disk, gpus, role, image, serviceGroup } = options;
+  const network = options.network ?? (flags.networkGroup && CLUSTER_NETWORK);
   if (isBlank([...words]) && (words.length > 0 || image === undefined)) throw new UsageError("the command is empty (was a variable not set?)");
   const volumes = flags.volume?.map((text) => {
     const [hostPath, containerPath, mode] = split("--volume", text, /^([^:]+):([^:]+)(?::(ro|rw))?$/, "SOURCE:TARGET[:ro]");
@@ -67,6 +71,7 @@ export function jobOfOptions(name: string, words: readonly string[], options: Va
     runAsUser: options.user,
     container: (image ?? volumes ?? network) && { type: "MESOS", image, volumes, networkName: network },
     environmentVariables: variablesOf(flags),
+    networkGroups: flags.networkGroup,
     uris: flags.uri,
     constraints: flags.constraint?.map((text) => split("--constraint", text, /^([^:]+):([^:]+):(.*)$/s, "field:OPERATOR:value")),
     disabled: flags.paused,

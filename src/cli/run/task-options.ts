@@ -17,6 +17,7 @@ import { UsageError } from "../config/usage-error.ts";
 import { readInput } from "../input-file.ts";
 import type { Io } from "../io.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import { addAccess, type NetworkAccess } from "./network-access.ts";
 
 export const HEALTH_GROUP = "Health check";
 const group = HEALTH_GROUP;
@@ -66,6 +67,7 @@ export interface TaskExtras {
   readonly cpuLimit?: number | undefined;
   readonly health?: HealthConfig;
   readonly isDetached?: boolean;
+  readonly access?: NetworkAccess | undefined;
 }
 
 const VARIABLE = /^[A-Za-z_]\w*$/;
@@ -141,7 +143,7 @@ export function checkExtras({ cpus = 0, env = {} }: CommandTaskOptions, { ports 
 /** `numbers` are the host ports, in the order of `extras.ports`. For a sample of the task, one that is not chosen yet is 0. */
 export function buildTask(
   options: CommandTaskOptions,
-  { ports = [], secrets = [], cpuLimit, health, isDetached = false, isPublic = false }: TaskExtras,
+  { ports = [], secrets = [], cpuLimit, health, isDetached = false, isPublic = false, access }: TaskExtras,
   numbers: readonly number[],
 ): TaskInfo {
   const chosen = ports.map((request, i) => ({ ...request, port: numbers[i] || 1 }));
@@ -158,6 +160,7 @@ export function buildTask(
   task.command!.environment!.variables.push(...secrets);
   // The updates of a detached task are not acknowledged, so a diagnosis would hold back the first health result (7.1).
   if (healthCheck !== undefined && !isDetached) task.labels = { labels: [...(task.labels?.labels ?? []), { key: DIAGNOSE_LABEL, value: "true" }] };
+  if (access !== undefined) addAccess(task, access);
   if (isPublic) task.discovery = { visibility: DiscoveryInfo_Visibility.EXTERNAL };
   if (cpuLimit !== undefined) task.limits = { cpus: { value: cpuLimit } };
   const range = [...new Set(numbers)].filter((port) => port > 0).map((port) => ({ begin: BigInt(port), end: BigInt(port) }));

@@ -11,7 +11,7 @@ import type { Translation } from "../compose/translate.ts";
 import { type ImageFlags, withLocalArchives, withProjectImages } from "../images/apply-images.ts";
 import type { Io } from "../io.ts";
 import { type ComposeFiles, readDefinitionFiles } from "./definition-files.ts";
-import { deployedServices } from "./deployed-project.ts";
+import { deployedServices, withoutForbiddenGroups } from "./deployed-project.ts";
 import type { FileFlags } from "./file-options.ts";
 import { API, call, pathOf } from "./requests.ts";
 
@@ -62,7 +62,9 @@ async function prepareCompose(client: Client, { groupId, translate }: ComposeFil
     throw error;
   });
   const isLocal = isLoopback(parseHostPort(leaderAddress)?.host ?? "");
-  const translation = translate(isLocal, deployed);
+  const isIsolated = network?.settings?.isIsolated === true;
+  const translated = translate(isLocal, deployed, isIsolated);
+  const translation = client.bearer === undefined || isIsolated ? translated : withoutForbiddenGroups(translated, deployed);
   if (translation.needsClusterNetwork && !isLocal && network?.settings === undefined) {
     throw new MesarchError("refused", "a Compose project needs the cluster network, which is not enabled", {
       remedy: "An admin can run: mesarch network enable. To use a CNI network of your own, add x-mesarch: { network: NAME } to the file.",

@@ -25,7 +25,7 @@ import { fillVariables } from "./variables.ts";
 export interface ComposeFiles {
   readonly kind: "compose";
   readonly groupId: () => string | undefined;
-  readonly translate: (isLocal: boolean, deployed?: readonly App[]) => Translation;
+  readonly translate: (isLocal: boolean, deployed?: readonly App[], isIsolated?: boolean) => Translation;
 }
 
 export interface DefinitionFile {
@@ -63,7 +63,7 @@ export async function readDefinitionFiles(paths: readonly string[], flags: FileF
     return {
       kind: "compose",
       groupId: () => groupIdOf({ ...input, isLocal: false }),
-      translate: (isLocal, deployed) => withOverrideNote(translateCompose({ ...input, isLocal, deployed }), paths),
+      translate: (isLocal, deployed, isIsolated) => withOverrideNote(translateCompose({ ...input, isLocal, deployed, isIsolated }), paths),
     };
   }
   if (files.length > 1 || (flags.publish ?? flags.profile ?? flags.projectName) !== undefined) {

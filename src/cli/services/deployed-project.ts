@@ -1,15 +1,30 @@
 /** Reads the definitions that a Compose project has in the cluster, and recognizes a framework that is too old for it. */
 import type { App } from "../../frameworks/services/definitions/app.ts";
 import { parentOf } from "../../frameworks/services/definitions/ids.ts";
+import { isProjectGroup } from "../../frameworks/services/definitions/privileges.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Client } from "../client.ts";
+import type { Translation } from "../compose/translate.ts";
 import { API, call } from "./requests.ts";
 
 export async function deployedServices(client: Client, group: string): Promise<App[]> {
   const views = (await call(client, { path: `${API}/services?${new URLSearchParams({ group })}` })) as ServiceView[];
   // Releases up to 0.3.0 list the services of all groups.
   return views.filter(({ id, status }) => parentOf(id) === group && status !== "removing").map(({ app }) => app);
+}
+
+/**
+ * For a deploy token on a cluster without isolation. A project that was deployed without network groups has none of those that a token
+ * may not add, so its unchanged file would be refused. Such a project stays without groups until its owner applies it.
+ */
+export function withoutForbiddenGroups(translation: Translation, deployed: readonly App[]): Translation {
+  const { group, warnings } = translation;
+  const forbidden = group.apps.flatMap((app) => (app as Partial<App>).networkGroups ?? []).find((name) => !isProjectGroup(group.id, name));
+  if (forbidden === undefined || deployed.some(({ networkGroups }) => networkGroups !== undefined)) return translation;
+  const apps = group.apps.map(({ networkGroups: _groups, outbound: _outbound, ...app }) => app);
+  const warning = `the networks are left out, because a deploy token may not join ${forbidden}. The project's owner can apply the file once.`;
+  return { ...translation, group: { ...group, apps }, warnings: [...warnings, warning] };
 }
 
 /** Throws if `error` is how the releases up to 0.3.0 refuse a `sharedPath`. */
@@ -20,8 +35,13 @@ export function requireSharedVolumes(error: unknown): void {
   });
 }
 
+const NO_ISOLATION = "does not isolate networks. After its upgrade, apply the file again";
+
 /** The releases up to 0.3.0 advise removing these fields from each service, but a Compose file does not have them. */
 const NEWER_FIELDS: Readonly<Record<string, string>> = {
+  networkGroups: NO_ISOLATION,
+  allowFrom: NO_ISOLATION,
+  outbound: NO_ISOLATION,
   stableAddresses: "has no stable addresses. After its upgrade, add x-mesarch: { stableAddresses: true } at the top level of the file",
   restartPolicy: "also restarts a service that exits with 0. After its upgrade, add x-mesarch: { restartPolicy: on-failure } to such a service",
 };

@@ -1,5 +1,6 @@
 /** How services, their instances and their changes are shown to people. */
 import { shortDigest } from "../../core/model/image-pins.ts";
+import { describeClient, hasOwnAddress, networkGroupsOf } from "../../frameworks/services/definitions/isolation.ts";
 import { isUnhealthy } from "../../core/model/workload-health.ts";
 import { printable } from "../../util/base/printable.ts";
 import { SECRETS_DIGEST } from "../compose/secrets-digest.ts";
@@ -52,6 +53,7 @@ export function statusText(service: ServiceDetails, output: readonly string[] = 
     ...(health !== undefined && isUnhealthy(health.state) ? [`reason: ${health.reason}`] : []),
     ...(owner.principal === "" ? [] : [`owner: ${owner.principal}`]),
     ...(service.stableAddress === undefined ? [] : [`stable address: ${service.stableAddress}`]),
+    ...isolationLines(app),
     ...routes.map(({ url }) => `url: ${url}`),
     ...(app.imageDigest === undefined ? [] : [`image: ${withDigest(app.container!.docker!.image, app.imageDigest)}`]),
     `versions: ${newest.join(", ")}${versions.length > 5 ? ", …" : ""}`,
@@ -165,4 +167,12 @@ function stateOf({ phase, stopReason, isReady, isPrimary, healthy, hostState, ho
   if (hold !== undefined && phase === "running") return `${hold}, held without traffic`;
   const state = phase !== "running" ? phase : isReady ? "ready" : healthy === false ? "unhealthy" : "not ready";
   return isPrimary === true ? `${state}, primary` : state;
+}
+
+/** A service with the defaults has no line. */
+function isolationLines(app: ServiceDetails["app"]): string[] {
+  const { networkGroups, allowFrom, outbound } = app;
+  if (!hasOwnAddress(app) || (networkGroups ?? allowFrom ?? outbound) === undefined) return [];
+  const groups = `network groups: ${networkGroupsOf(app).join(", ")}${outbound === false ? " (no outbound connections)" : ""}`;
+  return [groups, ...(allowFrom === undefined ? [] : [`also admits: ${allowFrom.map(describeClient).join(", ")}`])];
 }

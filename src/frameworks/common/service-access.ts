@@ -1,7 +1,9 @@
 /** The request with which cron gets a job's secrets and short names from the services framework. */
 
 export const SERVICE_ACCESS_PATH = "/mesarch/v1/job-access";
-/** The request must have this header. Browsers do not let a page set one that begins with `Sec-`. */
+/** `mesarch run` posts `group` and `networkGroups` here for its own user, and gets a `ServiceAccess` without secrets. */
+export const NETWORK_ACCESS_PATH = "/mesarch/v1/network-access";
+/** A request for secrets must have this header. Browsers do not let a page set one that begins with `Sec-`. */
 export const CLIENT_HEADER = "sec-mesarch-client";
 export const MAX_JOB_SECRETS = 64;
 
@@ -11,6 +13,8 @@ export interface AccessRequest {
   readonly secrets: readonly string[];
   /** The group whose short names the job resolves. */
   readonly group?: string | undefined;
+  /** Default: the network groups of the services in `group`. */
+  readonly networkGroups?: readonly string[] | undefined;
 }
 
 export interface ServiceAccess {
@@ -19,6 +23,8 @@ export interface ServiceAccess {
   readonly searchDomain?: string | undefined;
   /** A service of the group has `stableAddresses`, so the job's container gets them too. */
   readonly hasStableAddresses?: boolean | undefined;
+  /** The services in these groups admit the task from now on. Absent in the responses of releases up to 0.3.0. */
+  readonly networkGroups?: readonly string[] | undefined;
   /** Why no short name resolves at the moment. */
   readonly warning?: string | undefined;
 }

@@ -128,6 +128,7 @@ function servicesFramework(
         signal,
         frameworkId: session.frameworkId,
         readOutput: (taskId: string, stream: OutputStream) => readOutputEnd(operator, taskId, stream),
+        isIsolated: () => isNetworkIsolated(operator),
         cronPrincipal: () => findCronPrincipal(operator),
       };
       return {
@@ -138,6 +139,11 @@ function servicesFramework(
       };
     },
   };
+}
+
+async function isNetworkIsolated(operator: OperatorClient): Promise<boolean> {
+  const status = await operator.status({ timeoutMs: LOOKUP_TIMEOUT_MS }).catch(() => undefined);
+  return status?.network?.settings?.isIsolated === true;
 }
 
 /** For an authenticated caller, the masters find only a framework whose name `--trusted-frameworks` binds to its principal. */

@@ -23,7 +23,7 @@ services:
 networks: { back: }`);
   t.like(apps["my-db"], { id: "/my-shop/my-db", networks: [{ name: "cluster" }], aliases: ["store", "my_db", "pg", "sql"] });
   t.like(apps, { migrate: { instances: 0, dependencies: ["/my-shop/my-db"] }, web: { instances: 3 }, logs: { everyHost: true } });
-  t.regex(warnings.join("\n"), /^compose.yaml:7:1: networks: isolate nothing[^\n]*$/);
+  t.deepEqual(warnings, []);
 });
 
 test("only the services of enabled profiles are translated", (t) => {

@@ -53,6 +53,8 @@ export interface JobSpec {
   readonly environmentVariables?: readonly Variable[] | undefined;
   /** The absolute id of the group of services whose short names the task resolves. */
   readonly serviceGroup?: string | undefined;
+  /** The groups of its container on an isolated network. Absent: those of the services in `serviceGroup`, or else `/`. */
+  readonly networkGroups?: readonly string[] | undefined;
   readonly fetch?: readonly Artifact[] | undefined;
   readonly container?: Container | undefined;
   readonly runAsUser?: string | undefined;
@@ -130,5 +132,8 @@ export function secretsOf({ environmentVariables = [], container }: JobSpec): st
 /** Returns undefined for a job that needs nothing from the services framework. */
 export function accessRequestOf(spec: JobSpec, owner: string): AccessRequest | undefined {
   const secrets = secretsOf(spec);
-  return secrets.length === 0 && spec.serviceGroup === undefined ? undefined : { owner, secrets, group: spec.serviceGroup };
+  const { serviceGroup: group, networkGroups } = spec;
+  // Services admit a single group without being told of the job.
+  if (secrets.length === 0 && group === undefined && (networkGroups?.length ?? 0) < 2) return undefined;
+  return { owner, secrets, group, ...(networkGroups && { networkGroups }) };
 }

@@ -1,6 +1,7 @@
 /** Reads a job from Chronos' format. Every function throws `DocumentError`. */
 import { isDomainName } from "../../../core/model/service-dns.ts";
 import { MesarchError } from "../../../sdk/index.ts";
+import { readGroupNames } from "../../common/network-groups.ts";
 import { readConstraints } from "../../common/read-constraints.ts";
 import { readPriority } from "../../common/read-priority.ts";
 import type { DocumentNode, Problem } from "../../common/documents/document.ts";
@@ -86,6 +87,7 @@ function readDefinition(fields: Fields, findStored?: FindStored): JobDefinition 
     name,
     ...readCommand(fields, asRead),
     serviceGroup: readServiceGroup(fields),
+    networkGroups: readGroupNames(fields.get("networkGroups")),
     ...readPlacement(fields),
     ...readPriorityFields(fields),
     ...readTrigger(fields, name),
@@ -100,6 +102,9 @@ function readDefinition(fields: Fields, findStored?: FindStored): JobDefinition 
   }
   if (secretsOf(spec).length > MAX_JOB_SECRETS) fields.self.refuse(`the job uses more than ${MAX_JOB_SECRETS} secrets`, "Remove some.");
   for (const [other, remedy] of Object.entries(SERVICE_FIELDS)) fields.nonEmpty(other)?.warn("has no effect in a job", remedy);
+  if (spec.networkGroups !== undefined && (spec.container?.networkInfos.length ?? 0) === 0) {
+    fields.require("networkGroups").warn("has no effect, because the job names no network", "Add container.networkName: cluster, or remove it.");
+  }
   const disabled = fields.nonEmpty("disabled")?.boolean();
   refuseMisspelled(fields, ESSENTIAL_FIELDS);
   const text = JSON.stringify(spec);

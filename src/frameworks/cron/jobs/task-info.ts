@@ -33,7 +33,7 @@ export function taskInfoOf(spec: JobSpec, launch: Launch): TaskInfo {
     priority: spec.priority,
     limits: {},
     command: { ...commandOf(spec, launch.arguments), user: spec.runAsUser, environment: { variables: environmentOf(spec, launch) } },
-    container: container && containerOf(container, launch),
+    container: container && containerOf(container, launch, spec.networkGroups ?? launch.access?.networkGroups),
     ...(launch.access?.hasStableAddresses === true && { labels: { labels: [{ key: STABLE_ADDRESSES_LABEL, value: "" }] } }),
     maxCompletionTime: maxCompletionTime === undefined ? undefined : { nanoseconds: BigInt(Math.ceil(maxCompletionTime * 1e3)) * 1_000_000n },
   };
@@ -101,7 +101,7 @@ function secretOf(access: ServiceAccess | undefined, name: string): TaskVariable
   return { type: Secret_Type.VALUE, value: { data: Buffer.from(access?.secrets[name] ?? "", "base64") } };
 }
 
-function containerOf(container: Container, { hostPorts, access }: Launch): TaskInfo["container"] {
+function containerOf(container: Container, { hostPorts, access }: Launch, networkGroups: readonly string[] | undefined): TaskInfo["container"] {
   const { type, network } = container;
   const volumes = container.volumes.map(({ mode, secret, ...paths }) => ({
     ...paths,
@@ -115,5 +115,5 @@ function containerOf(container: Container, { hostPorts, access }: Launch): TaskI
     labels: labels.length === 0 ? undefined : { labels: [...labels] },
     portMappings: portMappings.map((mapping) => ({ ...mapping, hostPort: mapping.hostPort || assigned.next().value })),
   }));
-  return containerInfoOf({ ...container, volumes, networks });
+  return containerInfoOf({ ...container, volumes, networks, networkGroups });
 }

@@ -37,6 +37,8 @@ export interface ApiContext {
   readonly principal: string;
   /** Reads the end of a task's output, with the framework's own rights. */
   readonly readOutput?: (taskId: string, stream: OutputStream) => Promise<string>;
+  /** Asks the masters whether the cluster network is isolated. It never rejects. */
+  readonly isIsolated?: () => Promise<boolean>;
   /** Asks the masters which principal they trust as the cron framework, if any. */
   readonly cronPrincipal: () => Promise<string | undefined>;
 }

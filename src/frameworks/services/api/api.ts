@@ -2,7 +2,7 @@
 import { type ApiRequest, type ApiResponse, MesarchError } from "../../../sdk/index.ts";
 import { DocumentError } from "../../common/documents/document.ts";
 import { dispatch, json, type Routes } from "../../common/routes.ts";
-import { SERVICE_ACCESS_PATH } from "../../common/service-access.ts";
+import { NETWORK_ACCESS_PATH, SERVICE_ACCESS_PATH } from "../../common/service-access.ts";
 import { DeploymentConflictError } from "../services.ts";
 import type { ApiContext } from "./access.ts";
 import { appRoutes } from "./apps.ts";
@@ -12,7 +12,7 @@ import { deploymentRoutes } from "./deployments.ts";
 import { eventStream } from "./events.ts";
 import { groupRoutes } from "./groups.ts";
 import { imageRoutes } from "./images.ts";
-import { jobAccess } from "./job-access.ts";
+import { jobAccess, networkAccess } from "./job-access.ts";
 import { healthRoutes } from "./health.ts";
 import { nativeRoutes } from "./native.ts";
 import { oneOffRoutes } from "./one-offs.ts";
@@ -43,6 +43,7 @@ const routes: Routes<ApiContext> = {
   ...pageRoutes,
   ...routingRoutes,
   [`POST ${SERVICE_ACCESS_PATH}`]: jobAccess,
+  [`POST ${NETWORK_ACCESS_PATH}`]: networkAccess,
   "GET /v2/events": eventStream,
   "GET /v2/leader": ({ url }) => json({ leader: new URL(url).host }),
   "GET /v2/info": ({ url, frameworkId }) => {

@@ -24,7 +24,8 @@ export const backupRoutes: Routes<ApiContext> = {
     if (definition.app.durability?.backup === undefined) throw noBackups(id);
     const job: BackupJob = request.query.has("index") ? { action: "choose", index: indexIn(request), from: choiceIn(request) } : { action: "list" };
     const app = backupAppOf(definition.app, job);
-    return json(await context.services.startOneOff({ app, version: definition.version, timeLimitSeconds: QUERY_TIME_LIMIT_SECONDS }), 201);
+    const command = { app, version: definition.version, timeLimitSeconds: QUERY_TIME_LIMIT_SECONDS, isForBackups: true };
+    return json(await context.services.startOneOff(command), 201);
   },
   "POST /mesarch/v1/restore-backup/*": async (context, request, name) => {
     const id = await changeable(context, request.user, name);

@@ -1,11 +1,13 @@
-/** The endpoint from which cron reads the secrets and the search domain of a run. */
+/** The endpoints from which cron and `mesarch run` read the search domain and the network groups of a task. Cron also reads secrets. */
 import { type ApiRequest, type ApiResponse, MesarchError, type User } from "../../../sdk/index.ts";
 import { Field, type Fields } from "../../common/documents/field.ts";
 import { parseDocumentInSteps } from "../../common/documents/parse.ts";
+import { readGroupNames } from "../../common/network-groups.ts";
 import { json } from "../../common/routes.ts";
-import { type AccessRequest, CLIENT_HEADER, MAX_JOB_SECRETS } from "../../common/service-access.ts";
+import { type AccessRequest, CLIENT_HEADER, MAX_JOB_SECRETS, type ServiceAccess } from "../../common/service-access.ts";
 import { inTurns } from "../../common/turns.ts";
 import { readId, ROOT } from "../definitions/ids.ts";
+import { groupsFor, isRemembered, rememberGroups } from "../machine/network/joined-groups.ts";
 import { type ApiContext, isAdmin } from "./access.ts";
 
 export async function jobAccess(context: ApiContext, { user, headers, body }: ApiRequest): Promise<ApiResponse> {
@@ -15,7 +17,23 @@ export async function jobAccess(context: ApiContext, { user, headers, body }: Ap
     });
   }
   const request = new Field(await inTurns(parseDocumentInSteps(body))).object(readRequest);
-  return json(context.services.queries.jobAccess(request), 200, { "cache-control": "no-store" });
+  return json(await accessFor(context, request), 200, { "cache-control": "no-store" });
+}
+
+export async function networkAccess(context: ApiContext, { user, body }: ApiRequest): Promise<ApiResponse> {
+  await user.require("change", { owner: { principal: user.principal } });
+  const request = new Field(await inTurns(parseDocumentInSteps(body))).object(readRequest);
+  return json(await accessFor(context, { ...request, owner: user.principal, secrets: [] }));
+}
+
+async function accessFor({ services }: ApiContext, request: AccessRequest): Promise<ServiceAccess> {
+  const { read, command } = services.routing.machine;
+  const access = services.queries.jobAccess(request);
+  const networkGroups = read((state) => groupsFor(state, request));
+  if (networkGroups !== undefined && !read((state) => isRemembered(state, request.owner, networkGroups))) {
+    await command((state) => rememberGroups(state, request.owner, networkGroups), true);
+  }
+  return { ...access, networkGroups };
 }
 
 /** On a cluster without authentication, cron cannot be distinguished from other callers. */
@@ -30,5 +48,10 @@ export async function isCron({ cronPrincipal }: ApiContext, user: User): Promise
 function readRequest(fields: Fields): AccessRequest {
   const group = fields.get("group");
   const secrets = fields.get("secrets")?.list(MAX_JOB_SECRETS) ?? [];
-  return { owner: fields.get("owner")?.string() ?? "", secrets: secrets.map((name) => name.string(255)), group: group && readId(group, ROOT) };
+  return {
+    owner: fields.get("owner")?.string() ?? "",
+    secrets: secrets.map((name) => name.string(255)),
+    group: group && readId(group, ROOT),
+    networkGroups: readGroupNames(fields.get("networkGroups")),
+  };
 }

@@ -17,6 +17,7 @@ import { conversionWarnings, droppedCopyWarnings, recommendedCopies, singleHostW
 import { drainImpactResponse } from "./drain-impact.ts";
 import { explainServices, forecast, lateReplacementWarnings, unopenedPortWarnings } from "./explain.ts";
 import { servicesWithin } from "./hidden-names.ts";
+import { isolationWarnings } from "./isolation-advice.ts";
 import { readBody } from "./read-body.ts";
 import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
 import { changeOptions, flag } from "./requests.ts";
@@ -117,6 +118,7 @@ async function applyBody(context: ApiContext, request: ApiRequest, fromBackup?: 
     ...definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
     ...lateReplacementWarnings(result.changes),
     ...droppedCopyWarnings(definitions.apps, result.changes),
+    ...(await isolationWarnings(context, result.changes, { principal: request.user.project?.owner ?? request.user.principal })),
   ]);
 }
 

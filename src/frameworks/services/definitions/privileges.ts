@@ -91,7 +91,7 @@ export function isProjectSecret(project: string, source: string): boolean {
 }
 
 /** Compose calls a network `PROJECT_NAME`. With a second underscore, the name could also be that of another project's network. */
-function isProjectGroup(project: string, group: string): boolean {
+export function isProjectGroup(project: string, group: string): boolean {
   if (group.startsWith("/")) return isWithin(group, project);
   const parts = group.split("_");
   return parts.length === 2 && `/${parts[0]}` === project;

@@ -13,6 +13,7 @@ import { loadEnded } from "./instances/ended.ts";
 import { addInstance, reviewInstance } from "./instances/instances.ts";
 import { loadOrphan } from "./instances/orphans.ts";
 import { parseTaskId, predatesRestore } from "./instances/task-ids.ts";
+import { type JoinedRecord, loadJoined } from "./network/joined-groups.ts";
 import type {
   AcmeRecord,
   CertificateRecord,
@@ -140,6 +141,7 @@ const loaders = {
     return loadLoss(state, record) ? record.owner : undefined;
   },
   "backup/": (state, value): Loaded => loadBackups(state, parse<BackupRecord>(value)),
+  "joined/": (state, value): Loaded => loadJoined(state, parse<JoinedRecord>(value)),
   "grant/": (state, value): Loaded => {
     const record = parse<GrantRecord>(value);
     state.routing.grants.set(record.target, record);

@@ -18,6 +18,7 @@
  *     silent/<agent id>          SilenceRecord, while a host with instances is silent; release 0.2.0 ignores it
  *     failure/<id>               Failure, encrypted because its message can quote the definition
  *     history/<id>               HistoryRecord, encrypted for the same reason; release 0.2.0 ignores it
+ *     joined/@<owner>            JoinedRecord; releases up to 0.3.0 ignore it
  *     secret/<owner>/<name>      the value, encrypted
  *     grant/<target>             GrantRecord; release 0.2.0 ignores this key and the next two
  *     acme/settings              AcmeRecord, encrypted
@@ -410,6 +411,7 @@ export const keys = {
   failure: (id: string): string => `failure${id}`,
   history: (id: string): string => `history${id}`,
   secret: (principal: string, name: string): string => `secret/${encodeURIComponent(principal)}/${name}`,
+  joined: (principal: string): string => `joined/@${encodeURIComponent(principal)}`,
   grant: (target: string): string => `grant/${target}`,
   acme: "acme/settings",
   standby: (digest: string): string => `standby/${digest}`,

@@ -3,6 +3,7 @@ import type { PoliciesRequest, PoliciesResponse } from "../../../core/model/netw
 import { onAbort } from "../../../util/async/abort.ts";
 import { type Steps, TURN_MS } from "../../common/steps.ts";
 import { MultiMap } from "../machine/indexes.ts";
+import { joinedMembersOf } from "../machine/network/joined-groups.ts";
 import { membersOf } from "../machine/network/members.ts";
 import type { MachineAccess } from "../routing.ts";
 import { AgentPolicies } from "./agent-policies.ts";
@@ -51,7 +52,8 @@ export class PolicyFeed {
   /** Call it when the state may have changed. */
   notify(): void {
     const { clock, read } = this.#machine;
-    if (this.#isUpdating || (this.#policies.changedAgents.size === 0 && !read(({ network }) => network.changed?.size))) return;
+    const hasChanges = read(({ network: { changed, changedOwners } }) => changed !== undefined && changed.size + changedOwners.size > 0);
+    if (this.#isUpdating || (!hasChanges && this.#policies.changedAgents.size === 0)) return;
     this.#isUpdating = true;
     clock.after(UPDATE_DELAY_MS, () => this.#continue(this.#update()));
   }
@@ -74,6 +76,11 @@ export class PolicyFeed {
     for (const id of read(({ network }) => takeAll(network.changed!))) {
       const members = read((state) => (state.services.has(id) ? membersOf(state, state.services.get(id)!) : []));
       policies.set(id, members);
+      yield;
+    }
+    for (const owner of read(({ network }) => takeAll(network.changedOwners))) {
+      const members = read((state) => joinedMembersOf(state, owner));
+      policies.set(`@${owner}`, members);
       yield;
     }
     yield* policies.refresh();

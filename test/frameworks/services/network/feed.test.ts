@@ -1,9 +1,12 @@
 import test from "ava";
 import { identityOf, INTERNAL_NETWORK_LABEL, type PoliciesResponse } from "../../../../src/core/model/network-policy.ts";
 import { policiesForAgent } from "../../../../src/frameworks/services/api/network-policies.ts";
+import { backupAppOf } from "../../../../src/frameworks/services/launch/backup-task.ts";
 import { oneOffAppOf } from "../../../../src/frameworks/services/launch/one-off.ts";
+import { putSecret } from "../../../../src/frameworks/services/machine/changes/secrets.ts";
 import { remove } from "../../../../src/frameworks/services/machine/commands.ts";
 import { startOneOff } from "../../../../src/frameworks/services/machine/instances/one-offs.ts";
+import { rememberGroups } from "../../../../src/frameworks/services/machine/network/joined-groups.ts";
 import { AgentPolicies } from "../../../../src/frameworks/services/network/agent-policies.ts";
 import { admits } from "../../../../src/frameworks/services/network/policies.ts";
 import { PolicyFeed } from "../../../../src/frameworks/services/network/policy-feed.ts";
@@ -134,6 +137,39 @@ test("release steps and one-off commands get the policy of their service, also a
   cluster.takeOver();
   cluster.run(90_000);
   for (const task of tasks) t.deepEqual(await cluster.policyOf(task), expected);
+});
+
+test("the query of a service's backups is in its project's group, and has outbound connections", async (t) => {
+  const cluster = new FeedCluster(1);
+  cluster.command((state) => putSecret(state, "", "key", Buffer.from("value")));
+  const backup = { repository: "s3:https://s3.example/bucket", secrets: { password: "key", accessKeyId: "key", secretAccessKey: "key" } };
+  const container = { type: "MESOS", volumes: [{ containerPath: "data", mode: "RW", persistent: { size: 10 } }] };
+  cluster.deploy("/shop/store");
+  cluster.deploy("/shop/db", { instances: 0, networkGroups: ["back"], outbound: false, container, durability: { copies: 0, backup } });
+  const { app: definition, version } = cluster.service("/shop/db");
+  const request = { app: backupAppOf(definition, { action: "list" }), version, timeLimitSeconds: 60, isForBackups: true };
+  const { taskId } = cluster.command((state) => startOneOff(state, request));
+  cluster.run(2_000);
+  const query = cluster.tasks.get(taskId);
+  const { identity, isInternal } = await cluster.policyOf(query);
+  t.deepEqual([identity.groups, groupsAtLaunch(query)], Array(2).fill(["/shop", "back"]));
+  t.deepEqual([isInternal, isInternalAtLaunch(query)], [undefined, false]);
+  t.true(admits(await cluster.policyOf(cluster.liveTasks("/shop/store")[0]), identity));
+});
+
+test("services admit a job with several groups, also after a takeover, and the list of such jobs is bounded", async (t) => {
+  const cluster = new FeedCluster(1);
+  cluster.deploy("/shop/db", { networkGroups: ["a"] });
+  const [db] = cluster.liveTasks();
+  t.deepEqual((await cluster.policyOf(db)).peers, []);
+  cluster.command((state) => rememberGroups(state, "", ["a", "b"]));
+  cluster.command((state) => rememberGroups(state, "eve", ["a", "c"]));
+  t.deepEqual((await cluster.policyOf(db)).peers, [identityOf("services", ["a", "b"])]);
+  cluster.takeOver();
+  cluster.run(5_000);
+  t.deepEqual((await cluster.policyOf(db)).peers, [identityOf("services", ["a", "b"])]);
+  for (let i = 0; i < 100; i += 1) cluster.command((state) => rememberGroups(state, "", ["a", `g${i}`]));
+  t.is((await cluster.policyOf(db)).peers.length, 64);
 });
 
 function placed(owner: string, id: string, fields = {}) {

@@ -20,7 +20,7 @@ export function jobAccess(state: State, { owner: principal, secrets: names, grou
   const { dnsDomain } = state.settings;
   if (group === undefined) return { secrets };
   if (dnsDomain === undefined) return { secrets, warning: "the services framework runs without a DNS server" };
-  const warning = mayHaveServices(state, group, principal) ? undefined : `the job's owner has no service in the group ${group}`;
+  const warning = mayHaveServices(state, group, principal) ? undefined : `the task's owner has no service in the group ${group}`;
   const stable = isTableInUse(state, tenantDomain(group, principal)) && { hasStableAddresses: true };
   return { secrets, searchDomain: searchDomain(group, principal, dnsDomain), ...stable, warning };
 }

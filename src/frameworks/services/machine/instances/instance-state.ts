@@ -73,6 +73,8 @@ export interface OneOff {
   readonly role?: string;
   /** Undefined if an earlier term launched it. */
   readonly launched?: Pick<VersionRecord, "app" | "version">;
+  /** It reads the repository of the backups. Undefined if an earlier term launched it. */
+  readonly isForBackups?: boolean;
   result?: OneOffView;
 }
 

@@ -2,8 +2,8 @@
  * Launches the commands of `mesarch service run`. Nothing is stored: a command that still waits is lost in a takeover, so it starts at
  * most once, and the next term recognizes a running one by its task id.
  */
-import { reserveFor } from "../../../../util/base/reserve.ts";
 import { exitStatus, MesarchError, type TaskChange, type TaskInfo, taskStateName } from "../../../../sdk/index.ts";
+import { reserveFor } from "../../../../util/base/reserve.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { type App, roleOf } from "../../definitions/app.ts";
 import type { Launch } from "../../launch/launch.ts";
@@ -22,6 +22,8 @@ export interface OneOffRequest {
   readonly app: App;
   readonly version: string;
   readonly timeLimitSeconds: number;
+  /** `app` is the result of `backupAppOf` instead, which has network groups of its own. */
+  readonly isForBackups?: boolean;
 }
 
 /** A command that waits or has ended is forgotten when its client has not asked about it for this long. */
@@ -29,16 +31,17 @@ const LEASE_MS = 15_000;
 const MAX_PER_OWNER = 100;
 const MAX_TOTAL = 2_000;
 
-export function startOneOff(state: State, { app, version, timeLimitSeconds }: OneOffRequest): OneOffView {
+export function startOneOff(state: State, { app, version, timeLimitSeconds, isForBackups = false }: OneOffRequest): OneOffView {
   const service = state.services.get(app.id);
   if (service === undefined || isRemoving(service) || ![servingVersion(service), service.record.version].includes(version)) {
     throw new MesarchError("conflict", `${app.id} has changed, or is being removed`, { remedy: "Repeat the command." });
   }
   checkCount(state, service.record.owner.principal);
   const taskId = newOneOffTaskId(state, app.id);
-  state.instances.oneOffs.set(taskId, { service, role: roleOf(app), launched: { app, version } });
+  state.instances.oneOffs.set(taskId, { service, role: roleOf(app), launched: { app, version }, isForBackups });
   const { runVersion } = service.versions.get(version)!;
-  const build = (launch: Launch): TaskInfo => oneOffTaskOf({ ...launch, app: { ...app, ...isolationOf(service, runVersion) } }, timeLimitSeconds);
+  const build = (launch: Launch): TaskInfo =>
+    oneOffTaskOf(isForBackups ? launch : { ...launch, app: { ...app, ...isolationOf(service, runVersion) } }, timeLimitSeconds);
   requestSingleTask(state, service, { taskId, app, version: () => version, build });
   return renewOneOff(state, taskId);
 }

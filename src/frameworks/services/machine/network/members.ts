@@ -1,15 +1,20 @@
 /** Describes a service as members of network groups, and lists the tasks that get their policies. */
-import { sameContent } from "../../../../sdk/index.ts";
+import { type Owner, sameContent } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
 import { hasOwnAddress, networkGroupsOf, withGroups } from "../../definitions/isolation.ts";
 import { backupGroupsOf } from "../../launch/backup-task.ts";
 import { tenantOf } from "../../launch/tenant.ts";
 import type { NetworkMember } from "../../network/policies.ts";
+import type { OneOff } from "../instances/instance-state.ts";
 import { ownedOrphans } from "../instances/orphan-traffic.ts";
 import { liveStep, servingVersion } from "../rollout/rollout-view.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 
-export interface PlacedTask {
+export interface ServiceMember extends NetworkMember {
+  readonly app: App;
+}
+
+interface PlacedTask {
   readonly taskId: string;
   readonly agentId: string;
 }
@@ -45,7 +50,7 @@ export function networkOwnerOf({ settings }: State, principal: string): string {
   return principal || settings.principal || "";
 }
 
-export function memberOf(state: State, app: App, owner: Service["record"]["owner"]): NetworkMember {
+export function memberOf(state: State, app: App, owner: Owner): ServiceMember {
   const tenant = tenantOf(app.id, owner, (group) => state.groups.get(group)?.owner);
   return { app, owner: networkOwnerOf(state, owner.principal), tenant: networkOwnerOf(state, tenant) };
 }
@@ -54,18 +59,26 @@ export function memberOf(state: State, app: App, owner: Service["record"]["owner
 export function membersOf(state: State, service: Service): MemberTasks[] {
   const { owner } = service.record;
   const { app: current } = currentVersion(service);
-  const members = Array.from(tasksByRunVersion(state, service), ([runVersion, tasks]) => {
+  const commands = commandsOf(state, service);
+  const members = Array.from(tasksByRunVersion(state, service, commands), ([runVersion, tasks]) => {
     const app = { ...service.versions.get(runVersion)!.app, ...isolationOf(service, runVersion) };
     return { member: memberOf(state, app, owner), tasks };
   });
   if (current.durability?.backup !== undefined) {
     const app = { ...current, networkGroups: backupGroupsOf(current), allowFrom: undefined, outbound: undefined };
-    members.push({ member: memberOf(state, app, owner), tasks: state.backups.allOf(service).flatMap(({ record }) => record.task ?? []) });
+    const backups = state.backups.allOf(service).flatMap(({ record }) => record.task ?? []);
+    members.push({ member: memberOf(state, app, owner), tasks: [...backups, ...commands.filter(({ isForBackups }) => isForBackups)] });
   }
   return members.map(({ member, tasks }) => ({ member, tasks: hasOwnAddress(member.app) ? tasks : [] }));
 }
 
-function tasksByRunVersion(state: State, service: Service): Map<string, PlacedTask[]> {
+function commandsOf(state: State, service: Service): (PlacedTask & OneOff)[] {
+  const commands = state.instances.oneOffs.entries().filter(([, oneOff]) => oneOff.service === service && oneOff.result === undefined);
+  const placed = commands.map(([taskId, oneOff]) => ({ ...oneOff, taskId, agentId: state.tracker.get(taskId)?.agentId ?? "" }));
+  return placed.filter(({ agentId }) => agentId !== "").toArray();
+}
+
+function tasksByRunVersion(state: State, service: Service, commands: readonly (PlacedTask & OneOff)[]): Map<string, PlacedTask[]> {
   const { id, owner } = service.record;
   const current = currentVersion(service).runVersion;
   const tasks = new Map<string, PlacedTask[]>([[current, []]]);
@@ -79,11 +92,10 @@ function tasksByRunVersion(state: State, service: Service): Map<string, PlacedTa
   for (const { record } of ownedOrphans(state, id, owner.principal)) add(current, record.taskId, record.launch.agentId);
   const step = liveStep(service);
   if (step !== undefined) add(step.runVersion, step.taskId, step.agentId);
-  for (const [taskId, oneOff] of state.instances.oneOffs) {
-    if (oneOff.service !== service || oneOff.result !== undefined) continue;
-    const version = service.versions.get(oneOff.launched?.version ?? servingVersion(service));
+  for (const { taskId, agentId, launched } of commands.filter(({ isForBackups }) => !isForBackups)) {
+    const version = service.versions.get(launched?.version ?? servingVersion(service));
     // A long command must not keep the groups of a version that has been replaced.
-    add(version !== undefined && tasks.has(version.runVersion) ? version.runVersion : current, taskId, state.tracker.get(taskId)?.agentId);
+    add(version !== undefined && tasks.has(version.runVersion) ? version.runVersion : current, taskId, agentId);
   }
   return tasks;
 }

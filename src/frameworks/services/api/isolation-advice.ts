@@ -1,0 +1,100 @@
+/** Warns about connections that a change needs, but that an isolated network would refuse. */
+import { MAX_PEERS } from "../../../core/model/network-policy.ts";
+import type { Owner } from "../../../sdk/index.ts";
+import type { Steps } from "../../common/steps.ts";
+import { inTurns } from "../../common/turns.ts";
+import type { App } from "../definitions/app.ts";
+import { hasOwnAddress } from "../definitions/isolation.ts";
+import { memberOf, type ServiceMember } from "../machine/network/members.ts";
+import { currentVersion, type State } from "../machine/state.ts";
+import { admits, identityOfMember, type NetworkMember, networkPolicies, PeerIndex } from "../network/policies.ts";
+import type { ServiceChange } from "../views.ts";
+import type { ApiContext } from "./access.ts";
+
+const MAX_WARNINGS = 20;
+const MAX_NAME_LENGTH = 253;
+
+/** The services as they are after the changes, also for a dry run. */
+interface Members {
+  readonly changed: ReadonlyMap<string, ServiceMember | undefined>;
+  readonly get: (id: string) => NetworkMember | undefined;
+  readonly storedIds: () => string[];
+}
+
+/** `creator` owns the new services. */
+export async function isolationWarnings(context: ApiContext, changes: readonly ServiceChange[], creator: Owner): Promise<string[]> {
+  const { read } = context.services.routing.machine;
+  const changed = new Map(changes.map(({ id, after, owner = creator }) => [id, after && read((state) => memberOf(state, after, owner))]));
+  const members: Members = {
+    changed,
+    get: (id) => (changed.has(id) ? changed.get(id) : read((state) => storedMember(state, id))),
+    storedIds: () => read(({ services }) => [...services.keys()]),
+  };
+  const domain = read(({ settings }) => settings.dnsDomain);
+  const warnings = [...(await inTurns(excessWarnings(members))), ...(domain === undefined ? [] : await inTurns(refusalWarnings(members, domain)))];
+  return warnings.length > 0 && (await context.isIsolated?.()) === true ? warnings.slice(0, MAX_WARNINGS) : [];
+}
+
+function storedMember(state: State, id: string): NetworkMember | undefined {
+  const service = state.services.get(id);
+  return service && memberOf(state, currentVersion(service).app, service.record.owner);
+}
+
+function* excessWarnings({ changed, get, storedIds }: Members): Steps<string[]> {
+  const selecting = [...changed.values()].flatMap((member) => ((member?.app.networkGroups ?? member?.app.allowFrom) ? [member!] : []));
+  if (selecting.length === 0) return [];
+  const index = new PeerIndex();
+  for (const id of new Set([...storedIds(), ...changed.keys()])) {
+    const member = get(id);
+    if (member !== undefined) index.count(member, 1);
+    yield;
+  }
+  const warnings: string[] = [];
+  for (const member of selecting) {
+    if (!index.policyOf(member).isComplete) {
+      const problem = `its clients have more than ${MAX_PEERS} combinations of network groups, so some of them cannot connect`;
+      warnings.push(`${member.app.id}: ${problem}. Use fewer groups, or allowFrom: ["*"].`);
+    }
+    yield;
+  }
+  return warnings;
+}
+
+function* refusalWarnings({ changed, get }: Members, domain: string): Steps<string[]> {
+  const warnings = new Set<string>();
+  for (const client of changed.values().filter((member) => member !== undefined)) {
+    for (const name of fullNamesIn(client.app, domain)) {
+      const server = serverNamed(name, get);
+      if (server !== undefined && !isAdmitted(client, server) && warnings.size < MAX_WARNINGS) warnings.add(describeRefusal(client, server));
+      yield;
+    }
+    yield;
+  }
+  return [...warnings];
+}
+
+/** Returns the names without the domain. */
+function fullNamesIn({ cmd, args, env, files, releaseStep }: App, domain: string): Set<string> {
+  const text = [cmd, args, Object.values(env), files?.map((file) => file.text), releaseStep?.cmd, releaseStep?.args].flat().join(" ");
+  const words = text.includes(domain) ? text.split(/[^\w.-]+/).map((word) => (word.endsWith(".") ? word.slice(0, -1) : word)) : [];
+  const names = words.filter((word) => word.length <= MAX_NAME_LENGTH && word.endsWith(`.${domain}`));
+  return new Set(names.map((name) => name.slice(0, -domain.length - 1)));
+}
+
+/** The name may begin with an index or a port. */
+function serverNamed(name: string, get: Members["get"]): NetworkMember | undefined {
+  const segments = name.split(".").reverse();
+  const ids = segments.map((_, position) => `/${segments.slice(0, position + 1).join("/")}`);
+  return ids.map(get).find((member) => member !== undefined);
+}
+
+function isAdmitted(client: NetworkMember, server: NetworkMember): boolean {
+  return !hasOwnAddress(server.app) || admits(networkPolicies([client, server]).get(server.app.id)!, identityOfMember(client));
+}
+
+function describeRefusal(client: NetworkMember, server: NetworkMember): string {
+  const { owner, groups } = identityOfMember(client);
+  const entry = { ...((owner !== server.owner || groups.length === 0) && { owner }), group: groups[0] };
+  const remedy = `Add ${JSON.stringify(entry)} to allowFrom of ${server.app.id}.`;
+  return `${client.app.id} names ${server.app.id}, which refuses its connections because the network is isolated. ${remedy}`;
+}
