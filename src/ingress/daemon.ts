@@ -6,6 +6,7 @@ import { ownAddresses } from "../util/net/own-address.ts";
 import type { HostWatcher } from "./host-facts.ts";
 import type { Ingress } from "./ingress.ts";
 import { observeIngress } from "./metrics.ts";
+import { servePasswords } from "./passwords/server.ts";
 import { probe } from "./probe.ts";
 import { NOT_READY, Readiness } from "./readiness.ts";
 
@@ -32,6 +33,9 @@ export async function serveIngress(
   const onMaintainError = throttled((error) => log.warn("HAProxy cannot be controlled", { error }));
   const onSaveError = throttled((error) => log.warn("the routing table cannot be saved", { error }));
   const onHostError = throttled((error) => log.warn("the state of this host cannot be saved", { error }));
+  await using _passwords = await servePasswords(ingress.directory, () => ingress.table).catch(
+    (error: unknown) => void log.warn("hashed passwords cannot be checked until the ingress is restarted", { error }),
+  );
   await Promise.all([
     followRoutingTable({
       client,

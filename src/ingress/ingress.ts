@@ -128,6 +128,10 @@ export class Ingress {
     return this.#table && withoutInvalid(this.#table);
   }
 
+  get directory(): string {
+    return this.#options.directory;
+  }
+
   get isReady(): boolean {
     return this.#readiness === READY;
   }

@@ -12,7 +12,7 @@ import { type HttpRoute, isProtected } from "../frameworks/routing/table.ts";
 import { memoized } from "../util/base/memoized.ts";
 
 /** The fields of a value, in order. Each follows a `|`, and is empty if it does not apply. */
-export const ROUTE_FIELDS = ["backend", "length", "allow", "key", "digests", "redirect", "prefix", "cookie", "except"] as const;
+export const ROUTE_FIELDS = ["backend", "length", "allow", "key", "digests", "hashes", "redirect", "prefix", "cookie", "except"] as const;
 /** As `allow`, it closes a route. No backend has this name. */
 export const CLOSED = "closed";
 
@@ -75,6 +75,7 @@ function valueOf({ route, backend = CLOSED, poolKey }: PlacedRoute, length: numb
     allow: allow && allowValue(allow),
     key: users?.key,
     digests: users && digestsOf(users.digests),
+    hashes: users?.hashes?.length,
     redirect,
     prefix: stripPrefix && path,
     cookie: sticky && `mesarch-${hash("sha256", poolKey).slice(0, 8)}`,

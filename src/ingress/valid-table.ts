@@ -9,6 +9,7 @@ import {
   type Certificate,
   DIGEST_BYTES,
   type HttpRoute,
+  isSlowHash,
   MAX_USERS,
   type Pool,
   type RoutedService,
@@ -36,6 +37,7 @@ const isDigest = (digest: string): boolean => digest.length === 2 * DIGEST_BYTES
 
 function hasValidFeatures({ allow = [], users, redirect, except = [] }: HttpRoute): boolean {
   if (users !== undefined && !(KEY.test(users.key) && users.digests.length <= MAX_USERS && users.digests.every(isDigest))) return false;
+  if (users?.hashes?.every(([, hash]) => isSlowHash(hash)) === false) return false;
   return areRanges(allow) && (redirect === undefined || REDIRECT.test(redirect)) && except.every((name) => HOST.test(name));
 }
 

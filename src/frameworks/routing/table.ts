@@ -65,6 +65,13 @@ export interface Users {
   readonly key: string;
   /** Each is the start of HMAC-SHA256(key, `USER:SHA1(PASSWORD)`). Both hashes are in upper-case hexadecimal. */
   readonly digests: readonly string[];
+  /** The other users, each with a hash that passes `isSlowHash`. */
+  readonly hashes?: readonly (readonly [user: string, hash: string])[] | undefined;
+}
+
+/** Apache's or crypt's MD5, or bcrypt with a cost of up to 12. */
+export function isSlowHash(text: string): boolean {
+  return /^\$(?:apr1|1)\$[./A-Za-z0-9]{0,8}\$[./A-Za-z0-9]{22}$/.test(text) || /^\$2[aby]\$(?:0[4-9]|1[0-2])\$[./A-Za-z0-9]{53}$/.test(text);
 }
 
 export function isProtected({ allow, users }: HttpRoute): boolean {

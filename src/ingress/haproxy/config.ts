@@ -6,6 +6,7 @@ import { pools } from "./backends.ts";
 import { ownFrontends, successor } from "./frontends.ts";
 import { keepAliveSections } from "./keep-alive-config.ts";
 import { CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
+import { PASSWORD_ENGINE, PASSWORD_ENGINE_FILE, PASSWORD_SECTIONS } from "./password-rules.ts";
 
 /** With the default connect timeout, the attempts last longer than the cluster takes to notice a silent host. */
 const RETRIES = 20;
@@ -24,9 +25,10 @@ export function* configFiles(
 ): Generator<[string, string]> {
   for (const name of MAPS) yield [mapFile(name), lines(Array.from(plan.maps[name], ([key, value]) => `${key} ${value}`))];
   yield [KEEP_ALIVE_MAP, lines(Array.from(keepAlive.mapEntries(), ([key, value]) => `${key} ${value}`))];
+  yield [PASSWORD_ENGINE_FILE, PASSWORD_ENGINE];
   yield [FLAGS_FILE, `readiness ${readiness}\n`];
   const frontends = [...ownFrontends(plan, settings, hasTable), successor(settings)];
-  const backends = [...pools(plan, settings), ...keepAliveSections(keepAlive.addresses, plan.slotCount, settings)];
+  const backends = [PASSWORD_SECTIONS, ...pools(plan, settings), ...keepAliveSections(keepAlive.addresses, plan.slotCount, settings)];
   yield [CONFIG_FILE, lines([preamble(settings), ...frontends, ...backends])];
 }
 

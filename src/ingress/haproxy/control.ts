@@ -18,7 +18,7 @@ const CURRENT_WORKER = "@1";
 /** After this response, HAProxy 3.1 and newer ignore `quit` and keep the connection open. */
 const NO_WORKER = "Can't find the target PID";
 const TIMEOUT_MS = 30_000;
-const MAX_SOCKET_PATH_BYTES = 103;
+export const MAX_SOCKET_PATH_BYTES = 103;
 const EXIT_CHECK_MS = 20;
 const TURN_MS = 5;
 const STAT_TYPES = { frontends: 1, backends: 2, servers: 4 } as const;

@@ -2,6 +2,7 @@
 import { DIGEST_BYTES } from "../../frameworks/routing/table.ts";
 import { CLOSED, ROUTE_FIELDS } from "../route-maps.ts";
 import { mapFile } from "./names.ts";
+import { CHALLENGE, FITS_CHECK, IS_VERIFIED, PASSWORD_BACKEND } from "./password-rules.ts";
 import { respond } from "./responses.ts";
 
 /** It bounds the work of finding a path's usual spelling. */
@@ -63,11 +64,13 @@ function addressRules(): string[] {
 /** The client cannot compute the digest, so the time of the comparison tells it nothing. */
 function passwordRules(): string[] {
   const digest = `http_auth_user,concat(:,txn.password),hmac(sha256,txn.key),bytes(0,${DIGEST_BYTES}),hex`;
-  const challenge = `${respond(401, "this route needs a user name and a password")} hdr www-authenticate 'Basic realm="restricted", charset="UTF-8"'`;
+  const isUnknown = `${has("key")} ! ${isListed("digest", "digests", String.raw`([0-9A-F]+)[|].*\1`)} ! ${IS_VERIFIED}`;
   return [
     `http-request set-var(txn.password) http_auth_pass,sha1,hex if ${has("key")}`,
     `http-request set-var(txn.digest) ${digest} if ${has("key")}`,
-    `${challenge} if ${has("key")} ! ${isListed("digest", "digests", String.raw`([0-9A-F]+)[|].*\1`)}`,
+    `http-request set-var(txn.backend) str(${PASSWORD_BACKEND}) if ${isUnknown}`,
+    `http-request allow if ${has("hashes")} ${FITS_CHECK} { var(txn.backend) -m str ${PASSWORD_BACKEND} }`,
+    `${CHALLENGE} if { var(txn.backend) -m str ${PASSWORD_BACKEND} }`,
   ];
 }
 

@@ -23,14 +23,22 @@ import { ManualClock } from "../../support/manual-clock.ts";
 const ALICE = { owner: "alice", groups: ["/shop"] };
 
 function subjectOf(frameworkName: string, task: object): Subject {
-  const accepted = TaskAccepted.fromPartial({ framework: { name: frameworkName, principal: "framework" }, task: { taskId: { value: "task" }, ...task } });
+  const accepted = TaskAccepted.fromPartial({
+    framework: { name: frameworkName, principal: "framework" },
+    task: { taskId: { value: "task" }, ...task },
+  });
   const run = { id: "run", tasks: new Map([["launch", { accepted }]]), members: new Map() } as Run;
   return subjectsIn({ runs: new Map([["run", run]]) }).get("run")!;
 }
 
 test("25.1 a container has its owner's identity, with its own groups or else that of its project", (t) => {
   const command = { environment: { variables: [{ name: DNS_SEARCH_VARIABLE, value: "shop.team._1234.services.mesarch" }] } };
-  const labels = { labels: [{ key: OWNER_LABEL, value: "alice" }, { key: INTERNAL_NETWORK_LABEL, value: "true" }] };
+  const labels = {
+    labels: [
+      { key: OWNER_LABEL, value: "alice" },
+      { key: INTERNAL_NETWORK_LABEL, value: "true" },
+    ],
+  };
   t.like(subjectOf("services", { command, labels }), {
     policy: { identity: { owner: "alice", groups: ["/team/shop"] }, isInternal: true },
     taskIds: ["task"],

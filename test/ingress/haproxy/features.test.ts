@@ -9,6 +9,7 @@ import grpc from "@grpc/grpc-js";
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { parsePasswords } from "../../../src/frameworks/services/machine/routing/password-files.ts";
+import { servePasswords } from "../../../src/ingress/passwords/server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 
@@ -58,6 +59,30 @@ testBothWays("a route asks for a password, and follows a change of its users", a
   await rig.apply({ web: routed({ "a.test": { users: usersOf("bob:new") } }, web) });
   t.is(await rig.get("a.test", login("bob:secret")), 401);
   t.is(await rig.get("a.test", login("bob:new")), "web");
+});
+
+const HASHED =
+  "ann:$apr1$Ab/d.123$aFDDH.jC6nJWcz4oErcvS.\nbob:$2y$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a\ncy:$1$saltsalt$9xy1btjgzLYfb7hivXtC//";
+
+testBothWays("the daemon checks a slow hash once, and the request then continues with its body", async (t, rig) => {
+  const web = await rig.instance("web");
+  const apply = (file) => rig.apply({ web: routed({ "a.test/api": { users: usersOf(file), stripPrefix: true, allow: [LOOPBACK] } }, web) });
+  await apply(HASHED);
+  {
+    await using _daemon = await servePasswords(rig.options.directory, () => rig.ingress.table);
+    const wrong = ["ann:wrong", "bob:", ":", "nobody:secret", `ann:${"x".repeat(255)}`, `ann:${"x".repeat(9_000)}`];
+    for (const credentials of wrong) t.is(await rig.get("a.test/api", login(credentials)), 401, credentials.slice(0, 20));
+    t.is(await rig.get("a.test/api"), 401);
+    const body = "x".repeat(200_000);
+    t.is(await rig.get("a.test/api", { ...login("ann:secret"), method: "POST", body }), `web${body}`);
+    const burst = await Promise.all(Array.from({ length: 30 }, () => rig.get("a.test/api/headers", login("bob:secret"))));
+    for (const headers of burst) t.like(JSON.parse(headers), { "x-forwarded-prefix": "/api", "x-real-ip": LOOPBACK });
+    await apply(HASHED.replace("ann", "dee"));
+    t.is(await rig.get("a.test/api", login("ann:secret")), 401);
+    t.is(await rig.get("a.test/api", login("bob:secret")), "web");
+  }
+  t.is(await rig.get("a.test/api", login("bob:secret")), "web");
+  t.is(await rig.get("a.test/api", login("cy:secret")), 503);
 });
 
 test.serial("a host with TLS asks for no password over HTTP", async (t) => {
@@ -214,7 +239,12 @@ testBothWays("gRPC calls have streams and trailers, with and without TLS", async
   const port = await promisify(server.bindAsync).call(server, `${LOOPBACK}:0`, grpc.ServerCredentials.createInsecure());
   t.teardown(() => server.forceShutdown());
   const certificate = rig.certificate("tls.test");
-  await rig.apply({ api: routed({ "a.test": { h2c: true }, "https://tls.test": { h2c: true } }, backendAt(port)) }, { "tls.test": certificate });
+  await rig.apply(
+    { api: routed({ "a.test": { h2c: true }, "https://tls.test": { h2c: true, users: usersOf(HASHED) } }, backendAt(port)) },
+    { "tls.test": certificate },
+  );
+  await using _daemon = await servePasswords(rig.options.directory, () => rig.ingress.table);
+  const metadata = grpc.Metadata.fromHttp2Headers(login("ann:secret").headers);
   const ways = [
     ["a.test", rig.options.httpPort, grpc.credentials.createInsecure()],
     ["tls.test", rig.options.httpsPort, grpc.credentials.createSsl(Buffer.from(certificate.chain))],
@@ -223,14 +253,14 @@ testBothWays("gRPC calls have streams and trailers, with and without TLS", async
     const options = { "grpc.default_authority": host, "grpc.ssl_target_name_override": host, "grpc.enable_http_proxy": 0 };
     const client = new grpc.Client(`${LOOPBACK}:${ingressPort}`, credentials, options);
     t.teardown(() => client.close());
-    const call = client.makeBidiStreamRequest("/test.Echo/Chat", same, same);
+    const call = client.makeBidiStreamRequest("/test.Echo/Chat", same, same, metadata);
     for (const message of ["one", "two"]) {
       call.write(Buffer.from(message));
       t.is(String((await once(call, "data"))[0]), message);
     }
     const [status] = await once(call.end(), "status");
     t.deepEqual([status.code, status.metadata.get("result")], [grpc.status.OK, ["done"]]);
-    const [error] = await once(client.makeBidiStreamRequest("/test.Echo/Missing", same, same), "error");
+    const [error] = await once(client.makeBidiStreamRequest("/test.Echo/Missing", same, same, metadata), "error");
     t.is(error.code, grpc.status.UNIMPLEMENTED);
     t.regex(error.details, /does not implement/);
   }

@@ -63,7 +63,7 @@ function costOf({ kind, value }: FeedEntry): number {
   if (kind === "survivors") return ENTRY_COST + (value?.length ?? 0);
   const pools = kind === "services" ? (value?.pools ?? []) : [];
   const listed = pools.flatMap(({ httpRoutes, allowByPort = {} }) => [
-    ...httpRoutes.flatMap(({ allow, users, except }) => [allow, users?.digests, except]),
+    ...httpRoutes.flatMap(({ allow, users, except }) => [allow, users?.digests, users?.hashes, except]),
     ...Object.values(allowByPort),
   ]);
   const featureCost = listed.reduce((sum, list) => sum + (list?.length ?? 0), 0);
