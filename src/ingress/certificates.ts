@@ -4,6 +4,7 @@ import type { Certificate, RoutingTable } from "../frameworks/routing/table.ts";
 import { FairQueue } from "../util/base/fair-queue.ts";
 import { CertificateList, hostGroups } from "./haproxy/certificate-list.ts";
 import type { Control } from "./haproxy/control.ts";
+import { wildcardFilters } from "./sni-filters.ts";
 import { pemOf } from "./valid-table.ts";
 
 export interface CertificateOptions {
@@ -50,12 +51,16 @@ export class Certificates {
     this.#options = options;
   }
 
-  want({ services, certificates }: RoutingTable): void {
+  /** From here on, a wildcard with its exceptions counts as one host, so a change of them replaces its entry. */
+  want(table: RoutingTable): void {
+    const { services, certificates } = table;
     const owners = new Map<string, string>();
     for (const { owner = "", pools } of services.values()) {
       for (const { httpRoutes } of pools) for (const { host } of httpRoutes) owners.set(host, owner);
     }
-    this.#wanted = certificates;
+    const filters = wildcardFilters(table, owners);
+    for (const [host, filter] of filters) owners.set(filter, owners.get(host)!);
+    this.#wanted = new Map(certificates.entries().map(([host, certificate]) => [filters.get(host) ?? host, certificate]));
     this.#owners = owners;
     for (const host of this.#servedOwners.keys()) if (this.#list.get(host) === undefined) this.#servedOwners.delete(host);
     for (const [id, dueAt] of this.#unchecked) if (dueAt <= this.#options.now()) this.#unchecked.delete(id);

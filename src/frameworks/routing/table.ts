@@ -74,6 +74,11 @@ export function isSlowHash(text: string): boolean {
   return /^\$(?:apr1|1)\$[./A-Za-z0-9]{0,8}\$[./A-Za-z0-9]{22}$/.test(text) || /^\$2[aby]\$(?:0[4-9]|1[0-2])\$[./A-Za-z0-9]{53}$/.test(text);
 }
 
+/** The wildcard that would match this name. */
+export function wildcardFor(name: string): string {
+  return name.replace(/^[^.]+/, "*");
+}
+
 export function isProtected({ allow, users }: HttpRoute): boolean {
   return allow !== undefined || users !== undefined;
 }

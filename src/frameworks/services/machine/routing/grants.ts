@@ -1,5 +1,6 @@
 /** Grants, by which admins let a principal claim the names in a domain, or a range of public ports. */
 import { MesarchError } from "../../../../sdk/index.ts";
+import { wildcardFor } from "../../../routing/table.ts";
 import { ANY_HOST, isDomain, type Route } from "../../definitions/routes.ts";
 import { type GrantRecord, keys } from "../records.ts";
 import type { State } from "../state.ts";
@@ -22,10 +23,6 @@ export function namesOfOthers({ routing: { grants } }: State, principal: string,
   if (!host.startsWith("*")) return [];
   const isMatched = ({ target, ports }: GrantRecord): boolean => ports === undefined && (host === ANY_HOST || wildcardFor(target) === host);
   return [...grants.values().flatMap((grant) => (grant.principal !== principal && isMatched(grant) ? [grant.target] : []))].sort();
-}
-
-function wildcardFor(name: string): string {
-  return name.replace(/^[^.]+/, "*");
 }
 
 function grantChanged({ routing: { names, log } }: State, target: string): void {
