@@ -49,15 +49,13 @@ function* excessWarnings({ changed, get, storedIds }: Members): Steps<string[]> 
     if (member !== undefined) index.count(member, 1);
     yield;
   }
-  const warnings: string[] = [];
+  const incomplete: string[] = [];
   for (const member of selecting) {
-    if (!index.policyOf(member).isComplete) {
-      const problem = `its clients have more than ${MAX_PEERS} combinations of network groups, so some of them cannot connect`;
-      warnings.push(`${member.app.id}: ${problem}. Use fewer groups, or allowFrom: ["*"].`);
-    }
+    if (!index.policyOf(member).isComplete) incomplete.push(member.app.id);
     yield;
   }
-  return warnings;
+  const problem = `its clients have more than ${MAX_PEERS} combinations of network groups, so some of them cannot connect`;
+  return incomplete.map((id) => `${id}: ${problem}. Use fewer groups, or allowFrom: ["*"].`);
 }
 
 function* refusalWarnings({ changed, get }: Members, domain: string): Steps<string[]> {
