@@ -22,7 +22,7 @@ export const SERVERS_PER_BACKEND = 32;
 /** The address of a server without an instance, which is disabled. */
 export const NO_ADDRESS = "127.0.0.1:1";
 /** Long enough for three retransmissions of a request, and for two keepalive probes. */
-const MIN_USER_TIMEOUT_MS = 2_500;
+export const MIN_USER_TIMEOUT_MS = 2_500;
 const CONNECT_TIMEOUTS_PER_USER_TIMEOUT = 5;
 
 const MAY_REUSE = [

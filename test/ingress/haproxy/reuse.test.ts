@@ -2,8 +2,10 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import http from "node:http";
+import { setTimeout as delay } from "node:timers/promises";
 import ava from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
+import { MIN_USER_TIMEOUT_MS } from "../../../src/ingress/haproxy/keep-alive-config.ts";
 import { MIN_SPARE_SERVERS } from "../../../src/ingress/keep-alive.ts";
 import { DELETE_AFTER_MS } from "../../../src/ingress/worker.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -175,6 +177,38 @@ test("a request skips any number of instances that refuse it", async (t) => {
   const closed = (await freePorts(8)).map((port) => ({ ...web, port }));
   await rig.apply({ web: service(["a.test"], ...closed, web) });
   for (const _ of [...closed, web]) t.is(await rig.get("a.test"), "web");
+});
+
+test("the only instance still gets requests after HAProxy has taken it out", async (t) => {
+  const rig = await openRig(t, { connectTimeoutMs: 100 });
+  const [port, publicPort] = await freePorts(2);
+  const id = randomBytes(16).toString("hex");
+  await rig.apply({ web: service(["a.test", publicPort], { id, address: LOOPBACK, port }) });
+  await Promise.allSettled([rig.get("a.test"), rig.get("a.test"), rig.get("any", { port: publicPort })]);
+  const takenOut = (await rig.haproxy.control.stats({ of: "servers", columns: ["chkdown"] })).filter(({ chkdown }) => chkdown > 0);
+  t.is(takenOut.length, 3);
+  // No check may bring it back before the requests.
+  for (const { proxy, server } of takenOut) await rig.haproxy.control.run({ line: `disable health ${proxy}/${server}` });
+  const server = http.createServer((_, response) => response.end("web"));
+  await once(server.listen(port, LOOPBACK), "listening");
+  t.teardown(() => server.close().closeAllConnections());
+  for (const options of [{}, { method: "POST" }, { port: publicPort }]) t.is(await rig.get("a.test", options), "web");
+});
+
+test("an instance that is slow to respond or to read an upload gets each request once", async (t) => {
+  const rig = await openRig(t, { connectTimeoutMs: 500 });
+  const held = [];
+  const web = await recordingInstance(t, "web", (request, response) => held.push({ request, response }));
+  await rig.apply({ web: service(["a.test"], web.backend) });
+  const body = Buffer.alloc(32_000_000);
+  const upload = (method) => rig.get("a.test", { method, body, headers: { "content-length": body.length } });
+  const responses = Promise.all([rig.get("a.test"), upload("GET"), upload("PUT")]);
+  await eventually("the requests", () => held.length === 3);
+  // The instance must be slow for longer than the user timeout.
+  await delay(2 * MIN_USER_TIMEOUT_MS);
+  for (const { request, response } of held) request.resume().once("end", () => response.end("late"));
+  t.deepEqual(await responses, ["late", "late", "late"]);
+  t.is(web.requests.length, 3);
 });
 
 function copies(backend, count) {
