@@ -14,6 +14,10 @@ const RETRIES = 20;
 const HEADER_RESERVE = 4_096;
 /** Over HTTP/2, browsers send each cookie as a header of its own, and they keep about 180 for a domain. */
 const MAX_HEADERS = 256;
+/** The free memory that each thread keeps. The default is meant for buffers of 16 KiB. */
+const THREAD_CACHE_BYTES = 8 * 1024 * 1024;
+/** Most requests fit into this. */
+const SMALL_BUFFER_BYTES = 4_096;
 
 /** Yields paths with their contents. `hasTable` is false until the ingress has received its first routing table. */
 export function* configFiles(
@@ -51,6 +55,12 @@ global
   tune.bufsize ${maxHeaderSize + 2 * HEADER_RESERVE}
   tune.maxrewrite ${HEADER_RESERVE}
   tune.http.maxhdr ${MAX_HEADERS}
+.if version_atleast(3.0)
+  tune.memory.hot-size ${THREAD_CACHE_BYTES}
+.endif
+.if version_atleast(3.4)
+  tune.bufsize.small ${SMALL_BUFFER_BYTES}
+.endif
   ssl-default-bind-options ssl-min-ver TLSv1.2
   ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
 

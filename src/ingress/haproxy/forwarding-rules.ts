@@ -9,7 +9,7 @@ const MAX_PROXIES = 8;
 export function forwardingRules(scheme: "http" | "https", { trustedProxies }: IngressSettings): string[] {
   const hasProxies = trustedProxies.length > 0;
   const setUnlessSent = (name: string, value: string): string =>
-    `http-request set-header ${name} ${value}${hasProxies ? ` unless { req.fhdr(${name}) -m found }` : ""}`;
+    `http-request add-header ${name} ${value}${hasProxies ? ` unless { req.fhdr(${name}) -m found }` : ""}`;
   return [
     ...trustedProxies.flatMap((range) => [`acl trusted src ${range}`, `acl trusted_hop var(txn.hop) -m ip ${range}`]),
     ...FORWARDING_PREFIXES.map((prefix) => `http-request del-header ${prefix} -m beg${hasProxies ? " unless trusted" : ""}`),

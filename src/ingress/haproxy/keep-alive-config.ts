@@ -80,6 +80,10 @@ backend ${name}
   http-reuse always
   retries 2
   retry-on conn-failure empty-response
+.if version_atleast(3.4)
+  # Without it, HAProxy copies a whole buffer for each request.
+  option use-small-buffers l7-retries
+.endif
   ${process.platform === "linux" ? "srvtcpka-idle 1s\n  srvtcpka-intvl 1s" : ""}
   use-server %[var(txn.server),field(2,/)] if TRUE
   server retry-1 ${retry}

@@ -28,6 +28,8 @@ const LOG_FILE = "haproxy.log";
 const MAX_LOG_BYTES = 1024 * 1024;
 const POLL_MS = 20;
 const KILL_AFTER_MS = 10_000;
+/** By default, glibc returns HAProxy's large buffers to the kernel as soon as they are free, and the next request faults them in again. */
+const MALLOC_SETTINGS = { MALLOC_TRIM_THRESHOLD_: String(2 ** 25), MALLOC_MMAP_THRESHOLD_: String(2 ** 22), MALLOC_TOP_PAD_: String(2 ** 22) };
 
 export class Haproxy {
   readonly control: Control;
@@ -113,7 +115,7 @@ export class Haproxy {
     const command = [program, "-W", "-S", `unix@${MASTER_SOCKET},mode,600`, "-f", this.#path(CONFIG_FILE)];
     const child = spawn("/bin/sh", ["-c", 'read -r line && exec "$@" </dev/null', "sh", ...command], {
       cwd: this.#directory,
-      env: { PATH: SYSTEM_PATH },
+      env: { PATH: SYSTEM_PATH, ...MALLOC_SETTINGS },
       detached: true,
       stdio: ["pipe", log.fd, log.fd],
     });

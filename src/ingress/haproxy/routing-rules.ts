@@ -7,21 +7,20 @@ import { respond } from "./responses.ts";
 
 /** `txn.site` is the host of the routes that apply: the request's own, its wildcard, or else `*`. `map_beg` finds the longest prefix. */
 export function routingRules({ httpPort, httpsPort }: IngressSettings): string {
-  const hosts = mapFile("hosts");
+  const trySite = `set-var(txn.site),map_str(${mapFile("hosts")})`;
+  const challenge = `path,map_str(${mapFile("challenges")})`;
   const toHttps = (port: string): string =>
     `http-request redirect code 308 location https://%[var(txn.host)]${port}%[pathq] if { var(txn.scheme) -m str https } !{ req.hdr(x-forwarded-proto,-1) -m str https }`;
   const redirects = [toHttps(httpsPort === 443 || httpsPort === 0 ? "" : `:${httpsPort}`)];
   // A load balancer that maps port 80 to the ingress is expected to map 443, too.
   if (httpPort !== 80 && httpsPort !== 443) redirects.unshift(`${toHttps("")} { req.hdr(x-forwarded-port,-1) -m str 80 }`);
   return String.raw`  http-request allow if { stopping } !{ str(last),map_str(${FLAGS_FILE}) -m found }
-  http-request set-var(txn.challenge) path,map_str(${mapFile("challenges")})
-  http-request return status 200 content-type text/plain lf-string %[var(txn.challenge)] if { var(txn.challenge) -m found }
+  http-request return status 200 content-type text/plain lf-string %[${challenge}] if { ${challenge} -m found }
   ${respond(400, "the path must not have a .. segment")} if { path_reg -i '(/|\\|%2f|%5c)(\.|%2e){2}($|[/;\\]|%2f|%5c)' }
   http-request set-var(txn.host) 'req.fhdr(host),lower,regsub("\.?(:[0-9]*)?$","")'
-  http-request set-var(txn.site) var(txn.host)
-  http-request set-var(txn.site) 'var(txn.host),regsub("^[a-z0-9_-]+","*")' unless { var(txn.host),map_str(${hosts}) -m found }
-  http-request set-var(txn.site) str(*) unless { var(txn.site),map_str(${hosts}) -m found }
-  http-request set-var(txn.scheme) var(txn.site),map_str(${hosts})
+  http-request set-var(txn.scheme) var(txn.host),${trySite}
+  http-request set-var(txn.scheme) 'var(txn.host),regsub("^[a-z0-9_-]+","*"),${trySite}' unless { var(txn.scheme) -m found }
+  http-request set-var(txn.scheme) str(*),${trySite} unless { var(txn.scheme) -m found }
   ${redirects.join("\n  ")}
   http-request set-var(txn.path) path
   http-request set-var(txn.backend) var(txn.site),concat(,txn.path,/),map_beg(${mapFile("routes")}) if { var(txn.scheme) -m found }
