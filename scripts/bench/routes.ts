@@ -7,6 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { Haproxy } from "../../src/ingress/haproxy/process.ts";
 import { findHaproxy } from "../../src/ingress/haproxy/program.ts";
+import { isLastResort } from "../../src/ingress/plan.ts";
 import type { Benchmark, Line } from "./benchmark.ts";
 import { AGENTS, BenchCluster } from "./cluster.ts";
 import { FrameworkInstance } from "./framework-instance.ts";
@@ -38,8 +39,8 @@ export const routes: Benchmark = async (context) => {
   await (await Simulated.start(cluster, Math.ceil(SERVICES / 10), {})).confirmed(progress);
   await startOtherServices(framework, progress);
   await poll("HAProxy does not have all instances", async () => {
-    const servers = await ingress.haproxy.control.stats({ of: "servers", columns: [] }).catch(() => []);
-    return servers.length >= SERVICES * INSTANCES || undefined;
+    const rows = await ingress.haproxy.control.stats({ of: "servers", columns: [] }).catch(() => []);
+    return rows.filter(({ server }) => isLastResort(server)).length >= SERVICES * INSTANCES || undefined;
   });
 
   const created: number[] = [];

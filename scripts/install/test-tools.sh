@@ -16,7 +16,7 @@ install_programs() {
     haproxy:usr/sbin/haproxy unbound:usr/sbin/unbound keepalived:usr/sbin/keepalived redis-server:usr/bin/redis-server wrk:usr/bin/wrk \
     btrfs-progs:bin/btrfs btrfs-progs:sbin/mkfs.btrfs buildah:usr/bin/buildah nginx:usr/sbin/nginx \
     wireguard-tools:usr/bin/wg wireguard-go:usr/bin/wireguard-go tcpdump:usr/bin/tcpdump
-  scripts/install/conda-programs.sh restic rclone
+  scripts/install/conda-programs.sh restic rclone traefik
   [ -x /usr/lib/postgresql/15/bin/initdb ] || scripts/install/common-programs.sh postgresql-15:usr/lib/postgresql/15/bin/initdb
   scripts/install/patroni.sh
 }

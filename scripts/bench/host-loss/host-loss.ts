@@ -3,6 +3,7 @@ import { availableParallelism, devNull } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { eventually } from "../../../test/support/eventually.ts";
+import { missingProgram } from "../../../test/support/host-programs.ts";
 import { Isolation } from "../../../test/support/isolated-hosts.ts";
 import { FRAMEWORKS, isOn, ThreeHosts } from "../../../test/support/three-hosts/cluster.ts";
 import { cutPower, type PowerCut } from "../../../test/support/three-hosts/power-cut.ts";
@@ -10,17 +11,20 @@ import type { Benchmark, BenchmarkContext } from "../benchmark.ts";
 import { Child } from "../child.ts";
 import { PartialFindings } from "../partial-findings.ts";
 import { round, summarize } from "../samples.ts";
+import * as IngressClient from "./ingress-client.ts";
 import { findNomad, type HostLoss, loseNomadHost } from "./nomad-hosts.ts";
 
 const FULL = { rounds: 3, busyMinutes: 10 };
 const QUICK = { rounds: 1, busyMinutes: 0.5 };
 const REPLACED_GOAL_SECONDS = 20;
 const CLIENT_INTERVAL_MS = 100;
+const INGRESS_INTERVAL_MS = 20;
+const ROUTE = "web.test";
 /** The pause before a cut, in which restarted daemons finish their warm-up. */
 const SETTLE_MS = 5_000;
 const SILENCES = /^mesarch_hosts_verdicts.*verdict="silent"/;
 
-type Times = PowerCut["times"];
+type Times = PowerCut["times"] & { readonly ingress: Awaited<ReturnType<typeof IngressClient.stop>> };
 
 /** The roles of the lost host. It always has etcd's leader too, because that is the member which the leading master uses. */
 interface Case {
@@ -39,21 +43,23 @@ const LEADING: readonly Case[] = [
 ];
 
 export const hostLoss: Benchmark = async (context) => {
-  if (Isolation.missing) return { report: {}, lines: [{ name: "host-loss", value: `skipped: needs ${Isolation.missing}` }], conditions: [] };
+  const missing = Isolation.missing ?? missingProgram("haproxy");
+  if (missing) return { report: {}, lines: [{ name: "host-loss", value: `skipped: needs ${missing}` }], conditions: [] };
   const mode = context.isQuick === true ? QUICK : FULL;
   const rounds = context.rounds ?? mode.rounds;
   const findings = new PartialFindings("host-loss", context.progress);
   const conditions = [
     "host-loss: three hosts in network namespaces, from `mesarch setup` and `join --master`, with default timing; each lost host has etcd's leader",
     `host-loss: every ${CLIENT_INTERVAL_MS} ms the client queries all DNS servers, and calls every instance that any of them lists; goals apply to medians`,
+    `host-loss: every ${INGRESS_INTERVAL_MS} ms another client sends a GET and a POST to a surviving ingress; delayed means over ${IngressClient.DELAYED_MS} ms`,
     "host-loss, Nomad: a server and a client on each host, with default timing; the lost host does not lead; an instance is listed without a health check",
     "host-loss: the share of other programs includes the hosts' daemons, because processes that end in a power cut report no processor time",
   ];
   return findings.collect(conditions, async () => {
     const nomad = await measureNomad(context, rounds, findings);
     context.progress("setting up three hosts");
-    await using cluster = await ThreeHosts.start();
-    const instances = await cluster.deploy("web");
+    await using cluster = await ThreeHosts.start({}, { hasIngresses: true });
+    const instances = await cluster.deploy("web", { routes: [{ host: ROUTE }] });
     const hosts = cluster.hosts.filter((host) => instances.some((each) => isOn(host, each))).length;
     const nomadHosts = nomad.map((each) => each.hosts);
     const value = nomad.length === 0 ? String(hosts) : `${hosts}; Nomad ${nomadHosts.join(", ")}`;
@@ -70,10 +76,12 @@ export const hostLoss: Benchmark = async (context) => {
     );
     addTimes(findings, "  replaced after", "replaced", column(ordinary, "replaced"), REPLACED_GOAL_SECONDS, column(nomad, "replaced"));
     addTimes(findings, "  the client has errors for", "errors", column(ordinary, "lastError"), ORDINARY.goalSeconds);
+    addRequests(findings, ORDINARY, ordinary);
     for (const each of LEADING) {
       const times = await measureCuts(cluster, context, rounds, each);
       addTimes(findings, `${each.name}: errors for`, `${each.key}_errors`, column(times, "lastError"), each.goalSeconds);
       addTimes(findings, "  replaced after", `${each.key}_replaced`, column(times, "replaced"), REPLACED_GOAL_SECONDS);
+      addRequests(findings, each, times);
     }
     await countSuspicions(cluster, context, mode.busyMinutes, findings);
   });
@@ -100,6 +108,7 @@ async function measureCuts(
   { name, hasLeader, hasFrameworks }: Case,
 ): Promise<Times[]> {
   const results: Times[] = [];
+  const client = cluster.outside.load<typeof IngressClient>(import.meta.resolve("./ingress-client.ts"));
   while (results.length < rounds) {
     const victim = cluster.hosts[results.length % cluster.hosts.length]!;
     const other = cluster.without(victim)[0]!;
@@ -108,11 +117,14 @@ async function measureCuts(
     await cluster.untilListed("web", "three instances", ({ length }) => length === 3);
     await cluster.moveLeader(hasLeader ? victim : other);
     await cluster.moveEtcdLeader(victim);
+    await eventually("the route", () => client.send(other.address, ROUTE, "GET"));
+    // The ingress must have open connections to the host when it dies.
+    await client.start(other.address, ROUTE, INGRESS_INTERVAL_MS);
     // The random part varies the point in the cycle of pings.
     await delay(SETTLE_MS + Math.random() * 1_000);
     const { times } = await cutPower(cluster, victim, "web", CLIENT_INTERVAL_MS);
-    results.push(times);
-    progress(`${name}, ${results.length} of ${rounds}: ${JSON.stringify(times)}`);
+    results.push({ ...times, ingress: await client.stop() });
+    progress(`${name}, ${results.length} of ${rounds}: ${JSON.stringify(results.at(-1))}`);
     await cluster.powerOn(victim);
   }
   return results;
@@ -140,6 +152,20 @@ async function countSuspicions(
 
 function column<Key extends string>(rows: readonly Readonly<Record<Key, number>>[], key: Key): number[] {
   return rows.map((row) => row[key]);
+}
+
+/** Only a POST that the host has received in the moment of the cut may fail. */
+function addRequests(findings: PartialFindings, { key }: Case, cuts: readonly Times[]): void {
+  for (const method of IngressClient.METHODS) {
+    const requests = cuts.map(({ ingress }) => ingress[method]);
+    const list = (figure: keyof IngressClient.Requests): string => column(requests, figure).join(", ");
+    const value = `${list("failed")} failed and ${list("delayed")} delayed of ${list("sent")}; longest ${list("longestMs")} ms`;
+    const met = summarize(column(requests, "failed")).p50 === 0;
+    findings.add(
+      { name: `  ${method} through the ingress`, value, samples: cuts.length, goal: "0 failed", met },
+      { [`${key}_ingress_${method.toLowerCase()}`]: requests },
+    );
+  }
 }
 
 function addTimes(findings: PartialFindings, name: string, key: string, own: number[], goalSeconds: number, nomad: number[] = []): void {

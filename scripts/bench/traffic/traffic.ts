@@ -7,32 +7,20 @@ import type { IsolatedHost } from "../../../test/support/isolated-hosts.ts";
 import type { Benchmark } from "../benchmark.ts";
 import { PartialFindings } from "../partial-findings.ts";
 import { percentile } from "../samples.ts";
+import { compareProxies } from "./compare-proxies.ts";
+import { PEM_FILE, PLAIN_HOST, startOtherProxies, TLS_HOST } from "./other-proxies.ts";
+import { installWrk, type Load, type Result, RUN_SECONDS, runWrk } from "./wrk.ts";
 
 const ROUNDS = 3;
-const RUN_SECONDS = 2;
 const PORT = 8000;
 const SERVER = `const large = Buffer.alloc(1e6);
-  http.createServer(({ url }, response) => response.end(url === "/large" ? large : "ok")).listen(process.env.PORT0 ?? ${PORT}, "0.0.0.0")`;
+  let connections = 0;
+  const bodyOf = (url) => (url === "/large" ? large : url === "/connections" ? String(connections) : "ok");
+  http.createServer(({ url }, response) => response.end(bodyOf(url))).on("connection", () => connections++).listen(process.env.PORT0 ?? ${PORT}, "0.0.0.0")`;
 
-/** Makes wrk end its output with a `Result`. */
-const REPORT = `function done(summary)
-  local errors = 0
-  for _, count in pairs(summary.errors) do errors = errors + count end
-  print(string.format('{"rate": %f, "microsPerRequest": %f, "errors": %d}', summary.requests * 1e6 / summary.duration, summary.duration / math.max(1, summary.requests), errors))
-end`;
-
-interface Result {
-  readonly rate: number;
-  /** With one connection, this is the mean latency. wrk's own percentiles include estimates of the requests that a stall has prevented. */
-  readonly microsPerRequest: number;
-  readonly errors: number;
-}
-
-interface Workload {
+interface Workload extends Load {
   readonly key: string;
   readonly name: string;
-  readonly page: string;
-  readonly connections: number;
   readonly figure: keyof Result;
   readonly unit: string;
 }
@@ -52,11 +40,11 @@ interface Path {
 }
 
 export const traffic: Benchmark = async ({ progress, rounds = ROUNDS }) => {
-  const missing = AppCluster.missing ?? missingProgram("wrk");
+  const missing = AppCluster.missing ?? missingProgram("wrk", "nginx", "traefik", "openssl");
   if (missing) return { report: {}, lines: [{ name: "traffic", value: `skipped: needs ${missing}` }], conditions: [] };
   const findings = new PartialFindings("traffic", progress);
   const conditions = [
-    "traffic: two hosts in network namespaces; wrk and the ingress run on one, and a Node server on the other; plain HTTP with keep-alive",
+    "traffic: two hosts in network namespaces; wrk and the ingress run on one, and a Node server on the other; HTTP/1.1 with keep-alive",
     `traffic: the paths take turns of ${RUN_SECONDS} s; a ratio is the median of the ratios within each of ${rounds} rounds`,
     "traffic: the share of other programs includes the hosts' daemons and servers",
   ];
@@ -64,14 +52,14 @@ export const traffic: Benchmark = async ({ progress, rounds = ROUNDS }) => {
     progress("setting up two hosts");
     await using cluster = await AppCluster.start({ hosts: 2, masters: 1, without: ["cron"] });
     const client = cluster.hosts[0]!;
-    await client.provide("wrk");
-    client.write("/root/report.lua", REPORT);
-    const paths = await deploy(cluster);
-    for (const path of paths) await eventually(`a warm-up ${path.name}`, () => runWrk(client, path, SMALL));
+    await installWrk(client);
+    await prepareTls(client);
+    const { paths, upstream } = await deploy(cluster);
+    for (const path of paths) await eventually(`a warm-up ${path.name}`, () => runWrk(client, path.command, SMALL));
     for (const workload of WORKLOADS) {
       const samples = paths.map((): number[] => []);
       for (let round = 0; round < rounds; round += 1) {
-        for (const [index, path] of paths.entries()) samples[index]!.push(await runWrk(client, path, workload));
+        for (const [index, path] of paths.entries()) samples[index]!.push((await runWrk(client, path.command, workload))[workload.figure]);
       }
       for (const [index, { key, name }] of paths.entries()) {
         const median = Math.round(percentile(samples[index]!, 0.5));
@@ -84,16 +72,19 @@ export const traffic: Benchmark = async ({ progress, rounds = ROUNDS }) => {
         findings.add(line, { [`${workload.key}_${key}`]: { median, ratio } });
       }
     }
+    const versions = await startOtherProxies(client, upstream);
+    conditions.push(`traffic: ${versions}; µs are the proxy's processor time, and connections are those to the server`);
+    await compareProxies(client, upstream, rounds, findings);
   });
 };
 
-/** Starts the servers, and a container whose network wrk can enter. Returns the direct path first. */
-async function deploy(cluster: AppCluster): Promise<Path[]> {
+/** Starts the servers, and a container whose network wrk can enter. The direct path is the first, and leads to `upstream`. */
+async function deploy(cluster: AppCluster): Promise<{ paths: Path[]; upstream: string }> {
   const [h1, h2] = cluster.hosts as [IsolatedHost, IsolatedHost];
   const networks = [{ name: "cluster" }];
   const server = { args: ["/run/bin/node", "-e", SERVER], cpus: 1.5, mem: 512, constraints: [["hostname", "IS", h2.name]] };
   await cluster.apply([
-    { id: "plain", ...server, routes: [{ host: "plain.test" }] },
+    { id: "plain", ...server, routes: [{ host: PLAIN_HOST }, { host: TLS_HOST, tls: { secret: "tls" } }] },
     { id: "container", ...server, networks, routes: [{ host: "container.test", port: PORT }] },
     { id: "client", cmd: "sleep infinity", cpus: 0.1, networks, constraints: [["hostname", "IS", h1.name]] },
   ]);
@@ -101,19 +92,22 @@ async function deploy(cluster: AppCluster): Promise<Path[]> {
     ((await cluster.admin.callServices("GET", `/mesarch/v1/services/${id}`)) as ServiceDetails).instances[0]!;
   const [plain, container] = await Promise.all([instanceOf("plain"), instanceOf("container")]);
   const namespace = await h1.sh("findmnt --list --noheadings --types nsfs --output TARGET | grep ^/var/lib/mesarch");
-  return [
-    { key: "direct", name: "direct", command: `wrk http://${h2.address}:${plain.ports[0]!.hostPort}` },
+  const upstream = `${h2.address}:${plain.ports[0]!.hostPort}`;
+  const paths = [
+    { key: "direct", name: "direct", command: `wrk http://${upstream}` },
     { key: "network", name: "through the cluster network", command: `nsenter --net=${namespace} wrk http://${container.addresses[0]}:${PORT}` },
-    { key: "ingress", name: "through the ingress", command: `wrk -H 'Host: plain.test' http://${h1.address}:80` },
+    { key: "ingress", name: "through the ingress", command: `wrk -H 'Host: ${PLAIN_HOST}' http://${h1.address}:80` },
     { key: "both", name: "through both", command: `wrk -H 'Host: container.test' http://${h1.address}:80` },
   ];
+  return { paths, upstream };
 }
 
-async function runWrk(host: IsolatedHost, { name, command }: Path, { page, connections, figure }: Workload): Promise<number> {
-  const output = await host.sh(
-    `${command}${page} --threads 1 --connections ${connections} --duration ${RUN_SECONDS} --timeout 30 --script report.lua`,
-  );
-  const result = JSON.parse(output.split("\n").at(-1)!) as Result;
-  if (result.errors > 0 || result.rate === 0) throw new Error(`requests failed (${name}):\n${output}`);
-  return result[figure];
+/** Gives the ingress and the other proxies the same certificate, and lets wrk resolve their names. */
+async function prepareTls(host: IsolatedHost): Promise<void> {
+  const key = "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout key.pem -config /dev/null";
+  await host.sh(`
+    echo "${host.address} ${PLAIN_HOST} ${TLS_HOST}" >> /etc/hosts
+    openssl req -x509 ${key} -subj /CN=${TLS_HOST} -addext subjectAltName=DNS:${TLS_HOST} -out certificate.pem
+    cat certificate.pem key.pem > ${PEM_FILE}
+    mesarch service secret set tls < ${PEM_FILE}`);
 }

@@ -17,16 +17,22 @@ export const isOn = (host: IsolatedHost, instance: string): boolean => instance.
 
 export class ThreeHosts extends HostCluster {
   readonly client: Remote<typeof Client> = this.outside.load(import.meta.resolve("./client.ts"));
+  #hasIngresses = false;
 
   /** `configs` has the text of configuration files, by daemon. */
-  static async start(configs: Readonly<Record<string, string>> = {}): Promise<ThreeHosts> {
+  static async start(configs: Readonly<Record<string, string>> = {}, { hasIngresses = false } = {}): Promise<ThreeHosts> {
     await using onFailure = new AsyncDisposableStack();
     const cluster = onFailure.use(new ThreeHosts(await isolatedHosts(4)));
+    cluster.#hasIngresses = hasIngresses;
     await cluster.setUp({ agent: "cgroups: off\nresources: cpus:4;mem:4096\n", ...configs });
     // The client looks up the instances and connects to them directly.
     await cluster.hosts[0]!.sh(`mesarch network restrict --allow ${cluster.outside.address}`);
     onFailure.move();
     return cluster;
+  }
+
+  protected override async prepare(host: IsolatedHost): Promise<void> {
+    if (this.#hasIngresses) await host.provide("haproxy");
   }
 
   /** Deploys three instances of a web server, and returns them when they are listed. */
