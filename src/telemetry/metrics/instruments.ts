@@ -221,7 +221,7 @@ export const ingressMetrics = Object.freeze({
   ingressRequests: total("mesarch.ingress.requests", "{request}", "HTTP requests and TCP connections", { service: [] }),
   ingressResponses: total("mesarch.ingress.responses", "{response}", "HTTP responses by class, such as `5xx`", { service: [], status: [] }),
   ingressErrors: total("mesarch.ingress.errors", "{request}", "Requests whose connection to an instance failed or broke", { service: [] }),
-  ingressRetries: total("mesarch.ingress.retries", "{attempt}", "Repeated attempts to connect to an instance", { service: [] }),
+  ingressRetries: total("mesarch.ingress.retries", "{attempt}", "Repeated attempts to reach an instance", { service: [] }),
   ingressActive: upDownCounter("mesarch.ingress.active", "{request}", "Open requests and connections of HAProxy's current worker", { service: [] }),
   ingressResponseTime: gauge("mesarch.ingress.response.time", "s", "Mean time until the response headers, over recent requests", { service: [] }),
   ingressTableAge: gauge("mesarch.ingress.table.age", "s", "Time since the framework confirmed the routing table; normally below 6 s"),
