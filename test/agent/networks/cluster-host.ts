@@ -20,7 +20,7 @@ export async function open(ip: string, plugins: string, agent = "first"): Promis
   const forwarding = new Forwarding(firewall);
   host = await VxlanHost.open({
     file: `/run/${agent}/cluster-network`,
-    runs: "/run/runs",
+    runs: "/run/networks",
     ip,
     plugins,
     runsContainers: true,

@@ -73,9 +73,13 @@ export const leaveNetwork = (): Promise<void> => agent.host.apply(undefined);
 export const setPath = (path: string): void => void (process.env["PATH"] = path);
 export const removeFramework = (): void => void (framework.isPresent = false);
 
-export function apply(isIsolated: boolean, port = 6051): Promise<void> {
-  const settings = { range: "10.208.0.0/12", port, mtu: 0, isIsolated };
-  return agent.host.apply({ settings, subnet: subnetOf(agent.index), routes: ROUTES, labelKey: "5e".repeat(32) });
+export const publicKey = (): string | undefined => agent.host.publicKey;
+
+/** With the keys of both hosts, the network is encrypted. */
+export function apply(isIsolated: boolean, port = 6051, keys: readonly string[] = []): Promise<void> {
+  const settings = { range: "10.208.0.0/12", port, mtu: 0, isIsolated, isEncrypted: keys.length > 0 };
+  const publicKeys = new Map(keys.map((key, at) => [subnetOf(at + 1), key]));
+  return agent.host.apply({ settings, subnet: subnetOf(agent.index), routes: ROUTES, publicKeys, labelKey: "5e".repeat(32) });
 }
 
 /** Without a policy, the agent has no such run. */

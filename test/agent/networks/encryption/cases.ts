@@ -154,4 +154,28 @@ export const CASES: Record<string, (t: ExecutionContext, a: Host, b: Host, plugi
     await a.leave();
     t.notRegex(await a.sh("ls /run/first; ls /run | grep tunnel || :; ip route; ip link; iptables-save"), /cluster-network|mesarch|blackhole/i);
   },
+
+  async "25.2 26.1 isolation holds inside the encrypted tunnel, and after encryption is turned off"(t, a, b, plugins) {
+    const apply = (keys: string[]) => Promise.all([a, b].map((host) => host.applyIsolated(true, 6051, keys)));
+    const join = (host: Host, run: string, owner: string) =>
+      host.join(run, { identity: { owner, groups: ["/shop"] }, peers: [] }, { name: "cluster", ports: [] });
+    for (const [at, host] of [a, b].entries()) {
+      await host.sh("mount -t tmpfs tmpfs /var/lib");
+      await host.startIsolated(at + 1, plugins, 900);
+    }
+    await apply([]);
+    await Promise.all([join(a, "client", "alice"), join(b, "server", "alice")]);
+    await b.serve("server");
+    await apply([await a.isolatedKey(), await b.isolatedKey()]);
+    await join(a, "other", "bob");
+    // curl's status for a refusal. Unlike a timeout, it shows that the packet has reached the other host's rules.
+    const assertRefused = async () => t.is(await a.inContainer("other", `curl -s --max-time 60 http://${SERVER} || echo $?`), "7");
+    t.deepEqual(await captured(a, () => untilEcho(a)), UNREADABLE);
+    await assertRefused();
+    t.true(await a.echoes("client", SERVER, 200_000));
+    t.regex(await a.inContainer("client", "ip link show eth0"), /mtu 1390/);
+    await apply([]);
+    await untilEcho(a);
+    await assertRefused();
+  },
 };

@@ -6,30 +6,33 @@ import { eventually } from "../../../support/eventually.ts";
 import { mtu, sh } from "../cluster-host.ts";
 
 export * from "../cluster-host.ts";
+/** These use an agent that also isolates its containers, and connects them with the CNI plugins. */
+export { apply as applyIsolated, join, publicKey as isolatedKey, start as startIsolated } from "../isolation-host.ts";
 
 export const MARKER = "confidential-marker";
 /** The end of a VXLAN header, with the tunnel's id. The inner frame's destination follows. */
 const VXLAN_HEADER = Buffer.from("0017a300026d", "hex");
-const CAPTURE = "/run/capture";
+/** The AppArmor profile of tcpdump requires this extension. */
+const CAPTURE = "/run/capture.pcap";
 const SERVER = `
   http.createServer(async (request, response) => response.end(Buffer.concat(await request.toArray()))).listen(80, () => console.log());
   process.stdin.on("end", process.exit).resume();`;
 
 /** Connects a namespace to the bridge, as the CNI plugin does. */
 export function addContainer(run: string, address: string): void {
-  const [namespace, gateway] = [`/run/runs/${run}/namespace`, address.replace(/\d+$/, "1")];
-  sh(`mkdir -p /run/runs/${run}; touch ${namespace}; unshare --net=${namespace} true
+  const [namespace, gateway] = [`/run/networks/${run}/namespace`, address.replace(/\d+$/, "1")];
+  sh(`mkdir -p /run/networks/${run}; touch ${namespace}; unshare --net=${namespace} true
     if ip link add mesarch1 mtu ${mtu()} up type bridge 2> /dev/null; then ip address add ${gateway}/24 dev mesarch1; fi
     echo 1 > /proc/sys/net/ipv4/conf/mesarch1/forwarding
     ip link add veth-${run} mtu ${mtu()} master mesarch1 up type veth peer name eth0 mtu ${mtu()} netns ${namespace}
     nsenter --net=${namespace} sh -ec 'ip link set eth0 up; ip address add ${address}/24 dev eth0; ip route add default via ${gateway}'`);
 }
 
-export const inContainer = (run: string, command: string): string => sh(`nsenter --net=/run/runs/${run}/namespace ${command}`);
+export const inContainer = (run: string, command: string): string => sh(`nsenter --net=/run/networks/${run}/namespace ${command}`);
 
 /** Starts an HTTP server that returns each request's body. It ends with this process. */
 export async function serve(run: string): Promise<void> {
-  const server = spawn("nsenter", [`--net=/run/runs/${run}/namespace`, process.execPath, "--eval", SERVER]);
+  const server = spawn("nsenter", [`--net=/run/networks/${run}/namespace`, process.execPath, "--eval", SERVER]);
   await once(server.stdout, "data");
 }
 
