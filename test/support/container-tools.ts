@@ -1,9 +1,11 @@
 /** Lets the agent of an isolated host run containers with networks. */
 import { execFileSync } from "node:child_process";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { env, IsolatedHost as NetworkTools, PLUGINS } from "../agent/networks/isolated-host.ts";
 import { missingProgram, Runc } from "./host-programs.ts";
 import { type IsolatedHost, Isolation } from "./isolated-hosts.ts";
+import { missingUnless } from "./prerequisites.ts";
 
 const PROGRAMS = [
   "runc",
@@ -42,4 +44,16 @@ export async function installContainerTools(host: IsolatedHost, more: readonly s
 export async function installBtrfs(host: IsolatedHost): Promise<void> {
   await host.provide("btrfs", "mkfs.btrfs");
   await host.sh("cp $(command -v btrfs) $(command -v mkfs.btrfs) /usr/local/sbin; rm -f /run/bin/*btrfs");
+}
+
+/** For `test.skipIf`. */
+export const UserspaceWireGuard = { missing: missingProgram("wg", "wireguard-go") ?? missingUnless(existsSync("/dev/net/tun"), "TUN devices") };
+
+/** Lets the host's agent encrypt with wireguard-go, whatever the kernel has. Call it after `installContainerTools`. */
+export async function installWireGuard(host: IsolatedHost): Promise<void> {
+  const standIn = onHost(join(import.meta.dirname, "../agent/networks/encryption/userspace"));
+  await host.provide("wg", "wireguard-go");
+  await host.sh(`cd /usr/local/sbin; mkdir real; cp ip real
+    printf '#!/bin/sh\\nPATH=${standIn}:/usr/local/sbin/real:$PATH exec ip "$@"\\n' > new; chmod 755 new; mv new ip
+    cp $(command -v wireguard-go) $(command -v wg) .`);
 }

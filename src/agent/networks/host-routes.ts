@@ -1,7 +1,7 @@
 /** The IPv4 routes of this host's main table. */
 import { readFile } from "node:fs/promises";
 import { endianness } from "node:os";
-import { type AddressRange, contains } from "../../core/model/cluster-network.ts";
+import { type AddressRange, addressText, contains } from "../../core/model/cluster-network.ts";
 
 export interface HostRoute extends AddressRange {
   readonly device: string;
@@ -27,6 +27,10 @@ export function parseRoutes(table: string): HostRoute[] {
 export function defaultRouteDevices(table: string): string[] {
   const routes = table.split("\n").map((line) => line.split("\t"));
   return routes.filter((fields) => fields[7] === "00000000").map(([device]) => device!);
+}
+
+export function routeText({ start, size }: HostRoute): string {
+  return `${addressText(start)}/${32 - Math.log2(size)}`;
 }
 
 export function routesInto(range: AddressRange, routes: readonly HostRoute[]): HostRoute[] {

@@ -11,7 +11,7 @@
 import type { Membership } from "../../../core/interfaces/network-host.ts";
 import { addressText, type Routes, subnetText } from "../../../core/model/cluster-network.ts";
 import type { NetworkSettings } from "../../../wire/gen/mesarch/v1/network.ts";
-import type { HostRoute } from "../host-routes.ts";
+import { type HostRoute, parseRoutes, readRouteTable, routeText } from "../host-routes.ts";
 import { runTool, type VerifiedListings } from "../tools.ts";
 
 export const TUNNEL_DEVICE = "mesarch-vx";
@@ -132,7 +132,9 @@ export async function forbidPlainText(devices: readonly Device[], range: string)
 }
 
 export async function removeDiscardRoute(): Promise<void> {
-  await runTool(`ip route flush table all type blackhole metric ${DISCARD_METRIC}`);
+  for (const route of parseRoutes(await readRouteTable()).filter(isDiscardRoute)) {
+    await runTool(`ip route delete blackhole ${routeText(route)} metric ${DISCARD_METRIC}`);
+  }
 }
 
 export function isDiscardRoute({ device, metric }: HostRoute): boolean {

@@ -1,13 +1,12 @@
 /** Keeps the range of the cluster network apart from the networks that a host already uses. */
-import { addressText, parseRange } from "../../../core/model/cluster-network.ts";
-import { type HostRoute, parseRoutes, routesInto } from "../host-routes.ts";
+import { parseRange } from "../../../core/model/cluster-network.ts";
+import { type HostRoute, parseRoutes, routesInto, routeText } from "../host-routes.ts";
 import { BRIDGE_DEVICE, isDiscardRoute, TUNNEL_DEVICE } from "./devices.ts";
 
 /** In order of preference. None overlaps a subnet of the network `bridge`. */
 const RANGES = ["10.208.0.0/12", "10.176.0.0/12", "100.80.0.0/12", "172.24.0.0/14"];
 
 const isOwn = (route: HostRoute): boolean => route.device === TUNNEL_DEVICE || route.device === BRIDGE_DEVICE || isDiscardRoute(route);
-const routeText = ({ start, size }: HostRoute): string => `${addressText(start)}/${32 - Math.log2(size)}`;
 
 /** Returns the range that the host's tunnel already has, or else one that overlaps no route. `table` is the text of /proc/net/route. */
 export function chooseRange(table: string): string | undefined {

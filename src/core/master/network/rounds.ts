@@ -19,7 +19,7 @@ const TAKEOVER_MS = 1_000;
 /** The version of the routes does not show that an unreachable agent has become idle, so rounds also repeat. */
 const ROUND_INTERVAL_MS = 60_000;
 /** The unit is one entry of a scan of the routes, about 10 ns. */
-const COST = { turn: 400_000, visit: 2_000, searchedSubnet: 10, sentRoute: 10, sentKey: 20, writtenByte: 10 };
+const COST = { turn: 400_000, visit: 2_000, searchedSubnet: 10, sentRoute: 10, sentKey: 30, writtenByte: 10 };
 const OLDER_AGENT: NetworkClaim = { subnet: 0, endpoint: 0, routesDigest: 0, problem: "it runs an older version" };
 const NO_ROUTES = { isComplete: true, subnets: [], endpoints: [], publicKeys: [] };
 

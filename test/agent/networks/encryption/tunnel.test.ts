@@ -1,18 +1,14 @@
 /** The encrypted tunnel on two hosts that are network namespaces. `scripts/guest` runs the same cases with the kernel's WireGuard. */
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
+import { UserspaceWireGuard } from "../../../support/container-tools.ts";
 import { missingProgram } from "../../../support/host-programs.ts";
-import { missingUnless } from "../../../support/prerequisites.ts";
 import { RemoteModule } from "../../../support/remote-module.ts";
 import { PATH } from "../firewall-site.ts";
 import { IsolatedHost, PLUGINS } from "../isolated-host.ts";
-import { A, B, BOTH, CASES, connect, ENCRYPTED, type Host } from "./cases.ts";
+import { A, BOTH, CASES, connect, ENCRYPTED, type Host } from "./cases.ts";
 
-const missing =
-  IsolatedHost.missing ??
-  missingProgram("bridge", "wg", "wireguard-go", "tcpdump", "curl") ??
-  missingUnless(existsSync("/dev/net/tun"), "TUN devices");
+const missing = IsolatedHost.missing ?? UserspaceWireGuard.missing ?? missingProgram("bridge", "tcpdump", "curl");
 const onHosts = test.serial.skipIf(missing);
 
 /** `kernel` is the folder with a stand-in for `ip`. */
@@ -51,6 +47,8 @@ onHosts("26.4 a host that cannot encrypt reports why, and gives up its plain tun
   await a.sh("rm -r /run/first");
   await a.open(A, PLUGINS);
   await a.check();
-  await a.apply(1, { 1: A, 2: B });
+  await a.sh("ip route add blackhole 10.99.0.0/16");
+  await a.apply(1, BOTH);
+  t.is(await a.sh("ip route show type blackhole"), "blackhole 10.99.0.0/16");
   t.is(await a.paths(), "ok");
 });
