@@ -11,12 +11,13 @@
 import { hostPort } from "../core/model/host-port.ts";
 import { type Backend, type HttpRoute, isProtected, type Pool, type RoutingTable } from "../frameworks/routing/table.ts";
 import { memoized } from "../util/base/memoized.ts";
+import { ownerMap } from "./owner-map.ts";
 import { allowValue, type PlacedRoute, routeMaps } from "./route-maps.ts";
 
 export const MIN_SPARE_SLOTS = 64;
 const LAST_RESORT = "_last";
 /** Entries are added in this order and deleted in reverse, so that a known host always has its routes. */
-export const MAPS = ["protected", "reserved", "instances", "routes", "hosts", "challenges", "services", "ports"] as const;
+export const MAPS = ["protected", "reserved", "instances", "routes", "hosts", "challenges", "services", "ports", "owners"] as const;
 
 export interface Layout {
   /** All ports that the worker listens on. */
@@ -112,6 +113,6 @@ export function planFor(
   }
   const challenges = new Map(table.challenges.entries().map(([token, body]) => [`/.well-known/acme-challenge/${token}`, body]));
   const services = new Map(backends.entries().map(([name, { serviceId }]) => [name, serviceId.replaceAll(/[^\w./-]/g, "_")]));
-  const maps = { ...routeMaps(placed), instances, challenges, services, ports: allowed };
+  const maps = { ...routeMaps(placed), instances, challenges, services, ports: allowed, owners: ownerMap(table, backends) };
   return { ports, tcpPorts, slotCount, slots, backends, primaries, maps };
 }

@@ -15,6 +15,8 @@ export interface IngressSettings {
   readonly proxyProtocol?: readonly string[] | undefined;
   /** In bytes, for the first line and all headers of a request or response. */
   readonly maxHeaderSize: number;
+  /** The open requests and TCP connections that the owners of routes share. */
+  readonly connectionCapacity: number;
   /** A syslog server: the path of a socket, or address:port. */
   readonly accessLog?: string | undefined;
 }

@@ -1,6 +1,7 @@
 /** The backends of HAProxy's configuration: how requests and connections reach instances. */
 import { isLastResort, type Plan, type PlannedBackend, slotBackend, tcpBackend } from "../plan.ts";
 import type { IngressSettings } from "../settings.ts";
+import { tcpShareRules } from "./connection-shares.ts";
 import { portRules, STICKY_RULE } from "./feature-rules.ts";
 import { frontend } from "./frontends.ts";
 import { PASSIVE_CHECK } from "./passive-check.ts";
@@ -23,6 +24,7 @@ export function* pools({ backends, slotCount, tcpPorts }: Plan, settings: Ingres
       frontend(port, settings),
       "  mode tcp",
       ...portRules(port),
+      tcpShareRules(tcpBackend(port), settings),
       "  no option idle-close-on-response",
       `  default_backend ${tcpBackend(port)}`,
     ];

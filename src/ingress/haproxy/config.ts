@@ -1,8 +1,10 @@
 /** The files from which an HAProxy worker starts. */
+import { MAX_DESCRIPTORS } from "../capacity.ts";
 import type { KeepAliveServers } from "../keep-alive.ts";
 import { MAPS, type Plan } from "../plan.ts";
 import type { IngressSettings } from "../settings.ts";
 import { pools } from "./backends.ts";
+import { SHARES_TABLE } from "./connection-shares.ts";
 import { ownFrontends, successor } from "./frontends.ts";
 import { keepAliveSections } from "./keep-alive-config.ts";
 import { CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
@@ -33,7 +35,11 @@ export function* configFiles(
   yield [FLAGS_FILE, `readiness ${readiness}\n`];
   const frontends = [...ownFrontends(plan, settings, hasTable), successor(settings)];
   const backends = [PASSWORD_SECTIONS, ...pools(plan, settings), ...keepAliveSections(keepAlive.addresses, plan.slotCount, settings)];
-  yield [CONFIG_FILE, lines([preamble(settings), ...frontends, ...backends])];
+  yield [CONFIG_FILE, lines([preamble(settings), ...frontends, ...backends, SHARES_TABLE])];
+}
+
+export function bufferBytes(maxHeaderSize: number): number {
+  return maxHeaderSize + 2 * HEADER_RESERVE;
 }
 
 function lines(items: readonly string[]): string {
@@ -51,8 +57,8 @@ function preamble({ connectTimeoutMs, responseTimeoutMs, accessLog, maxHeaderSiz
 global
   master-worker no-exit-on-failure
   stats timeout 2m
-  fd-hard-limit 100000
-  tune.bufsize ${maxHeaderSize + 2 * HEADER_RESERVE}
+  fd-hard-limit ${MAX_DESCRIPTORS}
+  tune.bufsize ${bufferBytes(maxHeaderSize)}
   tune.maxrewrite ${HEADER_RESERVE}
   tune.http.maxhdr ${MAX_HEADERS}
 .if version_atleast(3.0)

@@ -1,12 +1,14 @@
 /** The rules of HAProxy's configuration that find the route of a request, and apply it. */
 import type { IngressSettings } from "../settings.ts";
+import { httpShareRules } from "./connection-shares.ts";
 import { featureRules } from "./feature-rules.ts";
 import { BACKEND_CHOICE, SERVER_CHOICE } from "./keep-alive-config.ts";
 import { FLAGS_FILE, mapFile, SUCCESSOR } from "./names.ts";
 import { respond } from "./responses.ts";
 
 /** `txn.site` is the host of the routes that apply: the request's own, its wildcard, or else `*`. `map_beg` finds the longest prefix. */
-export function routingRules({ httpPort, httpsPort }: IngressSettings): string {
+export function routingRules(settings: IngressSettings): string {
+  const { httpPort, httpsPort } = settings;
   const trySite = `set-var(txn.site),map_str(${mapFile("hosts")})`;
   const challenge = `path,map_str(${mapFile("challenges")})`;
   const toHttps = (port: string): string =>
@@ -25,9 +27,11 @@ export function routingRules({ httpPort, httpsPort }: IngressSettings): string {
   http-request set-var(txn.path) path
   http-request set-var(txn.backend) var(txn.site),concat(,txn.path,/),map_beg(${mapFile("routes")}) if { var(txn.scheme) -m found }
   ${respond(404, "no service has a route for this host and path")} unless { var(txn.backend) -m found }
+${httpShareRules(settings)}
 ${SERVER_CHOICE}
   http-request allow if { var(txn.backend) -m beg slot- }
 ${featureRules()}
+${httpShareRules(settings)}
 ${SERVER_CHOICE}
 ${BACKEND_CHOICE}
   default_backend ${SUCCESSOR}`;

@@ -44,6 +44,7 @@ export async function openRig(t, settings = {}) {
   const options = {
     ...{ directory, httpPort, httpsPort, healthPort, ip: LOOPBACK, advertiseHost: LOOPBACK, program: await findHaproxy(process.env.MESARCH_HAPROXY) },
     ...{ connectTimeoutMs: 30_000, responseTimeoutMs: 600_000, trustedProxies: [], maxOldWorkers: 32, maxHeaderSize: 65_536, ...settings },
+    connectionCapacity: settings.connectionCapacity ?? 10_000,
     log: { info() {}, warn: (message, fields) => rig.warnings.push({ message, ...fields }) },
     now: () => rig.now,
   };

@@ -1,0 +1,45 @@
+/** One owner's slow instances and lasting connections do not use up HAProxy's capacity. */
+import { Agent } from "node:http";
+import { connect } from "node:net";
+import test from "ava";
+import { freePorts } from "../../../src/cli/dev/free-ports.ts";
+import { connectionCapacity } from "../../../src/ingress/capacity.ts";
+import { eventually } from "../../support/eventually.ts";
+import { LOOPBACK, openRig, service } from "./rig.ts";
+
+test("an owner at its share gets 503 on all its routes until a request ends, and other owners are served", async (t) => {
+  const rig = await openRig(t, { connectionCapacity: 40 });
+  const [[port], instance] = [await freePorts(1), await rig.instance("served")];
+  const of = (owner: string, ...routes) => ({ ...service(routes, instance), owner });
+  const ads = { "/slow": of("ads", "slow.test", port), "/chat": of("ads", "chat.test") };
+  await rig.apply(ads);
+  await rig.apply({ ...ads, "/pay": of("pay", "pay.test"), "/new": of("new", "new.test") });
+
+  const [lasting] = [await rig.webSocket("chat.test"), await rig.webSocket("any", port)];
+  const slow = Array.from({ length: 34 }, (_, i) => rig.get("slow.test/hold", { method: i % 2 === 0 ? "GET" : "POST" }));
+  await eventually("34 held requests", () => rig.held.length === 34);
+  const refused = await rig.request("chat.test", { agent: new Agent({ keepAlive: true }) });
+  t.like(refused, { status: 503, body: "the owner of this service has too many open requests\n", headers: { connection: "close" } });
+  const socket = connect(port, LOOPBACK).on("error", () => {});
+  await new Promise((closed) => socket.resume().once("close", closed));
+
+  await Promise.all([rig.webSocket("pay.test"), rig.webSocket("pay.test")]);
+  t.deepEqual([await rig.get("pay.test"), await rig.get("new.test")], [503, "served"]);
+  t.is(await lasting.echo("still open"), "still open");
+
+  for (const response of rig.held) response.end("done");
+  t.deepEqual(new Set(await Promise.all(slow)), new Set(["done"]));
+  await eventually("room for ads", async () => (await rig.get("chat.test")) === "served");
+});
+
+test("the only owner has no share", async (t) => {
+  const rig = await openRig(t, { connectionCapacity: 10 });
+  await rig.apply({ "/web": { ...service(["web.test"], await rig.instance("served")), owner: "ads" } });
+  for (let i = 0; i < 12; i++) await rig.webSocket("web.test");
+  t.is(await rig.get("web.test"), "served");
+});
+
+test("the capacity follows the descriptors or the memory, whichever runs out first", (t) => {
+  const capacity = (descriptors: number, gibibytes: number) => connectionCapacity({ descriptors, memoryBytes: gibibytes * 2 ** 30 }, 65_536);
+  t.deepEqual([capacity(10_000, 64), capacity(Infinity, 64), capacity(Infinity, 2)], [4_500, 45_000, 8_192]);
+});
