@@ -279,7 +279,6 @@ export class Ingress {
     const isAvailable = (port: number): Promise<boolean> => this.#isAvailable(port, isNew);
     this.#certificates.want(this.#options.httpsPort === 0 ? { ...valid, certificates: new Map() } : valid);
     this.#hasMoreTurns = false;
-    this.#waiting = [];
     try {
       // This comes first, so that routes follow their instances also while reloads fail, as with a full disk.
       const needs = await this.#takeTurn(valid, isAvailable);
@@ -383,6 +382,7 @@ export class Ingress {
     this.#workerReadiness = this.#readiness;
     this.#ports = new WorkerPorts(plan.ports);
     this.#slots = new SpareSlots(plan);
+    this.#waiting = [];
     this.#turn = { services: table.services, lingering: [], isLast: true };
     this.#certificates.started(certificates);
     this.#hasMoreTurns = this.#certificates.hasSteps;

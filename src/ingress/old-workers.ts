@@ -1,6 +1,6 @@
 /** Tracks the connections that HAProxy's workers from before a reload still have to instances. */
 import { KEEP_ALIVE_PREFIX, SUCCESSOR } from "./haproxy/names.ts";
-import type { Control, StatRow } from "./haproxy/control.ts";
+import { type Control, MAX_SEPARATE_QUERIES, type StatRow } from "./haproxy/control.ts";
 
 type Row = StatRow<"scur">;
 
@@ -19,8 +19,9 @@ export class OldWorkers {
     for (const pid of pids) {
       const known = this.#busy.get(pid) ?? (await this.#read(pid));
       const awaited = new Set(known.filter(({ server }) => isRemoved(server)).map(({ proxy }) => proxy));
-      const rows = known.filter(({ proxy }) => !awaited.has(proxy));
-      for (const backend of awaited) rows.push(...(await this.#read(pid, backend)));
+      const readsAll = awaited.size > MAX_SEPARATE_QUERIES;
+      const rows = readsAll ? await this.#read(pid) : known.filter(({ proxy }) => !awaited.has(proxy));
+      for (const backend of readsAll ? [] : awaited) rows.push(...(await this.#read(pid, backend)));
       this.#busy.set(pid, rows);
       for (const { proxy, server } of rows) {
         if (primaries.has(proxy) && isRemoved(server)) await this.#control.closeOldConnections(pid, proxy, server);

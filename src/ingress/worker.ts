@@ -1,6 +1,6 @@
 /** The current HAProxy worker, which is changed without a reload. */
 import { type Command, commandsBetween, serversOnlyIn } from "./haproxy/commands.ts";
-import type { Control, StatRow } from "./haproxy/control.ts";
+import { type Control, MAX_SEPARATE_QUERIES, type StatRow } from "./haproxy/control.ts";
 import type { KeepAliveServers } from "./keep-alive.ts";
 import type { Plan } from "./plan.ts";
 import { type Column, KeepAliveTraffic, TRAFFIC_COLUMNS } from "./traffic.ts";
@@ -46,8 +46,9 @@ export class Worker {
     const pending = new Set(this.#disabled.keys().filter((path) => this.#disabled.get(path) === undefined));
     const reused = await this.#readKeepAlive(pending);
     const busy: string[] = [];
-    for (const backend of new Set(pending.values().map(backendOf))) {
-      for (const { server, scur } of await this.#control.stats({ of: "servers", backend, columns: ["scur"] })) {
+    const backends = new Set(pending.values().map(backendOf));
+    for (const queried of backends.size > MAX_SEPARATE_QUERIES ? [undefined] : backends) {
+      for (const { proxy: backend, server, scur } of await this.#control.stats({ of: "servers", backend: queried, columns: ["scur"] })) {
         const path = `${backend}/${server}`;
         if (!pending.has(path)) continue;
         if (scur > 0 && this.plan.primaries.has(backend)) await this.#control.closeConnections(backend, server);

@@ -1,4 +1,4 @@
-/** How an ingress tells the framework which routes wait for a reload. The report must fit into a URL, so it has digests of their names. */
+/** An ingress's report of the routes that wait for a reload. It must fit into a URL, so it has digests of their names. */
 import { hash } from "node:crypto";
 import type { WaitingOwner, WaitReason } from "./table.ts";
 
@@ -17,7 +17,7 @@ export function boundedWaiting(waiting: readonly WaitingOwner[]): readonly Waiti
   return waiting.slice(0, MAX_OWNERS);
 }
 
-/** `isCertain` is false if the report says only that many routes of the owner wait. */
+/** `isCertain` is false if the report shows only that many routes of the owner wait. */
 export function findWait(
   waiting: readonly WaitingOwner[],
   owner: string,

@@ -40,6 +40,9 @@ export interface StatQuery<Column extends string> {
   readonly oldWorker?: number | undefined;
 }
 
+/** For more backends than this, one query for all of them is faster than a query for each. */
+export const MAX_SEPARATE_QUERIES = 32;
+
 export type StatRow<Column extends string> = { readonly proxy: string; readonly server: string } & Readonly<Record<Column, number>>;
 
 export class Control {

@@ -27,6 +27,7 @@ const PID_FILE = "haproxy.pid";
 const LOG_FILE = "haproxy.log";
 const MAX_LOG_BYTES = 1024 * 1024;
 const POLL_MS = 20;
+const PARALLEL_WRITES = 16;
 const KILL_AFTER_MS = 10_000;
 /** By default, glibc returns HAProxy's large buffers to the kernel as soon as they are free, and the next request faults them in again. */
 const MALLOC_SETTINGS = { MALLOC_TRIM_THRESHOLD_: String(2 ** 25), MALLOC_MMAP_THRESHOLD_: String(2 ** 22), MALLOC_TOP_PAD_: String(2 ** 22) };
@@ -56,7 +57,13 @@ export class Haproxy {
     const before = await this.processes();
     await rm(this.#path(CONFIG_DIRECTORY), { recursive: true, force: true });
     await mkdir(this.#path(CONFIG_DIRECTORY), 0o700);
-    for (const [name, content] of files) await writeFile(this.#path(name), content, { mode: 0o600 });
+    const pending = Iterator.from(files);
+    // Each certificate has a file, and all other changes wait for these writes.
+    const writers = Array.from({ length: PARALLEL_WRITES }, async () => {
+      for (const [name, content] of pending) await writeFile(this.#path(name), content, { mode: 0o600 });
+    });
+    await Promise.allSettled(writers);
+    await Promise.all(writers);
     await this.#rotateLog();
     if (before === undefined) await this.#start(program);
     else await this.control.reload();

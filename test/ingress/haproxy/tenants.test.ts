@@ -7,6 +7,7 @@ import ava from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { findWait } from "../../../src/frameworks/routing/waiting.ts";
 import { STEPS_PER_TURN } from "../../../src/ingress/certificates.ts";
+import { MAX_SEPARATE_QUERIES } from "../../../src/ingress/haproxy/control.ts";
 import { RETRY_MS } from "../../../src/ingress/ingress.ts";
 import { MIN_SPARE_SLOTS } from "../../../src/ingress/plan.ts";
 import { acceptsConnections } from "../../../src/util/net/ports.ts";
@@ -165,4 +166,18 @@ test("an owner that keeps creating services leaves spare slots for the others", 
   await rig.apply({ ...churn(last), pay: owned("pay", ["pay.test"], web) });
   t.is(await rig.get("pay.test"), "web");
   t.is(await rig.worker(), worker);
+});
+
+test("the instances of many services drain together", async (t) => {
+  const rig = await openRig(t);
+  const web = await rig.instance("web");
+  const services = (...backends) => Object.fromEntries(hostNames(MAX_SEPARATE_QUERIES + 8).map((host) => [host, service([host], ...backends)]));
+  await rig.apply(services(web));
+  const sockets = await Promise.all(hostNames(MAX_SEPARATE_QUERIES + 8).map((host) => rig.webSocket(host)));
+  await rig.apply(services());
+  t.deepEqual(rig.ingress.status().draining, [web.id]);
+  await rig.apply({ ...services(), db: service(await freePorts(1)) });
+  t.deepEqual(rig.ingress.status().draining, [web.id], "in the old worker");
+  for (const socket of sockets) socket.close();
+  await rig.untilDraining();
 });

@@ -25,7 +25,7 @@ export function retryAfterMs({ retryAfter = "", date = "" }: Pick<Refusal, "retr
   return Number.isNaN(ms) ? undefined : Math.min(Math.max(ms, 0), MAX_PAUSE_MS);
 }
 
-/** The protocol does not say what a limit applies to. It is taken to be the owner's, unless the response shows that it is the account's. */
+/** The protocol does not define what a limit applies to. It is taken to be the owner's, unless the response shows that it is the account's. */
 export function pauseFor(refusal: Refusal, host: string, now: number): Pause {
   const { status, isRateLimited, detail, concernsAccount } = refusal;
   const isLimit = isRateLimited || status === 429;
