@@ -48,12 +48,13 @@ function networkFields(container: ContainerInfo): Findings {
   const { networkInfos, docker } = container;
   const networking = dockerNetworkingOf(container);
   const unused = networkInfos.filter(({ name }) => !name || (networking !== undefined && name !== networking.network));
+  const usesHostNetwork = networking === undefined ? unused.length === networkInfos.length : networking.network === "host";
   return {
     // Schedulers describe Docker's bridge under names of their own.
     "network_infos.name": docker?.network !== DockerNetwork.BRIDGE && unused.some(({ name }) => name),
-    "network_infos.groups": networkInfos.some(({ groups }) => groups.length > 0),
     "network_infos.port_mappings": (networking === undefined ? unused : networkInfos).some(({ portMappings }) => portMappings.length > 0),
     "network_infos.ip_addresses": unused.some(({ ipAddresses }) => ipAddresses.some(({ ipAddress }) => ipAddress)),
+    "network_infos.groups": usesHostNetwork && networkInfos.some(({ groups }) => groups.length > 0),
   };
 }
 

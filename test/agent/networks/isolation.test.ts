@@ -140,12 +140,25 @@ onHosts("25.4 a container can use only its own addresses, and only IPv4", async 
   // The permanent entries let it send without ARP.
   await forger.process.sh(`ip address add ${victim.address}/32 dev eth0
     ip neigh replace ${neighbour.address} lladdr ${await macOf(neighbour)} dev eth0; ip neigh replace 10.208.1.1 lladdr 02:6e:0a:d0:01:01 dev eth0`);
+  const forgerMac = await macOf(forger);
+  /** Its ARP request names the victim's address as the sender. The datagram that follows makes sure that the request has been handled. */
+  const poisonsHost = async (): Promise<boolean> => {
+    await a.agent.sh("ip neigh flush dev mesarch1");
+    await forger.process.sh("ip neigh delete 10.208.1.1 dev eth0");
+    await forger.process.send("", "10.208.1.1", 98, { address: victim.address });
+    await forger.process.sh("ip neigh replace 10.208.1.1 lladdr 02:6e:0a:d0:01:01 dev eth0");
+    t.true(await forger.process.reaches("10.208.1.1", 97, "udp"));
+    return (await a.agent.sh(`ip neigh show ${victim.address}`)).includes(forgerMac);
+  };
+  await a.agent.listenAt("10.208.1.1", 97);
+  t.true(await poisonsHost());
   await forge("before ");
   await Promise.all([neighbour, far].map(({ process }) => untilReceived(process, "before ")));
 
   await Promise.all([a.agent.apply(true), b.agent.apply(true)]);
   t.false(await forger.process.reaches(neighbour.address, 81));
   t.true(await forger.process.isDropped(linkLocal, 81));
+  t.false(await poisonsHost());
   await forge("address ");
   await forger.process.sh(`ip link set eth0 address ${await macOf(victim)}; ip neigh replace 10.208.1.1 lladdr 02:6e:0a:d0:01:01 dev eth0`);
   await forge("both ");

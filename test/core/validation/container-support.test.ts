@@ -118,7 +118,9 @@ test("6.1: a task with fields that Mesos ignores is started, and the fields are 
   for (const [container, ...paths] of [
     [{ type: MESOS, networkInfos: [{ portMappings }] }, "network_infos.port_mappings"],
     [{ type: MESOS, networkInfos: [{ ipAddresses: [{ ipAddress: "10.0.0.7" }] }] }, "network_infos.ip_addresses"],
-    [{ type: MESOS, networkInfos: [{ name: "a", groups: ["web"], portMappings }] }, "network_infos.groups"],
+    [{ type: MESOS, networkInfos: [{ groups: ["web"] }] }, "network_infos.groups"],
+    [{ type: DOCKER, docker, networkInfos: [{ groups: ["web"] }] }, "network_infos.groups"],
+    [{ type: MESOS, networkInfos: [{ name: "a", groups: ["web"], portMappings }] }],
     [{ ...withOptions("gpus=all"), type: MESOS }, "docker.image", "docker.parameters"],
     [{ type: MESOS, mesos: IMAGE, docker: { ...docker, network: BRIDGE, portMappings } }, "docker.network", "docker.port_mappings"],
     [{ type: MESOS, mesos: { image: { type: 2, docker: { name: "app", credential: { principal: "me" } } } } }, "image.docker.credential"],
