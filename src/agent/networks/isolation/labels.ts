@@ -1,4 +1,4 @@
-/** Derives the labels of identities (25.2). Only hosts know the key, so nobody can choose groups that collide with another's label. */
+/** Derives the labels of identities (25.2). Only hosts have the key, so nobody can choose groups that collide with another's label. */
 import { createHmac } from "node:crypto";
 
 /** The key of an identity (`identityKey`), or one of the following. Those are not JSON arrays, so no task can have them. */
@@ -37,7 +37,7 @@ export class Labels {
     return String(this.#derive(sender).mark);
   }
 
-  /** Tells a run's connections from those of an earlier run with the same address. */
+  /** Distinguishes a run's connections from those of an earlier run with the same address. */
   connectionMarkOf(runId: string): number {
     return CONNECTION_MARKS + (this.#derive(`run ${runId}`).mark & 0xffff);
   }

@@ -40,7 +40,7 @@ export type Ruleset = Readonly<Partial<Record<"bridge" | "ip" | "netdev", string
 
 const OWN_BRIDGES = `{ ${BRIDGES.map(quoted).join(", ")} }`;
 const TENANTS = `${TENANT_IDS.first}-${TENANT_IDS.first + TENANT_IDS.count - 1}`;
-/** The tunnel's outer packet keeps the socket of the inner one, so only this mark tells it from a datagram of that socket's user. */
+/** The tunnel's outer packet keeps the socket of the inner one, so only this mark distinguishes it from a user's datagram. */
 const ENCAPSULATED = 0x6d00_0000;
 /**
  * Marks a connection whose server seems to have opened it. Those between neighbours that are older than the rules may not have been
@@ -152,7 +152,7 @@ function hooks({ range, tunnelPort }: IsolationFacts): string[] {
     hook("output", "-10", [
       ...(tunnelPort === undefined ? [] : guard),
       "ip daddr != @containers accept",
-      // The host routes between neighbours, and would tell them to take the direct path.
+      // The host routes between neighbours, and would redirect them to the direct path.
       "icmp type redirect drop",
       "ct state related accept",
       "ct direction reply goto reply",

@@ -18,7 +18,7 @@ import type { Access } from "./rules.ts";
 
 const SERVICES_FRAMEWORK = "services";
 
-/** What the isolation needs to know about a run. */
+/** The facts of a run that the isolation uses. */
 export interface Subject {
   /** The policy with which it starts. */
   readonly policy: NetworkPolicy;
