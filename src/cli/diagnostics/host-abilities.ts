@@ -4,6 +4,7 @@ import { findPlugin } from "../../agent/networks/plugins.ts";
 import { isRoutable, parseAddress } from "../../core/model/cluster-network.ts";
 import { searchPath } from "../../util/programs/environment.ts";
 import type { AgentConfig } from "../config/agent-options.ts";
+import type { ProtectionObstacles } from "../host/protection-obstacles.ts";
 
 export interface AbilityFacts {
   readonly isRoot: boolean;
@@ -49,4 +50,14 @@ export function missingAbilities({ isRoot, hasControlGroups, address, missingPac
     if (needsControlGroups && !hasControlGroups) return cannot("its agent has no control groups. See mesarch doctor");
     return needsAddress && isUnsuitable ? cannot(`${address} is not an IPv4 address that other hosts can reach`) : [];
   });
+}
+
+/** Each text continues "This host cannot". */
+export function missingProtection({ isolationObstacle, encryptionObstacle }: ProtectionObstacles): string[] {
+  const obstacles = Object.entries({ isolated: isolationObstacle, encrypted: encryptionObstacle });
+  return obstacles.flatMap(([state, obstacle]) =>
+    obstacle === undefined
+      ? []
+      : `run containers in an ${state} cluster network, because ${obstacle}. mesarch network list shows whether yours is ${state}.`,
+  );
 }

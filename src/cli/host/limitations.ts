@@ -1,9 +1,10 @@
 /** The end of the output of `setup` and `join`: what the host cannot do, and which rules its firewall needs. */
 import { checkFirewall } from "../diagnostics/firewall-checks.ts";
-import { missingAbilities, readAbilityFacts } from "../diagnostics/host-abilities.ts";
+import { missingAbilities, missingProtection, readAbilityFacts } from "../diagnostics/host-abilities.ts";
 import { readControllers } from "../diagnostics/host-facts.ts";
 import { readLocalDaemons } from "../diagnostics/local-daemons.ts";
 import type { Host } from "./host.ts";
+import { protectionObstacles } from "./protection-obstacles.ts";
 
 /** Returns no lines if the host can do everything. */
 export async function limitations({ paths, record }: Host): Promise<string[]> {
@@ -12,6 +13,8 @@ export async function limitations({ paths, record }: Host): Promise<string[]> {
   if (agent === undefined) return [];
   const hasControlGroups = agent.cgroups !== "off" && (await readControllers()).controllers.includes("memory");
   const missing = missingAbilities(await readAbilityFacts(agent, record.address, hasControlGroups));
+  // On the first host, setup has explained its choice. A host that joins cannot ask for the cluster's settings.
+  if (record.role !== "first" && paths.root === "/") missing.push(...missingProtection(await protectionObstacles()));
   if (record.role !== "agent" && !record.daemons.includes("ingress"))
     missing.push("serve routes, because it has no ingress. See mesarch host add-ingress.");
   const warnings = (await checkFirewall(agent, paths)).filter(({ status }) => status === "warning");

@@ -5,7 +5,10 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { defaultRange } from "../cluster-network.ts";
 import { adminClient } from "./daemons.ts";
 import type { Host, Step } from "./host.ts";
-import { readRecord } from "./record.ts";
+import { isPublic } from "./private-address.ts";
+import { chooseProtection, type ProtectionOptions } from "./protection-choice.ts";
+import { protectionObstacles } from "./protection-obstacles.ts";
+import { type ProtectionChange, readRecord } from "./record.ts";
 
 /** Returns the range to enable, if any. By default only a new cluster gets one, and not with --root, which leaves the host as it is. */
 export async function networkRangeFor(host: Host, requested: string | undefined, isNewCluster: boolean): Promise<string | undefined> {
@@ -21,14 +24,44 @@ export async function networkRangeFor(host: Host, requested: string | undefined,
   return range;
 }
 
-export function networkStep(host: Host, identity: string, range: string): Step {
+/** Prints the choice. `range` is set if this run enables the network. */
+export async function protectionFor(
+  host: Host,
+  options: ProtectionOptions,
+  isNewCluster: boolean,
+  range: string | undefined,
+): Promise<ProtectionChange | undefined> {
+  const requests = [options.isolateNetwork, options.encryptNetwork];
+  if (isNewCluster && range === undefined) {
+    if (!requests.includes("on")) return undefined;
+    throw new MesarchError("invalid", "there will be no cluster network to isolate or encrypt", { remedy: "Choose its --network-range." });
+  }
+  // Only an agent's host must be able to follow.
+  const isChecked = host.record.daemons.includes("agent") && (isNewCluster || requests.includes("on"));
+  const obstacles = isChecked ? await protectionObstacles() : { isolationObstacle: undefined, encryptionObstacle: undefined };
+  const facts = { ...obstacles, isNewCluster, isAddressPublic: isPublic(host.record.address) };
+  const { change, notes } = chooseProtection(options, facts, (await readRecord(host.paths))?.pendingProtection);
+  for (const note of notes) host.note(note);
+  return change;
+}
+
+/** Without a range, it changes only the protection of a network that is already enabled. */
+export function networkStep(host: Host, identity: string, range: string | undefined, protection: ProtectionChange = {}): Step {
+  const { isIsolated, isEncrypted } = protection;
+  const states = Object.entries({ isolated: isIsolated, encrypted: isEncrypted }).flatMap(([state, isOn]) =>
+    isOn === undefined ? [] : isOn ? state : `not ${state}`,
+  );
+  const action = range === undefined ? "Change the cluster network" : `Enable the cluster network with the range ${range}`;
   return {
-    title: `Enable the cluster network with the range ${range}`,
+    title: states.length === 0 ? action : `${action}: ${states.join(", ")}`,
     async run() {
       using operator = await adminClient(host, identity);
-      const { network } = await host.until("a leader", "master", () => operator.status());
-      host.note(`  ${await operator.enableNetwork({ ...network?.settings, range })}`);
-      await host.withRecord({ ...(await readRecord(host.paths)), pendingNetwork: undefined, pendingAccess: undefined }).writeRecord();
+      const settings = (await host.until("a leader", "master", () => operator.status())).network?.settings;
+      const chosen = range ?? settings?.range;
+      if (chosen === undefined) host.note("  warning: the cluster network is not enabled. Run mesarch network enable, with --isolate or --encrypt.");
+      else host.note(`  ${await operator.enableNetwork({ ...settings, range: chosen, isIsolated, isEncrypted })}`);
+      const done = { pendingNetwork: undefined, pendingProtection: undefined, pendingAccess: undefined };
+      await host.withRecord({ ...(await readRecord(host.paths)), ...done }).writeRecord();
     },
   };
 }

@@ -39,7 +39,8 @@ import { type ClusterKeys, installKeys, newKeys, readKeys } from "./keys.ts";
 import { HOST_DAEMONS, USERS } from "./layout.ts";
 import { readRecord } from "./record.ts";
 import { timeoutSignal } from "../../util/async/abort.ts";
-import { networkRangeFor, networkStep } from "./network-step.ts";
+import { networkRangeFor, networkStep, protectionFor } from "./network-step.ts";
+import type { ProtectionOptions } from "./protection-choice.ts";
 
 export interface Admin {
   readonly name: string;
@@ -57,15 +58,16 @@ export async function planSetup(
   admin: Admin,
   backup: Backup | undefined,
   networkRange?: string,
-  access: AccessOptions = {},
+  options: AccessOptions & ProtectionOptions = {},
 ): Promise<Step[]> {
   const { paths } = found;
   const isMember = await isBootstrapped(found);
   // An existing cluster keeps its settings, also when it is restored on a new host.
   const isolatesTenants = backup === undefined || backup.snapshot.meta.authorities?.separatesUsers === true;
   const pendingNetwork = await networkRangeFor(found, networkRange, !isMember && backup === undefined);
-  const pendingAccess = accessChangeFor(access, !isMember && backup === undefined, (await readRecord(paths))?.pendingAccess);
-  const host = found.withRecord({ pendingNetwork, pendingAccess, ...(!isMember && { isolatesTenants }) });
+  const pendingProtection = await protectionFor(found, options, !isMember && backup === undefined, pendingNetwork);
+  const pendingAccess = accessChangeFor(options, !isMember && backup === undefined, (await readRecord(paths))?.pendingAccess);
+  const host = found.withRecord({ pendingNetwork, pendingProtection, pendingAccess, ...(!isMember && { isolatesTenants }) });
   const present = await readKeys(paths);
   if (isMember && (present === undefined || !hasEtcdData(paths))) {
     throw new MesarchError("conflict", `this host has lost ${present === undefined ? "its keys" : "the data of its etcd member"}`, {
@@ -84,7 +86,7 @@ export async function planSetup(
   const etcd = isMember
     ? { title: "Start etcd", run: () => resumeEtcd(host) }
     : { title: "Create etcd with one member", run: () => bootstrapEtcd(host) };
-  const network = pendingNetwork === undefined ? [] : [networkStep(host, admin.identity, pendingNetwork)];
+  const network = (pendingNetwork ?? pendingProtection) === undefined ? [] : [networkStep(host, admin.identity, pendingNetwork, pendingProtection)];
   return [
     recordStep(host),
     keysStep(host, keys),

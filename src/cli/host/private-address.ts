@@ -24,7 +24,7 @@ function isIn(ranges: readonly string[], address: string): boolean {
   return number !== undefined && ranges.some((range) => contains(parseRange(range)!, number));
 }
 
-function isPublic(address: string): boolean {
+export function isPublic(address: string): boolean {
   // Public IPv6 addresses are in 2000::/3.
   if (ipVersion(address) === 6) return /^[23][\da-f]{3}:/i.test(address);
   return ipVersion(address) === 4 && !isIn([...PRIVATE_RANGES, ...LOCAL_RANGES], address);
@@ -51,7 +51,7 @@ export function publicAddressNote(address: string): string | undefined {
   - the ports of this host's daemons, which require credentials, and those of its ingress
   - public ports of tasks, and any port that a task on the host's network opens without declaring it
   - all ports of tasks (31000-32000) and the DNS of services (8053), if the cluster does not restrict access
-  Traffic between containers on different hosts is not encrypted. Prefer a private network, with --address. See docs/private-ports.md.`;
+  Prefer a private network, with --address. See docs/private-ports.md.`;
 }
 
 /** The URLs of routes show the host's address in the cluster. `listenIp` is the ingress's option `ip`. */

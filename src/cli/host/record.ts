@@ -19,8 +19,16 @@ export interface HostRecord {
   readonly isolatesTenants?: boolean | undefined;
   /** The range of the cluster network until setup has enabled it, so that an interrupted setup still does. */
   readonly pendingNetwork?: string | undefined;
+  /** Likewise, its isolation and encryption. */
+  readonly pendingProtection?: ProtectionChange | undefined;
   /** Likewise, the change of access to private ports until setup has made it. */
   readonly pendingAccess?: AccessChange | undefined;
+}
+
+/** An absent field leaves the cluster's setting as it is. */
+export interface ProtectionChange {
+  readonly isIsolated?: boolean | undefined;
+  readonly isEncrypted?: boolean | undefined;
 }
 
 export interface AccessChange {

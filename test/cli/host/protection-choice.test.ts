@@ -1,0 +1,36 @@
+import test from "ava";
+import { missingProtection } from "../../../src/cli/diagnostics/host-abilities.ts";
+import { chooseProtection } from "../../../src/cli/host/protection-choice.ts";
+
+const able = { isNewCluster: true, isAddressPublic: false, isolationObstacle: undefined, encryptionObstacle: undefined };
+const unable = { ...able, isAddressPublic: true, isolationObstacle: "no nft", encryptionObstacle: "no wg" };
+
+test("a new cluster is isolated, and encrypted if its address is public", (t) => {
+  const onPrivate = chooseProtection({}, able, undefined);
+  t.deepEqual(onPrivate.change, { isIsolated: true, isEncrypted: undefined });
+  t.regex(onPrivate.notes.join("\n"), /--isolate-network off.\n.*because the address is not public/);
+  t.deepEqual(chooseProtection({}, { ...able, isAddressPublic: true }, undefined).change, { isIsolated: true, isEncrypted: true });
+});
+
+test("the options override the defaults", (t) => {
+  t.deepEqual(chooseProtection({ isolateNetwork: "off", encryptNetwork: "on" }, able, undefined).change, { isIsolated: false, isEncrypted: true });
+  t.deepEqual(chooseProtection({ isolateNetwork: "off", encryptNetwork: "off" }, unable, undefined).notes, []);
+});
+
+test("a host that lacks a package is told what to install, and an option that needs it is refused", (t) => {
+  const { change, notes } = chooseProtection({}, unable, undefined);
+  t.is(change, undefined);
+  t.regex(notes[0], /^warning: .*no nft.*apt install nftables.*mesarch network isolate$/s);
+  t.regex(notes[1], /^warning: .*no wg.*apt install wireguard-tools.*mesarch network encrypt$/s);
+  t.throws(() => chooseProtection({ isolateNetwork: "on" }, unable, undefined), { code: "invalid", message: /cannot isolate.*no nft/ });
+  t.throws(() => chooseProtection({ encryptNetwork: "on" }, unable, undefined), { code: "invalid", message: /cannot encrypt.*no wg/ });
+  t.regex(missingProtection(unable).join("\n"), /isolated cluster network, because no nft.*\n.*encrypted cluster network, because no wg/);
+  t.deepEqual(missingProtection(able), []);
+});
+
+test("an existing cluster stays as it is, but an interrupted setup keeps its choice", (t) => {
+  const existing = { ...able, isNewCluster: false, isAddressPublic: true };
+  t.deepEqual(chooseProtection({}, existing, undefined), { change: undefined, notes: [] });
+  const pending = { isIsolated: true, isEncrypted: true };
+  t.deepEqual(chooseProtection({ encryptNetwork: "off" }, existing, pending).change, { isIsolated: true, isEncrypted: false });
+});
