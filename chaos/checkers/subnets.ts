@@ -1,4 +1,4 @@
-/** I57: no subnet of the cluster network belongs to two agents, and at rest every member has exactly the registry's routes. */
+/** I57: no subnet of the cluster network belongs to two agents, and at rest every member has exactly the registry's routes, and the same label key. */
 import { subnetText } from "../../src/core/model/cluster-network.ts";
 import type { Evidence } from "./evidence.ts";
 import { Tally, type Verdict } from "./verdict.ts";
@@ -21,11 +21,13 @@ export function subnets(evidence: Evidence): readonly Verdict[] {
     }
   }
   const textOf = (all: Iterable<Route>): string => Array.from(all, String).sort().join(" ");
+  const labelKeys = new Set<string | undefined>();
   for (const event of evidence.of("agentRoutes")) {
     const { agent, subnet } = event.value;
     if (subnet !== routes.get(agent)?.[0]) tally.violated(`${agent} and the registry disagree about its subnet`, event);
     if (subnet === undefined) continue;
     tally.tested();
+    if (labelKeys.add(event.value.labelKey).size > 1) tally.violated(`the label key of ${agent} differs from that of another agent`, event);
     if (textOf(event.value.routes) !== textOf(routes.values())) tally.violated(`the routes of ${agent} differ from the registry's`, event);
   }
   return [tally.verdict()];

@@ -217,8 +217,8 @@ export class AgentHost {
 
   recordRoutes(): void {
     if (this.#networkHost === undefined) return;
-    const { subnet, routes = [] } = this.#networkHost.membership ?? {};
-    this.#say("agentRoutes", { agent: this.id, subnet, routes: [...routes] });
+    const { subnet, routes = [], labelKey } = this.#networkHost.membership ?? {};
+    this.#say("agentRoutes", { agent: this.id, subnet, routes: [...routes], labelKey });
   }
 
   /** SIGKILL to the agent alone. */
