@@ -44,6 +44,10 @@ export class NetworkMember {
     return this.#settings !== undefined;
   }
 
+  get range(): string | undefined {
+    return this.#settings?.range;
+  }
+
   /** `send` replies in the session of this update. */
   receive(received: NetworkUpdate, send: (claim: NetworkClaim) => void): void {
     const update = completeUpdate({ settings: this.#settings, labelKey: this.#labelKey }, received);

@@ -49,9 +49,9 @@ export class AgentAccess {
     throwIfDenied(denial(policy, caller, "signalTask", found.ownerOf(runOf(launchId))));
   }
 
-  /** Throws if the caller may not test the paths of the cluster network. */
-  authorizePathTest(caller: Caller): void {
-    throwIfDenied(denial(this.#options.policy, caller, "viewMetrics", { named: PATHS_ENDPOINT }));
+  /** Throws if the caller may not examine the cluster network at this endpoint. */
+  authorizePathTest(caller: Caller, path: string = PATHS_ENDPOINT): void {
+    throwIfDenied(denial(this.#options.policy, caller, "viewMetrics", { named: path }));
   }
 
   /** Throws unless the caller is an agent. Without authentication, it must be allowed to read every sandbox, and so every volume in use. */

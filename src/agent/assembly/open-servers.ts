@@ -20,11 +20,14 @@ import { audited } from "../../security/audit-log.ts";
 import { identityCredentials } from "../../security/channel-credentials.ts";
 import type { ExecutorTokens } from "../../security/executor-tokens.ts";
 import { isTrustedAsAgent } from "../../security/trusted-as-agent.ts";
+import { PATHS_ENDPOINT, SERVICES_PATHS_ENDPOINT } from "../../core/model/cluster-network.ts";
+import { CONNECTIONS_ENDPOINT } from "../../core/model/network-connections.ts";
 import type { HostPort } from "../../core/model/host-port.ts";
 import type { PresentedCredentials } from "../../core/interfaces/server-security.ts";
 import type { MasterDialer } from "../../core/interfaces/master-links.ts";
 import type { Assembly } from "./assembly.ts";
 import type { TaskOperations } from "../../core/interfaces/task-operations.ts";
+import { networkDiagnostics } from "./network-diagnostics.ts";
 import type { ClusterNetwork } from "./open-cluster-network.ts";
 
 /** Returns the port of the gRPC server. */
@@ -63,6 +66,7 @@ export async function openHttpServers(
     isNeighbour: agent.hasAddress,
     callerOf: (presented: PresentedCredentials) => executorTokens?.grantOf(presented.authorization) ?? security.server.callerOf(presented),
   };
+  const diagnostics = networkDiagnostics(assembly, network);
   const openHttp = (listen: HostPort): Promise<HttpServer> =>
     openAgentHttp({
       listen,
@@ -72,9 +76,13 @@ export async function openHttpServers(
       facts: (caller, path) => access.factsFor(caller, path),
       executors: agent.executors,
       readiness: agent.readiness,
-      testPaths: (caller) => {
-        access.authorizePathTest(caller);
-        return network.testPaths();
+      networkReports: {
+        authorize: (caller, path) => access.authorizePathTest(caller, path),
+        byPath: {
+          [PATHS_ENDPOINT]: network.testPaths,
+          [SERVICES_PATHS_ENDPOINT]: diagnostics.servicesPaths,
+          [CONNECTIONS_ENDPOINT]: diagnostics.connections,
+        },
       },
       testProbe: (caller, targets) => {
         access.authorizePathTest(caller);

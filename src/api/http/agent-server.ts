@@ -17,7 +17,7 @@ import { AgentTaskEndpoint, type AgentTasks } from "./task-relay/agent-endpoint.
 import { TASKS_PATH } from "../../core/model/task-relay.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
 import { probeRoutes } from "./endpoints/probe-routes.ts";
-import { type PathResult, PATHS_ENDPOINT, PROBE_ENDPOINT, type ProbeResult } from "../../core/model/cluster-network.ts";
+import { PROBE_ENDPOINT, type ProbeResult } from "../../core/model/cluster-network.ts";
 
 /** The agent's name as an optional path prefix. */
 const DAEMON = "slave(1)";
@@ -52,8 +52,11 @@ export interface AgentHttpOptions {
   readonly executors: () => ExecutorSessions | undefined;
   /** If absent, the endpoints that masters relay to are not served. */
   readonly tasks?: AgentTasks | undefined;
-  /** Tests the cluster network. Throws if the caller may not. */
-  readonly testPaths?: (caller: Caller) => Promise<PathResult[]>;
+  /** The examinations of the cluster network. `authorize` throws if the caller may not request one. */
+  readonly networkReports?: {
+    readonly authorize: (caller: Caller, path: string) => void;
+    readonly byPath: Readonly<Record<string, () => Promise<object>>>;
+  };
   /** Authorizes the caller, and tests the paths of containers. */
   readonly testProbe?: (caller: Caller, targets: readonly string[] | undefined) => Promise<ProbeResult>;
 }
@@ -67,7 +70,7 @@ export function openAgentHttp({
   executors,
   tasks,
   readiness,
-  testPaths,
+  networkReports,
   testProbe,
 }: AgentHttpOptions): Promise<HttpServer> {
   const bound = routes.map(({ path, isPublic, answer }) => ({
@@ -80,9 +83,12 @@ export function openAgentHttp({
   const endpoint = tasks && new AgentTaskEndpoint(tasks);
   if (endpoint)
     bound.push({ path: TASKS_PATH, isPublic: false, handle: (exchange) => endpoint.handle(exchange, facts(exchange.caller, TASKS_PATH)) });
-  if (testPaths) {
-    const handle = async (exchange: Exchange): Promise<void> => sendJson(exchange, JSON.stringify(await testPaths(exchange.caller)));
-    bound.push({ path: PATHS_ENDPOINT, isPublic: false, handle });
+  for (const [path, report] of Object.entries(networkReports?.byPath ?? {})) {
+    const handle = async (exchange: Exchange): Promise<void> => {
+      networkReports!.authorize(exchange.caller, path);
+      sendJson(exchange, JSON.stringify(await report()));
+    };
+    bound.push({ path, isPublic: false, handle });
   }
   if (testProbe) {
     const handle = async (exchange: Exchange): Promise<void> => {

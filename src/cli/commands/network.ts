@@ -9,6 +9,7 @@ import type { Define } from "../commands.ts";
 import { integer, onOff, text, type Values } from "../config/declare.ts";
 import { confirm } from "../confirm.ts";
 import { UsageError } from "../config/usage-error.ts";
+import { isolateNetwork } from "../network/isolate.ts";
 import { describeProtection, encryptNetwork, type SwitchFlags } from "../network/switches.ts";
 import type { Kind } from "../output/render.ts";
 
@@ -43,6 +44,14 @@ export const define: Define = (command, io) => {
 
   const enable = command.command("enable").description("give every agent the network cluster, or change its port or MTU");
   clientCommand(enable, undefined, enableOptions).action(() => withClient(enable, io, enableNetwork, enableOptions));
+
+  const isolate = command.command("isolate").description("let containers accept only their own project; first lists what that would block");
+  clientCommand(isolate)
+    .option("--dry-run", "only list what it would block")
+    .option("--off", "let every container reach every other again")
+    .option("--force", FORCE_HELP)
+    .option("-y, --yes", "do not ask for confirmation")
+    .action((flags: SwitchFlags) => withClient(isolate, io, (client) => isolateNetwork(client, flags)));
 
   const encrypt = command.command("encrypt").description("encrypt the traffic between hosts with WireGuard");
   clientCommand(encrypt)

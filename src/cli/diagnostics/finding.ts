@@ -26,6 +26,7 @@ export type Check =
   | "masters"
   | "agents"
   | "network"
+  | "isolation"
   | "private-ports"
   | "tenant-users"
   | "master-keys"
@@ -55,6 +56,7 @@ const OPTIONAL_CHECKS: readonly Check[] = [
   "service-names",
   "host-resolver",
   "network",
+  "isolation",
   "private-ports",
   "backups",
   "etcd-upgrade",

@@ -7,6 +7,7 @@ import { counted } from "../output/render.ts";
 import { type ClusterFacts, daemonsOf, readPage } from "./cluster-facts.ts";
 import { checkContainerPaths, type ContainerPaths, testContainerPaths } from "./container-path-checks.ts";
 import { failure, type Finding, ok, orElse, skipped, someOf, warning } from "./finding.ts";
+import { checkProtection, checkServicesPaths, testServicesPaths } from "./isolation-checks.ts";
 
 type Path = PathResult & { readonly from: string };
 
@@ -26,7 +27,13 @@ export async function examineNetwork(operator: OperatorClient, facts: ClusterFac
   const paths = await Promise.all(tests.map((test) => test.catch(() => [])));
   const usable = members.filter(({ network }) => network?.problem === undefined);
   const ofContainers = await testContainerPaths(operator, daemonsOf([], usable));
-  return [...checkAgents(agents), ...checkPaths(settings, members, paths.flat(), ofContainers)];
+  const toServices = await testServicesPaths(operator, daemonsOf([], usable));
+  return [
+    ...checkAgents(agents),
+    ...checkPaths(settings, members, paths.flat(), ofContainers),
+    ...checkServicesPaths(toServices),
+    ...checkProtection(settings, facts.agents, facts.status.open === undefined),
+  ];
 }
 
 function nameOf({ id, record }: AgentView): string {

@@ -12,6 +12,8 @@ export const RANGE_FULL = "the range has no free subnet";
 export const PATHS_ENDPOINT = "/network/paths";
 /** The agent's HTTP endpoint that returns a `ProbeResult`. Its parameter `targets` has addresses, separated by commas. */
 export const PROBE_ENDPOINT = "/network/probe";
+/** The agent's HTTP endpoint that returns a list of `ServicesPath`. */
+export const SERVICES_PATHS_ENDPOINT = "/network/services";
 /** How many other agents one agent tests. */
 export const MAX_PATHS = 8;
 export const SUBNET_SIZE = 256;
@@ -32,6 +34,13 @@ export interface PathResult {
   /** The other agent's subnet, in CIDR notation. */
   readonly subnet: string;
   readonly outcome: "ok" | "blocked" | "largePacketsLost";
+}
+
+export interface ServicesPath {
+  /** The API of an instance of the services framework. */
+  readonly url: string;
+  /** Why the agent cannot call it. */
+  readonly problem?: string;
 }
 
 export interface ProbeResult {

@@ -18,6 +18,7 @@ import type { LiveFacts } from "./live-facts.ts";
 import { overviewOf, warning } from "./overview.ts";
 import type { AgentNetwork, SubnetRecord } from "../../wire/gen/mesarch/v1/network.ts";
 import { addressText, subnetText } from "../model/cluster-network.ts";
+import { type Protection, protectionProblem } from "../model/network-protection.ts";
 import { networkOf } from "../registry/tables/subnets.ts";
 
 /** Each agent chooses its version string, so their number needs a bound. */
@@ -60,14 +61,16 @@ export function agentView(tables: Tables, id: string, record: AgentRecord, live?
     tasks: index.launches.size - index.executors.size,
     certificateDoubt: live?.agents.certificateWarnings.get(id),
     ...(silence && { silence }),
-    ...(network && { network: networkView(network) }),
+    ...(network && { network: networkView(network, tables.meta!.network!.settings!) }),
     ...(drainState && { drainState }),
     ...(machine && { machineState: machine.down ? "down" : "scheduled" }),
   };
 }
 
-function networkView({ subnet, endpoint, problem }: SubnetRecord): AgentNetwork {
-  return { ...(subnet !== 0 && { subnet: subnetText(subnet), endpoint: addressText(endpoint) }), ...(problem !== "" && { problem }) };
+function networkView(record: SubnetRecord, protection: Protection): AgentNetwork {
+  const { subnet, endpoint, problem } = record;
+  return {
+    ...(subnet !== 0 && protectionProblem(protection, record) !== "" && { lacksProtection: true }), ...(subnet !== 0 && { subnet: subnetText(subnet), endpoint: addressText(endpoint) }), ...(problem !== "" && { problem }) };
 }
 
 export function frameworkView(tables: Tables, id: string, record: FrameworkRecord, live?: LiveFacts): FrameworkView {

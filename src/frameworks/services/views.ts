@@ -11,6 +11,8 @@ import type { FieldChange } from "./definitions/difference.ts";
 export interface ServiceView {
   readonly id: string;
   readonly owner: Owner;
+  /** The principal that owns its project, if that is not its own owner. */
+  readonly tenant?: string | undefined;
   readonly app: App;
   readonly version: string;
   /** The version that last changed what runs. Instances with another `runVersion` are being replaced. */

@@ -22,7 +22,10 @@ export async function start(): Promise<void> {
   await sh(`ip address delete 10.77.0.1/32 dev lo; ip link add eth0 type veth peer name eth1
     ip address add 10.77.0.1/24 dev eth0; ip link set eth0 up; ip link set eth1 up`);
   await serve("10.77.0.2", 53, { "wiki.corp.test": "10.2.0.1" });
-  const flags = { agentFlags: [`--network-cni-plugins-dir=${PLUGINS}`, "--containerd=own"], agentIps: { "agent-1": "10.77.0.1" } };
+  const flags = {
+    agentFlags: [`--network-cni-plugins-dir=${PLUGINS}`, "--containerd=own", "--http-port=5051"],
+    agentIps: { "agent-1": "10.77.0.1" },
+  };
   cluster = await ProcessCluster.start({ masters: 1, agents: 1, etcd: { members: 1 }, masterFlags: ["--agent-ping-interval=1s"], ...flags });
   instances.push(await startServices(cluster));
 }
@@ -59,3 +62,7 @@ export const inWorkDirectory = (script: string) => sh(`cd ${cluster.agents[0]!.w
 export const killFirstInstance = () => cluster.kill(instances[0]!.process);
 export const killAllDaemons = () => cluster.kill(...cluster.masters, ...cluster.agents, instances[1]!.process);
 export const stop = () => cluster?.[Symbol.asyncDispose]();
+
+export async function readAgentPage(path: string): Promise<string> {
+  return (await fetch(`http://10.77.0.1:5051${path}`)).text();
+}

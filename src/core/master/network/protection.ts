@@ -1,11 +1,9 @@
 /** Decides whether the network is isolated and encrypted, and which agents cannot follow (19.7). */
-import type { NetworkClaim, NetworkRecord, NetworkSettings, NetworkUpdate, SubnetRecord } from "../../../wire/gen/mesarch/v1/network.ts";
+import type { NetworkClaim, NetworkRecord, NetworkUpdate } from "../../../wire/gen/mesarch/v1/network.ts";
 import { isLabelKey, LABEL_KEY_BYTES } from "../../model/cluster-network.ts";
+import { type Protection, protectionProblem } from "../../model/network-protection.ts";
 import { networkOf } from "../../registry/tables/subnets.ts";
 import type { MasterState } from "../state/state.ts";
-
-export type Protection = Pick<NetworkSettings, "isIsolated" | "isEncrypted">;
-type Abilities = Pick<SubnetRecord, "isolationProblem" | "publicKey">;
 
 const MAX_NAMED = 10;
 
@@ -46,14 +44,6 @@ export function adoptedFrom(state: MasterState, claim: NetworkClaim): NetworkRec
   if (isIsolated === undefined && isEncrypted === undefined) return undefined;
   const record = state.tables.meta!.network!;
   return withProtection(state, isIsolated ? { ...record, labelKey: claim.labelKey } : record, { isIsolated, isEncrypted });
-}
-
-/** Returns why the agent cannot provide the protection, or an empty string. */
-export function protectionProblem({ isIsolated, isEncrypted }: Protection, { isolationProblem, publicKey }: Abilities): string {
-  if (isIsolated !== true && isEncrypted !== true) return "";
-  if (isolationProblem === undefined) return `it runs an older version, which cannot ${isIsolated ? "isolate containers" : "encrypt the network"}`;
-  if (isIsolated === true && isolationProblem !== "") return isolationProblem;
-  return isEncrypted === true && publicKey === undefined ? "it cannot encrypt the network, which needs WireGuard" : "";
 }
 
 /** Names the masters and the members of the network that cannot provide the protection. Returns undefined if all can. */

@@ -2,12 +2,12 @@
 import { sameContent } from "../../../util/base/same-content.ts";
 import type { NetworkClaim, SubnetRecord } from "../../../wire/gen/mesarch/v1/network.ts";
 import { type AddressRange, contains, isRoutable, isSubnetOf, RANGE_FULL, SUBNET_SIZE } from "../../model/cluster-network.ts";
+import { protectionProblem } from "../../model/network-protection.ts";
 import type { Change } from "../../registry/change.ts";
 import * as allocation from "../offers/allocation.ts";
 import * as notices from "../outbound/operator-events.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
-import { protectionProblem } from "./protection.ts";
 
 /** After a restore, a subnet that looks free may belong to an agent that has not reported yet. */
 export function isAwaitingClaims({ tables, leadership }: MasterState): boolean {

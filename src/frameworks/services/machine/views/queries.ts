@@ -10,6 +10,7 @@ import type { App } from "../../definitions/app.ts";
 import type { DrainImpact } from "../../drain-views.ts";
 import { withHealth } from "../../health.ts";
 import { type Survey, surveyUses } from "../../images/uses.ts";
+import { tenantOf } from "../../launch/tenant.ts";
 import type {
   AcmeView,
   DeploymentView,
@@ -85,9 +86,11 @@ export class Queries {
     const deploymentId = isDeploying(service) ? record.deployment!.id : undefined;
     const waiting = waitingOf(this.#state, service);
     const sharing = sharingView(this.#state, service);
+    const tenant = tenantOf(id, record.owner, (group) => this.groupOwner(group));
     return withHealth({
       id,
       owner: record.owner,
+      ...(tenant !== record.owner.principal && { tenant }),
       app,
       version,
       runVersion,

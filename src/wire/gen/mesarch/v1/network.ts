@@ -141,7 +141,11 @@ export interface AgentNetwork {
   /** In CIDR notation. */
   subnet?: string | undefined;
   endpoint?: string | undefined;
-  problem?: string | undefined;
+  problem?:
+    | string
+    | undefined;
+  /** It has a subnet, but cannot provide the isolation or the encryption that the network has. */
+  lacksProtection?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -944,7 +948,7 @@ export const NetworkStatus: MessageFns<NetworkStatus> = {
 };
 
 function createBaseAgentNetwork(): AgentNetwork {
-  return { subnet: undefined, endpoint: undefined, problem: undefined };
+  return { subnet: undefined, endpoint: undefined, problem: undefined, lacksProtection: undefined };
 }
 
 export const AgentNetwork: MessageFns<AgentNetwork> = {
@@ -957,6 +961,9 @@ export const AgentNetwork: MessageFns<AgentNetwork> = {
     }
     if (message.problem !== undefined) {
       writer.uint32(26).string(message.problem);
+    }
+    if (message.lacksProtection !== undefined) {
+      writer.uint32(32).bool(message.lacksProtection);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -985,6 +992,11 @@ export const AgentNetwork: MessageFns<AgentNetwork> = {
             message.problem = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) break;
+            message.lacksProtection = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1003,6 +1015,7 @@ export const AgentNetwork: MessageFns<AgentNetwork> = {
     message.subnet = object.subnet ?? undefined;
     message.endpoint = object.endpoint ?? undefined;
     message.problem = object.problem ?? undefined;
+    message.lacksProtection = object.lacksProtection ?? undefined;
     return message;
   },
 };
