@@ -42,7 +42,7 @@ onHosts("19.1 after setup and join, containers and hosts reach containers on oth
     );
   [web, db] = await Promise.all([lookUp("web"), lookUp("db")]);
   const listed = await h1.run("mesarch network list");
-  t.regex(listed.err, /range 10\.176\.0\.0\/12, UDP port 6051/);
+  t.regex(listed.err, /range 10\.176\.0\.0\/12, UDP port 6051, MTU automatic; isolated, not encrypted/);
   t.regex(listed.out, new RegExp(`h2 +${h2.address} +${db.replace(/\d+$/, "0/24")}`));
   t.is(await eventually("the routes", () => get(h2, web, db)), web);
   t.is(await get(h1, db, web), db);

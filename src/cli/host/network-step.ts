@@ -38,7 +38,7 @@ export async function protectionFor(
   }
   // Only an agent's host must be able to follow.
   const isChecked = host.record.daemons.includes("agent") && (isNewCluster || requests.includes("on"));
-  const obstacles = isChecked ? await protectionObstacles() : { isolationObstacle: undefined, encryptionObstacle: undefined };
+  const obstacles = isChecked ? await protectionObstacles(host.paths) : { isolationObstacle: undefined, encryptionObstacle: undefined };
   const facts = { ...obstacles, isNewCluster, isAddressPublic: isPublic(host.record.address) };
   const { change, notes } = chooseProtection(options, facts, (await readRecord(host.paths))?.pendingProtection);
   for (const note of notes) host.note(note);

@@ -1,6 +1,11 @@
-/** Finds out why this host cannot isolate containers, and why it cannot encrypt the cluster network. */
+/** Finds out why this host's agent cannot isolate containers, and why it cannot encrypt the cluster network. */
+import { parseEnv } from "node:util";
 import { encryptionObstacle } from "../../agent/networks/cluster/wireguard.ts";
 import { checkIsolation } from "../../agent/networks/isolation/support.ts";
+import { findPlugin } from "../../agent/networks/plugins.ts";
+import { SYSTEM_PATH } from "../../util/programs/environment.ts";
+import { readText } from "./files.ts";
+import type { HostPaths } from "./layout.ts";
 
 /** An obstacle is undefined if there is none. */
 export interface ProtectionObstacles {
@@ -8,8 +13,15 @@ export interface ProtectionObstacles {
   readonly encryptionObstacle: string | undefined;
 }
 
-export async function protectionObstacles(): Promise<ProtectionObstacles> {
-  return { isolationObstacle: await isolationObstacle(), encryptionObstacle: await encryptionObstacle() };
+export async function protectionObstacles(paths: HostPaths): Promise<ProtectionObstacles> {
+  // The agent does not inherit this command's PATH.
+  const { PATH = SYSTEM_PATH } = parseEnv((await readText(paths.environment)) ?? "");
+  const missing = async (program: string): Promise<string | undefined> =>
+    (await findPlugin(program, `${PATH}:${SYSTEM_PATH}`)) === undefined ? `${program} is not on the PATH of its agent` : undefined;
+  return {
+    isolationObstacle: (await isolationObstacle()) ?? (await missing("nft")),
+    encryptionObstacle: (await encryptionObstacle()) ?? (await missing("wg")),
+  };
 }
 
 async function isolationObstacle(): Promise<string | undefined> {
