@@ -12,7 +12,7 @@ import { type HttpRoute, isProtected } from "../frameworks/routing/table.ts";
 import { memoized } from "../util/base/memoized.ts";
 
 /** The fields of a value, in order. Each follows a `|`, and is empty if it does not apply. */
-export const ROUTE_FIELDS = ["backend", "length", "allow", "key", "digests", "hashes", "redirect", "prefix", "cookie", "except"] as const;
+export const ROUTE_FIELDS = ["backend", "length", "allow", "key", "digests", "hashes", "redirect", "prefix", "cookie", "h2c", "except"] as const;
 /** As `allow`, it closes a route. No backend has this name. */
 export const CLOSED = "closed";
 
@@ -66,9 +66,9 @@ export function routeMaps(placed: readonly PlacedRoute[]): RouteMaps {
 
 /** @param length that of the route's key, if a protected route of its host has a longer one. */
 function valueOf({ route, backend = CLOSED, poolKey }: PlacedRoute, length: number | undefined): string {
-  const { host, path, allow, users, redirect, stripPrefix, sticky, except } = route;
+  const { host, path, allow, users, redirect, stripPrefix, sticky, h2c, except } = route;
   const hasExceptions = host === "*" && except !== undefined;
-  if (!(length || allow || users || redirect || stripPrefix || sticky || hasExceptions)) return backend;
+  if (!(length || allow || users || redirect || stripPrefix || sticky || h2c || hasExceptions)) return backend;
   const fields: Record<(typeof ROUTE_FIELDS)[number], string | number | undefined> = {
     backend,
     length,
@@ -79,6 +79,7 @@ function valueOf({ route, backend = CLOSED, poolKey }: PlacedRoute, length: numb
     redirect,
     prefix: stripPrefix && path,
     cookie: sticky && `mesarch-${hash("sha256", poolKey).slice(0, 8)}`,
+    h2c: h2c && 1,
     except: hasExceptions ? 1 : undefined,
   };
   return ROUTE_FIELDS.map((name) => `|${fields[name] ?? ""}`).join("");

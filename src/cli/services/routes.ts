@@ -24,8 +24,8 @@ const routes: Kind<RouteView> = {
   columns: [
     { header: "URL", value: ({ url }) => url },
     { header: "SERVICE", value: ({ serviceId }) => serviceId },
-    { header: "FEATURES", value: ({ features }) => features?.join(", ") },
     { header: "EXPIRES", value: ({ certificateExpiresAt: at }) => (at === undefined ? undefined : new Date(at).toISOString().slice(0, 10)) },
+    { header: "FEATURES", value: ({ features }) => features?.join(", ") },
     { header: "PROBLEM", value: ({ problem }) => problem?.message },
   ],
 };

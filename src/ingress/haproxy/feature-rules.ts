@@ -19,12 +19,16 @@ function isListed(item: string, list: string, pattern: string): string {
 const has = (name: string): string => `{ var(txn.${name}) -m found }`;
 
 /** `txn.backend` has the route's value before them, and its backend after them. */
-export function featureRules(): string {
+export function featureRules(responseTimeoutMs: number): string {
   const fields = ROUTE_FIELDS.map((name, index) => `http-request set-var(txn.${name},ifnotempty) var(txn.route),field(${index + 2},|)`);
   const rules = [
     "http-request set-var(txn.route) var(txn.backend)",
     ...fields,
     `${respond(404, "no service has a route for this host and path")} if ${has("except")} { str(.),concat(,txn.host),map_end(${mapFile("reserved")}) -m found }`,
+    // A gRPC client may be silent for as long as its server. HAProxy 2.6 lacks this action, and does not end such a stream.
+    ".if version_atleast(2.9)",
+    `http-request set-timeout client ${Math.ceil(responseTimeoutMs)} if ${has("h2c")}`,
+    ".endif",
     ...spellingRules(),
     ...addressRules(),
     ...passwordRules(),
@@ -61,7 +65,7 @@ function addressRules(): string[] {
   ];
 }
 
-/** The client cannot compute the digest, so the time of the comparison tells it nothing. */
+/** The client cannot compute the digest, so it learns nothing from the time of the comparison. */
 function passwordRules(): string[] {
   const digest = `http_auth_user,concat(:,txn.password),hmac(sha256,txn.key),bytes(0,${DIGEST_BYTES}),hex`;
   const isUnknown = `${has("key")} ! ${isListed("digest", "digests", String.raw`([0-9A-F]+)[|].*\1`)} ! ${IS_VERIFIED}`;

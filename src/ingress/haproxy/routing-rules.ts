@@ -30,7 +30,7 @@ export function routingRules(settings: IngressSettings): string {
 ${httpShareRules(settings)}
 ${SERVER_CHOICE}
   http-request allow if { var(txn.backend) -m beg slot- }
-${featureRules()}
+${featureRules(settings.responseTimeoutMs)}
 ${httpShareRules(settings)}
 ${SERVER_CHOICE}
 ${BACKEND_CHOICE}

@@ -1,4 +1,4 @@
-/** Adds and removes grants. Both can take names from a principal, so the admin must say what happens to its routes. */
+/** Adds and removes grants. Both can take names from a principal, so the admin must choose what happens to its routes. */
 import { MesarchError } from "../../../sdk/index.ts";
 import { inTurns } from "../../common/turns.ts";
 import { type Route, routesOf } from "../definitions/routes.ts";

@@ -3,7 +3,7 @@ import type { Field, Fields } from "../../common/documents/field.ts";
 import { MAX_RANGES, parseRange } from "../../routing/address-ranges.ts";
 import { isDomain, type Route } from "./routes.ts";
 
-/** These say how a request reaches an instance. */
+/** These determine how a request reaches an instance. */
 const FORWARDING_FIELDS = ["stripPrefix", "sticky", "protocol"];
 export const HTTP_FEATURES: readonly string[] = ["basicAuth", "redirect", ...FORWARDING_FIELDS];
 

@@ -16,12 +16,13 @@ export function ServiceRoutes({ routes }: { readonly routes: readonly RouteView[
 }
 
 function Route({ route }: { readonly route: RouteView }): JSX.Element {
-  const { url, certificateExpiresAt, problem } = route;
+  const { url, features, certificateExpiresAt, problem } = route;
   const isPending = problem?.code === "certificate_pending";
   return (
     <>
       <p>
         <RouteLink url={url} />
+        {features && <span class="muted"> · {features.join(", ")}</span>}
         {certificateExpiresAt !== undefined && (
           <span class="muted">
             {" "}

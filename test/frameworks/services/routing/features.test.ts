@@ -84,6 +84,18 @@ test("a route follows its secret, and is closed without a usable one", (t) => {
   t.deepEqual([route().allow, route().users], [[], undefined]);
 });
 
+test("an owner's routes with passwords are limited, and those of others are not affected", (t) => {
+  const cluster = new SimulatedCluster(1);
+  const deploy = (id: string, principal: string, count: number) => {
+    const routes = Array.from({ length: count }, (_, index) => ({ host: `${id}-${index}.example`, basicAuth }));
+    return cluster.apply(idle(id, { routes }), { owner: { principal }, isAdmin: true, force: true });
+  };
+  for (let index = 0; index < 8; index++) deploy(`web${index}`, "ads", 25);
+  t.throws(() => deploy("web0", "ads", 26), { code: "exhausted", message: /at most 200 routes with basicAuth/ });
+  t.like(deploy("web0", "ads", 24).changes, [{ action: "update" }]);
+  for (const principal of ["ads", "shop"]) t.like(deploy(principal, principal, 1).changes, [{ action: "start" }]);
+});
+
 const OPEN = [{ host }, { host, path: "/admin" }, { host, path: "/docs" }, { publicPort: 7000 }, { publicPort: 7001 }];
 const PROTECTED = OPEN.with(1, { host, path: "/admin", basicAuth }).with(3, { publicPort: 7000, allow });
 

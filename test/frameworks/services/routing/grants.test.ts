@@ -23,7 +23,7 @@ test("a wildcard leaves out the names that are granted to others, also by a late
   t.deepEqual(exceptions(), [undefined, ["a.b.shop.example"]]);
 });
 
-test("a grant within another principal's domain must say what happens to that principal's routes", async (t) => {
+test("a grant within another principal's domain needs a choice for that principal's routes", async (t) => {
   const { call, succeed, queries } = await startApi(t);
   await succeed("PUT /mesarch/v1/grants/shop.example", { principal: "ann" });
   await succeed(APPLY, routed("web", "*.shop.example", "pay.shop.example", "*.pay.shop.example", "old.shop.example"), "ann");

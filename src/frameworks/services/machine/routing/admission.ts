@@ -18,6 +18,8 @@ type Candidate = Omit<Claim, "rank">;
 const MAX_ROUTES = 5_000;
 const MAX_ROUTES_PER_OWNER = 2_500;
 const MAX_ROUTES_PER_HOST = 100;
+/** Each has a copy of its users in the table. */
+const MAX_PASSWORD_ROUTES_PER_OWNER = 200;
 const MAX_WARNINGS = 50;
 
 export class RouteAdmission {
@@ -31,6 +33,7 @@ export class RouteAdmission {
   /** By service id: the keys of the routes that need no grant. */
   readonly #regained = new Map<string, readonly string[] | undefined>();
   readonly #counts: Counter<string>;
+  readonly #passwordCounts: Counter<string>;
   #total: number;
 
   /** @param edits all definitions of the command, with `withServicePorts` applied. */
@@ -38,7 +41,9 @@ export class RouteAdmission {
     this.#state = state;
     this.#options = options;
     this.#counts = new Counter(state.routing.routeCounts);
+    this.#passwordCounts = new Counter(state.routing.passwordRouteCounts);
     for (const { id, app, regains } of edits) {
+      for (const { principal, route } of state.routing.claimsByService.get(id) ?? []) if (route.basicAuth) this.#passwordCounts.add(principal, -1);
       this.#regained.set(id, regains);
       const kept = new Set(routesOf(app).map(routeKey));
       for (const claim of state.routing.claimsByService.get(id) ?? []) if (!kept.has(routeKey(claim.route))) this.#released.add(claim);
@@ -49,6 +54,7 @@ export class RouteAdmission {
 
   /** Throws if an entry of `routes` cannot be published. A route from labels is left out instead, with a warning. */
   admit(app: App, principal: string): App {
+    this.#countPasswordRoutes(app, principal);
     const existing = new Map(this.#state.routing.claimsByService.get(app.id)?.map(({ route }) => [routeKey(route), route]));
     const admitted = routesOf(app).filter((route) => {
       const candidate = { serviceId: app.id, principal, route };
@@ -93,6 +99,14 @@ export class RouteAdmission {
     this.#counts.add(principal, 1);
     this.#total += 1;
     return undefined;
+  }
+
+  #countPasswordRoutes(app: App, principal: string): void {
+    const count = routesOf(app).filter(({ basicAuth }) => basicAuth !== undefined).length;
+    if (principal === "" || count === 0 || this.#passwordCounts.add(principal, count) <= MAX_PASSWORD_ROUTES_PER_OWNER) return;
+    throw new MesarchError("exhausted", `${app.id}: an owner may have at most ${MAX_PASSWORD_ROUTES_PER_OWNER} routes with basicAuth`, {
+      remedy: "Remove other routes, or protect a wildcard or a shorter path.",
+    });
   }
 
   #reachedLimit(principal: string, routesOfHost: number): string | undefined {

@@ -22,6 +22,7 @@ export function indexRoutes(state: State, service: Service): void {
   if (after.length > 0) claimsByService.set(id, after);
   else claimsByService.delete(id);
   routeCounts.add(owner.principal, after.length - before.length);
+  state.routing.passwordRouteCounts.add(owner.principal, passwordKeysOf(after).length - passwordKeysOf(before).length);
   for (const key of passwordKeysOf(before)) servicesByPasswords.delete(key, id);
   for (const key of passwordKeysOf(after)) servicesByPasswords.add(key, id);
   for (const name of new Set([...before, ...after].map(({ route }) => claimedName(route)))) {

@@ -35,6 +35,8 @@ export class RoutingState {
   readonly claimsByService = new Map<string, readonly Claim[]>();
   /** By principal. */
   readonly routeCounts = new Counter<string>();
+  /** The routes with `basicAuth`, by principal. */
+  readonly passwordRouteCounts = new Counter<string>();
   /** The number of services with a primary check, by `neighborhoodOf`. */
   readonly primaryChecks = new Counter<string>();
   /** By the key of the secret's record. */
