@@ -1,5 +1,5 @@
 /** The ranges of client addresses that a route allows. */
-import { isIP } from "node:net";
+import { isIpv6 } from "../../core/model/host-port.ts";
 
 export interface AddressRange {
   readonly family: 4 | 6;
@@ -14,8 +14,8 @@ const MAPPED_IPV4 = "0".repeat(80) + "1".repeat(16);
 /** Accepts an address, with or without a prefix length. An IPv4 range in IPv6 notation is returned as IPv4. */
 export function parseRange(text: string): AddressRange | undefined {
   const [address = "", length, ...rest] = text.split("/");
-  if (rest.length > 0 || isIP(address) === 0 || address.includes("%")) return undefined;
-  const family = isIP(address) === 4 ? 4 : 6;
+  const family = familyOf(address);
+  if (rest.length > 0 || family === undefined) return undefined;
   const bits = family === 4 ? bitsOf(address.split("."), 10, 8) : bitsOf(groupsOf(address), 16, 16);
   if (length !== undefined && !(/^\d{1,3}$/.test(length) && Number(length) <= bits.length)) return undefined;
   const prefix = bits.slice(0, Number(length ?? bits.length));
@@ -26,6 +26,12 @@ export function parseRange(text: string): AddressRange | undefined {
 export function containsRange(outer: string, inner: string): boolean {
   const [large, small] = [parseRange(outer)!, parseRange(inner)!];
   return large.family === small.family && small.prefix.startsWith(large.prefix);
+}
+
+function familyOf(address: string): AddressRange["family"] | undefined {
+  if (/^[0-9a-f:.]+$/i.test(address) && isIpv6(address)) return 6;
+  const octets = address.split(".");
+  return octets.length === 4 && octets.every((octet) => /^(?:0|[1-9]\d{0,2})$/.test(octet) && Number(octet) <= 255) ? 4 : undefined;
 }
 
 function groupsOf(address: string): string[] {

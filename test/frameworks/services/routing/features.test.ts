@@ -21,8 +21,7 @@ test("an invalid feature is refused with its reason", async (t) => {
   await succeed(APPLY, idle("web", { routes: [{ host }] }));
   const refusals = [
     [{ allow: [] }, /allows no address/],
-    [{ allow: ["10.0.0.0/33"] }, /not an address or a range/],
-    [{ allow: ["fe80::1%eth0"] }, /not an address or a range/],
+    ...["10.0.0.0/33", "10.0.0.256", "010.0.0.1", "10.1", "fe80::1%eth0", "::1]?"].map((range) => [{ allow: [range] }, /not an address or a range/]),
     [{ allow: Array(65).fill("10.0.0.1") }, /64/],
     [{ basicAuth: "ann:password" }, /^(?!.*ann:password).*must name a secret/s],
     [{ redirect: "other.example/path" }, /not a host to redirect to/],
