@@ -18,6 +18,8 @@ export class Worker {
   readonly #keepAliveTraffic = new KeepAliveTraffic();
   /** By `backend/server`: when a removed server was first seen without connections. */
   readonly #disabled = new Map<string, number | undefined>();
+  /** The number of requests of each backend that was idle at the last reading. Its servers need no new reading while that stays. */
+  #idleAt: ReadonlyMap<string, number> = new Map();
 
   constructor(control: Control, pid: number, plan: Plan, keepAlive: KeepAliveServers) {
     this.#control = control;
@@ -66,8 +68,10 @@ export class Worker {
 
   /** Returns a row for each backend. */
   async traffic(): Promise<StatRow<Column>[]> {
-    await this.#readKeepAlive(this.#keepAlive.instances());
     const rows = await this.#control.stats({ of: "backends", columns: TRAFFIC_COLUMNS });
+    const changed = new Set(rows.filter(({ proxy, stot }) => this.#idleAt.get(proxy) !== stot).map(({ proxy }) => proxy));
+    await this.#readKeepAlive([...this.#keepAlive.instances()].filter((path) => changed.has(backendOf(this.#keepAlive.serverOf(path)!))));
+    this.#idleAt = new Map(rows.filter(({ scur }) => scur === 0).map(({ proxy, stot }) => [proxy, stot]));
     return rows.map((row) => this.#keepAliveTraffic.addTo(row));
   }
 

@@ -34,7 +34,8 @@ export function start(address: string, host: string, intervalMs: number): void {
   outcomes = [];
   timer = setInterval(() => {
     const sentAt = performance.now();
-    for (const method of METHODS) outcomes.push(send(address, host, method).then((succeeded) => ({ method, succeeded, ms: performance.now() - sentAt })));
+    for (const method of METHODS)
+      outcomes.push(send(address, host, method).then((succeeded) => ({ method, succeeded, ms: performance.now() - sentAt })));
   }, intervalMs);
 }
 

@@ -21,9 +21,10 @@ export async function startOtherProxies(host: IsolatedHost, upstream: string): P
     "--global.checkNewVersion=false --global.sendAnonymousUsage=false --providers.file.filename=traefik-routes.yaml",
     `--entryPoints.http.address=:${TRAEFIK_PORTS.http} --entryPoints.https.address=:${TRAEFIK_PORTS.https}`,
   ];
+  // Linux shares the cores between sessions, and HAProxy has one of its own.
   return host.sh(`
-    nginx -e stderr -p /root -c nginx.conf > nginx.log 2>&1 &
-    ./traefik ${flags.join(" ")} > traefik.log 2>&1 &
+    setsid nginx -e stderr -p /root -c nginx.conf > nginx.log 2>&1 &
+    setsid ./traefik ${flags.join(" ")} > traefik.log 2>&1 &
     echo "HAProxy $(haproxy -v | head -n 1 | cut -d' ' -f3), nginx $(nginx -v 2>&1 | cut -d/ -f2), Traefik $(./traefik version | sed -n 's/^Version: *//p')"`);
 }
 

@@ -1,5 +1,4 @@
 /** The files from which an HAProxy worker starts. */
-import { MAX_DESCRIPTORS } from "../capacity.ts";
 import type { KeepAliveServers } from "../keep-alive.ts";
 import { MAPS, type Plan } from "../plan.ts";
 import type { IngressSettings } from "../settings.ts";
@@ -7,6 +6,7 @@ import { pools } from "./backends.ts";
 import { SHARES_TABLE } from "./connection-shares.ts";
 import { ownFrontends, successor } from "./frontends.ts";
 import { keepAliveSections } from "./keep-alive-config.ts";
+import { maxConnections } from "./max-connections.ts";
 import { CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
 import { PASSWORD_ENGINE, PASSWORD_ENGINE_FILE, PASSWORD_SECTIONS } from "./password-rules.ts";
 
@@ -35,7 +35,7 @@ export function* configFiles(
   yield [FLAGS_FILE, `readiness ${readiness}\n`];
   const frontends = [...ownFrontends(plan, settings, hasTable), successor(settings)];
   const backends = [PASSWORD_SECTIONS, ...pools(plan, settings), ...keepAliveSections(keepAlive.addresses, plan.slotCount, settings)];
-  yield [CONFIG_FILE, lines([preamble(settings), ...frontends, ...backends, SHARES_TABLE])];
+  yield [CONFIG_FILE, lines([preamble(plan, settings), ...frontends, ...backends, SHARES_TABLE])];
 }
 
 export function bufferBytes(maxHeaderSize: number): number {
@@ -51,13 +51,15 @@ function lines(items: readonly string[]): string {
  * elsewhere. Keepalive probes end the requests that such a host already had. No client keeps an idle connection to an instance for
  * itself, as HAProxy allows after an NTLM challenge: that connection could outlive its server's assignment to the service.
  */
-function preamble({ connectTimeoutMs, responseTimeoutMs, accessLog, maxHeaderSize }: IngressSettings): string {
+function preamble({ ports }: Plan, { connectTimeoutMs, responseTimeoutMs, accessLog, maxHeaderSize }: IngressSettings): string {
   const probes = ["srvtcpka-idle 5s", "srvtcpka-intvl 2s", "srvtcpka-cnt 5", "clitcpka-idle 60s", "clitcpka-intvl 20s", "clitcpka-cnt 6"];
   return `# Written by mesarch ingress at each reload. Later changes are made through the runtime API.
 global
   master-worker no-exit-on-failure
   stats timeout 2m
-  fd-hard-limit ${MAX_DESCRIPTORS}
+  maxconn ${maxConnections(ports.size)}
+  no strict-limits
+  max-spread-checks 20s
   tune.bufsize ${bufferBytes(maxHeaderSize)}
   tune.maxrewrite ${HEADER_RESERVE}
   tune.http.maxhdr ${MAX_HEADERS}

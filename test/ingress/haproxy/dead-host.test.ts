@@ -46,7 +46,7 @@ for (const when of ["at a start", "at run time"]) {
   });
 }
 
-test("of the requests that a host has received when it dies, a GET is repeated elsewhere, and a POST fails", async (t) => {
+test("a GET is repeated and a POST fails if the host dies after receiving them", async (t) => {
   const { near, far, farHost, instances } = await openHosts(t);
   await near.route(ROUTES, [instances.far]);
   const responses = Promise.all(["GET", "POST"].map((method) => near.get("a.test/hold", { method })));

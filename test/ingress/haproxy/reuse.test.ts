@@ -1,11 +1,15 @@
 /** Which requests reuse a connection to an instance, and which are repeated. */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import http from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import ava from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { MIN_USER_TIMEOUT_MS } from "../../../src/ingress/haproxy/keep-alive-config.ts";
+import { findHaproxy } from "../../../src/ingress/haproxy/program.ts";
 import { MIN_SPARE_SERVERS } from "../../../src/ingress/keep-alive.ts";
 import { DELETE_AFTER_MS } from "../../../src/ingress/worker.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -209,6 +213,16 @@ test("an instance that is slow to respond or to read an upload gets each request
   for (const { request, response } of held) request.resume().once("end", () => response.end("late"));
   t.deepEqual(await responses, ["late", "late", "late"]);
   t.is(web.requests.length, 3);
+});
+
+test("HAProxy starts with more instances than it may open files", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "mesarch-haproxy-"));
+  t.teardown(() => rmSync(directory, { recursive: true }));
+  const program = join(directory, "haproxy");
+  writeFileSync(program, `#!/bin/sh\nulimit -n 1024\nexec '${await findHaproxy(process.env.MESARCH_HAPROXY)}' "$@"\n`, { mode: 0o755 });
+  const rig = await openRig(t, { program });
+  await rig.apply({ web: service(["a.test"], ...copies(await rig.instance("web"), 1_100)) });
+  t.deepEqual([await rig.get("a.test"), await rig.get("a.test", { method: "POST" })], ["web", "web"]);
 });
 
 function copies(backend, count) {
