@@ -43,12 +43,12 @@ export class ServiceNames {
 
   /** `project` is the group whose short names the client resolves, if it has one. */
   *mentionedIn(texts: readonly string[], project: string | undefined): Generator<Mention> {
-    const words = new Set(texts.flatMap((text) => text.toLowerCase().split(/[^\w.-]+/)));
-    for (const word of words) {
-      if (word.length > MAX_NAME_LENGTH) continue;
-      const id = DOMAIN.test(word) ? this.#longestMatch(word.replace(DOMAIN, "").split(".")) : undefined;
+    const tokens = new Set(texts.flatMap((text) => text.toLowerCase().split(/[^\w.-]+/)));
+    for (const token of tokens) {
+      if (token.length > MAX_NAME_LENGTH) continue;
+      const id = DOMAIN.test(token) ? this.#longestMatch(token.replace(DOMAIN, "").split(".")) : undefined;
       if (id !== undefined) yield { id, isShortName: false };
-      for (const each of this.#byShortName.get(`${project} ${word.replace(/^tasks\./, "")}`) ?? []) yield { id: each, isShortName: true };
+      for (const each of this.#byShortName.get(`${project} ${token.replace(/^tasks\./, "")}`) ?? []) yield { id: each, isShortName: true };
     }
   }
 
