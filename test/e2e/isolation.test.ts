@@ -106,7 +106,7 @@ async function failuresDuring(action, hosts = cluster.hosts) {
 
 ava.before(async () => {
   if (missing) return;
-  const start = OldRelease.missing ? { setupFlags: "--no-isolate" } : { install: installOldRelease };
+  const start = OldRelease.missing ? { setupFlags: "--isolate-network off" } : { install: installOldRelease };
   cluster = await AppCluster.start({ hosts: 3, without: ["cron"], ...start });
   [h1] = cluster.hosts;
   await cluster.pushImage("server:1", [fileLayer(FILES)], { Cmd: ["httpd", "-f", "-p", "8000", "-h", "/www"], StopSignal: "SIGKILL" });

@@ -14,6 +14,8 @@ export { sh } from "./name-servers.ts";
 const GETENT = `#include <netdb.h>
   int main(int count, char **args) { struct addrinfo *found; return getaddrinfo(args[2], 0, 0, &found) != 0; }`;
 
+const NFT = join(import.meta.dirname, "../networks/bin/nft");
+
 let cluster: ProcessCluster;
 const instances: Awaited<ReturnType<typeof startServices>>[] = [];
 
@@ -22,6 +24,9 @@ export async function start(): Promise<void> {
   await sh(`ip address delete 10.77.0.1/32 dev lo; ip link add eth0 type veth peer name eth1
     ip address add 10.77.0.1/24 dev eth0; ip link set eth0 up; ip link set eth1 up`);
   await serve("10.77.0.2", 53, { "wiki.corp.test": "10.2.0.1" });
+  // The unpacked nft is on the PATH too, but runs only through its wrapper.
+  await sh(`mkdir /var/lib/bin; printf '#!/bin/sh\\nexec "%s" "$@"\\n' '${NFT}' > /var/lib/bin/nft; chmod 755 /var/lib/bin/nft`);
+  process.env["PATH"] = `/var/lib/bin:${process.env["PATH"]}`;
   const flags = {
     agentFlags: [`--network-cni-plugins-dir=${PLUGINS}`, "--containerd=own", "--http-port=5051"],
     agentIps: { "agent-1": "10.77.0.1" },
