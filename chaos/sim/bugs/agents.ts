@@ -126,7 +126,7 @@ export const agentBugs: readonly PlantedBug[] = [
   {
     name: "19.4 a change of a subnet is not sent to the other agents",
     file: "src/core/master/network/rounds.ts",
-    find: "(subnet === 0 || sent.version === version)",
+    find: "sent.version === version",
     replace: "true",
     breaks: ["I57"],
     plan: "cluster-network",
