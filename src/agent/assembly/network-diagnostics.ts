@@ -6,7 +6,8 @@ import type { NetworkedTask, TaskConnections } from "../../core/model/network-co
 import { BRIDGE } from "../../core/model/networks.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { surveyConnections } from "../networks/connections/survey.ts";
-import { type Subject, subjectsIn } from "../networks/isolation/subjects.ts";
+import type { Subject } from "../../core/interfaces/network-subjects.ts";
+import { subjectsIn } from "../runs/network-subjects.ts";
 import { namespaceIn } from "../networks/run-networks.ts";
 import { testServicesPaths } from "../services-api/services-paths.ts";
 import type { Assembly } from "./assembly.ts";

@@ -2,12 +2,13 @@
 import type { AgentState } from "../../core/agent/state.ts";
 import type { RunSpec } from "../../core/interfaces/containers.ts";
 import type { Membership } from "../../core/interfaces/network-host.ts";
+import type { Subjects } from "../../core/interfaces/network-subjects.ts";
 import { splitUser } from "../../core/model/run-user.ts";
 import { abortable } from "../../util/async/abort.ts";
 import { findRunAccount } from "../containers/host/account.ts";
 import { HostIsolation } from "../networks/isolation/isolation.ts";
 import { RunPolicies } from "../networks/isolation/policies.ts";
-import { type Subjects, subjectsIn } from "../networks/isolation/subjects.ts";
+import { subjectsIn } from "../runs/network-subjects.ts";
 import type { Assembly } from "./assembly.ts";
 import type { HostFirewall } from "./open-firewall.ts";
 

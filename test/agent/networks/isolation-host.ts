@@ -5,7 +5,7 @@ import { Firewall } from "../../../src/agent/networks/firewall/firewall.ts";
 import { Forwarding } from "../../../src/agent/networks/firewall/forwarding.ts";
 import { HostIsolation } from "../../../src/agent/networks/isolation/isolation.ts";
 import { RunPolicies } from "../../../src/agent/networks/isolation/policies.ts";
-import type { Subject } from "../../../src/agent/networks/isolation/subjects.ts";
+import type { Subject } from "../../../src/core/interfaces/network-subjects.ts";
 import { applyIsolated, withIsolation } from "../../../src/agent/networks/isolation/wrappers.ts";
 import { openNetworks } from "../../../src/agent/networks/networks.ts";
 import type { JoinedNetworks, NetworkRequest, Networks } from "../../../src/core/interfaces/networks.ts";

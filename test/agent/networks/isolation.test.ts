@@ -8,7 +8,7 @@ import { PATH } from "./firewall-site.ts";
 import { IsolatedHost } from "./isolated-host.ts";
 import { type Container, DAEMON_UID, type Host, isolationSite, policyOf } from "./isolation-site.ts";
 
-const onHosts = test.serial.skipIf(IsolatedHost.missing ?? missingProgram("bridge"));
+const Vxlan = { missing: IsolatedHost.missing ?? missingProgram("bridge") };
 const [ALICE, BOB] = [policyOf("alice"), policyOf("bob")];
 const ADMITS_BOB = policyOf("alice", ["/shop"], { peers: [BOB.identity] });
 const REFUSED = "ECONNREFUSED";
@@ -37,7 +37,7 @@ async function startService(host: Host, runId: string, policy = ADMITS_BOB): Pro
 for (const filtersBridges of [false, true]) {
   const variant = filtersBridges ? "with br_netfilter" : "without br_netfilter";
 
-  onHosts(`25.2 25.3 a container accepts its project and the hosts, and refuses others, ${variant}`, async (t) => {
+  test.serial.skipIf(Vxlan.missing)(`25.2 25.3 a container accepts its project and the hosts, and refuses others, ${variant}`, async (t) => {
     const [a, b] = await isolationSite(t, { filtersBridges });
     const [near, far] = await Promise.all([a.startContainer(ALICE), b.startContainer(ALICE)]);
     const onBridge = await a.startContainer(ALICE, { name: "bridge" });
@@ -64,65 +64,71 @@ for (const filtersBridges of [false, true]) {
     t.false(await open[0]!.process.reaches(far.address, 53, "udp"));
   });
 
-  onHosts(`25.3 published ports, outbound connections and path MTU discovery work, and an internal container stays inside, ${variant}`, async (t) => {
-    const [a, b] = await isolationSite(t, { filtersBridges });
-    const server = await a.startContainer(ALICE, { ports: [{ host: 8080, container: 80, protocol: "tcp" }] });
-    const [other, far] = await Promise.all([a.startContainer(BOB), b.startContainer(ALICE)]);
-    const internal = await a.startContainer({ ...ALICE, isInternal: true });
-    for (const client of [other.process, server.process, far.process, a.agent, b.agent, await a.startProcess(TENANT_IDS.first)]) {
-      t.is(await outcome(client, a.address, 8080), "ok");
-    }
-    t.is(await outcome(other.process, server.address), REFUSED);
-    await Promise.all([a.agent.serve(), b.agent.serve(), a.agent.listenAt(a.address, 53)]);
-    t.deepEqual([await server.process.ask(a.address), await server.process.ask(b.address)], [server.address, a.address]);
-    t.deepEqual([await internal.process.ask(a.address), await internal.process.ask(b.address)], [REFUSED, REFUSED]);
-    t.deepEqual(await outcomes(internal.process, server, far), ["ok", "ok"]);
-    t.is(await outcome(far.process, internal.address), "ok");
-    t.true(await internal.process.reaches(a.address, 53, "udp"));
+  test.serial.skipIf(Vxlan.missing)(
+    `25.3 published ports, outbound connections and path MTU discovery work, and an internal container stays inside, ${variant}`,
+    async (t) => {
+      const [a, b] = await isolationSite(t, { filtersBridges });
+      const server = await a.startContainer(ALICE, { ports: [{ host: 8080, container: 80, protocol: "tcp" }] });
+      const [other, far] = await Promise.all([a.startContainer(BOB), b.startContainer(ALICE)]);
+      const internal = await a.startContainer({ ...ALICE, isInternal: true });
+      for (const client of [other.process, server.process, far.process, a.agent, b.agent, await a.startProcess(TENANT_IDS.first)]) {
+        t.is(await outcome(client, a.address, 8080), "ok");
+      }
+      t.is(await outcome(other.process, server.address), REFUSED);
+      await Promise.all([a.agent.serve(), b.agent.serve(), a.agent.listenAt(a.address, 53)]);
+      t.deepEqual([await server.process.ask(a.address), await server.process.ask(b.address)], [server.address, a.address]);
+      t.deepEqual([await internal.process.ask(a.address), await internal.process.ask(b.address)], [REFUSED, REFUSED]);
+      t.deepEqual(await outcomes(internal.process, server, far), ["ok", "ok"]);
+      t.is(await outcome(far.process, internal.address), "ok");
+      t.true(await internal.process.reaches(a.address, 53, "udp"));
 
-    await b.agent.sh(`ip route add ${far.address} dev mesarch1 mtu lock 1000`);
-    await far.process.acceptStream();
-    await server.process.openStream(far.address);
-    await server.process.write(`${"x".repeat(5_000)}end`);
-    await untilReceived(far.process, "end");
-    t.regex(await server.process.sh(`ip route get ${far.address}`), /mtu 1000/);
-  });
+      await b.agent.sh(`ip route add ${far.address} dev mesarch1 mtu lock 1000`);
+      await far.process.acceptStream();
+      await server.process.openStream(far.address);
+      await server.process.write(`${"x".repeat(5_000)}end`);
+      await untilReceived(far.process, "end");
+      t.regex(await server.process.sh(`ip route get ${far.address}`), /mtu 1000/);
+    },
+  );
 
-  onHosts(`25.3 25.5 open connections survive the switch to isolation, and end with their permission, ${variant}`, async (t) => {
-    const [a, b] = await isolationSite(t, { filtersBridges, isIsolated: false });
-    const server = await Promise.all([startService(a, "near"), startService(b, "far")]);
-    const pairs = await Promise.all(server.map(async (each) => ({ server: each, client: await a.startContainer(BOB) })));
-    const stranger = await a.startContainer(policyOf("eve"));
-    t.deepEqual(await outcomes(stranger.process, ...server), ["ok", "ok"]);
-    for (const { server, client } of pairs) {
-      await server.process.acceptStream();
-      await client.process.openStream(server.address);
-      await client.process.write("one ");
-      await untilReceived(server.process, "one ");
-    }
-    await b.agent.apply(true);
-    // The first host does not label this packet yet.
-    await pairs[1]!.client.process.write("early ");
-    await a.agent.apply(true);
-    t.deepEqual(await outcomes(stranger.process, ...server), [REFUSED, REFUSED]);
-    for (const { server, client } of pairs) {
-      await server.process.write("pushed");
-      await untilReceived(client.process, "pushed");
-      await client.process.write("two ");
-      await untilReceived(server.process, "two ");
-    }
+  test.serial.skipIf(Vxlan.missing)(
+    `25.3 25.5 open connections survive the switch to isolation, and end with their permission, ${variant}`,
+    async (t) => {
+      const [a, b] = await isolationSite(t, { filtersBridges, isIsolated: false });
+      const server = await Promise.all([startService(a, "near"), startService(b, "far")]);
+      const pairs = await Promise.all(server.map(async (each) => ({ server: each, client: await a.startContainer(BOB) })));
+      const stranger = await a.startContainer(policyOf("eve"));
+      t.deepEqual(await outcomes(stranger.process, ...server), ["ok", "ok"]);
+      for (const { server, client } of pairs) {
+        await server.process.acceptStream();
+        await client.process.openStream(server.address);
+        await client.process.write("one ");
+        await untilReceived(server.process, "one ");
+      }
+      await b.agent.apply(true);
+      // The first host does not label this packet yet.
+      await pairs[1]!.client.process.write("early ");
+      await a.agent.apply(true);
+      t.deepEqual(await outcomes(stranger.process, ...server), [REFUSED, REFUSED]);
+      for (const { server, client } of pairs) {
+        await server.process.write("pushed");
+        await untilReceived(client.process, "pushed");
+        await client.process.write("two ");
+        await untilReceived(server.process, "two ");
+      }
 
-    await Promise.all([a.agent.list("near", ALICE), b.agent.list("far", ALICE)]);
-    await Promise.all([a.agent.untilConfirmed(), b.agent.untilConfirmed()]);
-    for (const { server, client } of pairs) {
-      await client.process.write("three");
-      t.is(await client.process.ask(server.address), REFUSED);
-      t.regex(await server.process.textReceived(), /two $/);
-    }
-  });
+      await Promise.all([a.agent.list("near", ALICE), b.agent.list("far", ALICE)]);
+      await Promise.all([a.agent.untilConfirmed(), b.agent.untilConfirmed()]);
+      for (const { server, client } of pairs) {
+        await client.process.write("three");
+        t.is(await client.process.ask(server.address), REFUSED);
+        t.regex(await server.process.textReceived(), /two $/);
+      }
+    },
+  );
 }
 
-onHosts("25.4 a container can use only its own addresses, and only IPv4", async (t) => {
+test.serial.skipIf(Vxlan.missing)("25.4 a container can use only its own addresses, and only IPv4", async (t) => {
   const [a, b] = await isolationSite(t, { isIsolated: false });
   const [victim, neighbour, far, forger] = await Promise.all([
     a.startContainer(ALICE),
@@ -174,7 +180,7 @@ onHosts("25.4 a container can use only its own addresses, and only IPv4", async 
   t.deepEqual(await outcomes(named.process, victim, far), ["ok", "ok"]);
 });
 
-onHosts("25.4 a container inherits neither the permissions nor the connections of its address", async (t) => {
+test.serial.skipIf(Vxlan.missing)("25.4 a container inherits neither the permissions nor the connections of its address", async (t) => {
   const [a, b] = await isolationSite(t);
   const [peer, friend] = await Promise.all([b.startContainer(BOB), b.startContainer(ALICE)]);
   const first = await a.startContainer(BOB, { ports: [{ host: 8099, container: 99, protocol: "udp" }] });
@@ -199,37 +205,40 @@ onHosts("25.4 a container inherits neither the permissions nor the connections o
   t.is(await peer.process.ask(second.address), REFUSED);
 });
 
-onHosts("25.1 25.4 a task on the host's network has its owner's identity, and cannot send to the tunnel's port", async (t) => {
-  const [a, b] = await isolationSite(t);
-  const [near, far, bobs] = await Promise.all([a.startContainer(ALICE), b.startContainer(ALICE), b.startContainer(BOB)]);
-  for (const [at, [owner, uid]] of (
-    [
-      ["alice", 2001],
-      ["bob", 2002],
-      ["alice", 2003],
-      ["bob", 2003],
-      ["bob", DAEMON_UID],
-    ] as const
-  ).entries()) {
-    await a.agent.addPlainTask(`plain-${at}`, owner, uid);
-  }
-  for (const [uid, expected] of [
-    [2001, ["ok", "ok", REFUSED]],
-    [2002, [REFUSED, REFUSED, "ok"]],
-    [2003, [REFUSED, REFUSED, REFUSED]],
-    [TENANT_IDS.first, [REFUSED, REFUSED, REFUSED]],
-    [DAEMON_UID, ["ok", "ok", "ok"]],
-    [1000, ["ok", "ok", "ok"]],
-  ] as const) {
-    const process = await a.startProcess(uid);
-    t.deepEqual(await outcomes(process, near, far, bobs), [...expected], String(uid));
-    t.deepEqual([await process.send("", b.address, 6051), await process.send("", b.address, 6052)], ["EPERM", "sent"]);
-  }
-  await (await a.startProcess(2002)).serve(8000);
-  for (const { process } of [near, far]) for (const address of [a.address, "10.208.1.1"]) t.is(await outcome(process, address, 8000), "ok");
-});
+test.serial.skipIf(Vxlan.missing)(
+  "25.1 25.4 a task on the host's network has its owner's identity, and cannot send to the tunnel's port",
+  async (t) => {
+    const [a, b] = await isolationSite(t);
+    const [near, far, bobs] = await Promise.all([a.startContainer(ALICE), b.startContainer(ALICE), b.startContainer(BOB)]);
+    for (const [at, [owner, uid]] of (
+      [
+        ["alice", 2001],
+        ["bob", 2002],
+        ["alice", 2003],
+        ["bob", 2003],
+        ["bob", DAEMON_UID],
+      ] as const
+    ).entries()) {
+      await a.agent.addPlainTask(`plain-${at}`, owner, uid);
+    }
+    for (const [uid, expected] of [
+      [2001, ["ok", "ok", REFUSED]],
+      [2002, [REFUSED, REFUSED, "ok"]],
+      [2003, [REFUSED, REFUSED, REFUSED]],
+      [TENANT_IDS.first, [REFUSED, REFUSED, REFUSED]],
+      [DAEMON_UID, ["ok", "ok", "ok"]],
+      [1000, ["ok", "ok", "ok"]],
+    ] as const) {
+      const process = await a.startProcess(uid);
+      t.deepEqual(await outcomes(process, near, far, bobs), [...expected], String(uid));
+      t.deepEqual([await process.send("", b.address, 6051), await process.send("", b.address, 6052)], ["EPERM", "sent"]);
+    }
+    await (await a.startProcess(2002)).serve(8000);
+    for (const { process } of [near, far]) for (const address of [a.address, "10.208.1.1"]) t.is(await outcome(process, address, 8000), "ok");
+  },
+);
 
-onHosts("25.1 25.2 probes reach only each other, and other networks of a host get no label", async (t) => {
+test.serial.skipIf(Vxlan.missing)("25.1 25.2 probes reach only each other, and other networks of a host get no label", async (t) => {
   const [a, b] = await isolationSite(t);
   const [near, far] = await Promise.all([a, b].map((host) => host.startContainer(undefined, { runId: PROBE_RUN_ID })));
   const [target, anonymous] = await Promise.all([b.startContainer(ALICE), a.startContainer(policyOf("", ["probes"]))]);
@@ -246,37 +255,40 @@ onHosts("25.1 25.2 probes reach only each other, and other networks of a host ge
   t.is(await guest.process.ask(target.address), "10.208.1.0");
 });
 
-onHosts("25.5 25.6 the rules hold without an agent, return after a reload and a new tunnel, and leave with the isolation", async (t) => {
-  const [a, b] = await isolationSite(t);
-  const [server, client, stranger] = await Promise.all([startService(b, "server"), a.startContainer(BOB), b.startContainer(policyOf("eve"))]);
-  const expectIsolation = async (): Promise<void> => {
-    t.deepEqual([await outcome(client.process, server.address), await outcome(stranger.process, server.address)], ["ok", REFUSED]);
-  };
-  await expectIsolation();
-  t.notRegex(await b.agent.readNftables(), /mesarch-isolation|ct state != new/);
-  await b.agent.stop();
-  await expectIsolation();
-  await b.agent.removeFramework();
-  await b.restartAgent();
-  await b.agent.apply(true);
-  await expectIsolation();
+test.serial.skipIf(Vxlan.missing)(
+  "25.5 25.6 the rules hold without an agent, return after a reload and a new tunnel, and leave with the isolation",
+  async (t) => {
+    const [a, b] = await isolationSite(t);
+    const [server, client, stranger] = await Promise.all([startService(b, "server"), a.startContainer(BOB), b.startContainer(policyOf("eve"))]);
+    const expectIsolation = async (): Promise<void> => {
+      t.deepEqual([await outcome(client.process, server.address), await outcome(stranger.process, server.address)], ["ok", REFUSED]);
+    };
+    await expectIsolation();
+    t.notRegex(await b.agent.readNftables(), /mesarch-isolation|ct state != new/);
+    await b.agent.stop();
+    await expectIsolation();
+    await b.agent.removeFramework();
+    await b.restartAgent();
+    await b.agent.apply(true);
+    await expectIsolation();
 
-  for (const { agent } of [a, b]) {
-    await eventually("the monitor", async () => (await agent.sh(`cat /proc/net/netlink`)).match(/^\S+ +12 +\d+ +0*40 /m) !== null);
-    await agent.sh("nft flush ruleset");
-    await eventually("the repair", async () => (await agent.sh("nft list tables")).includes("netdev mesarch-isolation"));
-  }
-  await expectIsolation();
-  await b.agent.sh("nft flush chain ip mesarch-isolation forward");
-  await Promise.all([a.agent.apply(true, 7000), b.agent.apply(true, 7000)]);
-  await expectIsolation();
+    for (const { agent } of [a, b]) {
+      await eventually("the monitor", async () => (await agent.sh(`cat /proc/net/netlink`)).match(/^\S+ +12 +\d+ +0*40 /m) !== null);
+      await agent.sh("nft flush ruleset");
+      await eventually("the repair", async () => (await agent.sh("nft list tables")).includes("netdev mesarch-isolation"));
+    }
+    await expectIsolation();
+    await b.agent.sh("nft flush chain ip mesarch-isolation forward");
+    await Promise.all([a.agent.apply(true, 7000), b.agent.apply(true, 7000)]);
+    await expectIsolation();
 
-  await Promise.all([a.agent.leaveNetwork(), b.agent.apply(false)]);
-  t.is(await outcome(stranger.process, server.address), "ok");
-  for (const { agent } of [a, b]) t.notRegex(await agent.sh("nft list tables; ls /run"), /mesarch-isolation|network-policies/);
-});
+    await Promise.all([a.agent.leaveNetwork(), b.agent.apply(false)]);
+    t.is(await outcome(stranger.process, server.address), "ok");
+    for (const { agent } of [a, b]) t.notRegex(await agent.sh("nft list tables; ls /run"), /mesarch-isolation|network-policies/);
+  },
+);
 
-onHosts("25.6 a host whose nft fails reports that, and starts no container until it works", async (t) => {
+test.serial.skipIf(Vxlan.missing)("25.6 a host whose nft fails reports that, and starts no container until it works", async (t) => {
   const [a] = await isolationSite(t, { isIsolated: false });
   await a.agent.sh("mkdir /run/bin; ln -s /bin/false /run/bin/nft");
   await a.agent.setPath(`/run/bin:${PATH}`);

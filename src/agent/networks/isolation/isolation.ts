@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import type { Membership } from "../../../core/interfaces/network-host.ts";
+import type { Subjects } from "../../../core/interfaces/network-subjects.ts";
 import type { NetworkPolicy } from "../../../core/model/network-policy.ts";
 import { anySignal, abortable, delay } from "../../../util/async/abort.ts";
 import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
@@ -14,7 +15,7 @@ import type { RunPolicies } from "./policies.ts";
 import { PolicyFeed, type PolicyFeedOptions } from "./policy-feed.ts";
 import { type Access, type Endpoint, isolationRules } from "./rules.ts";
 import { RunPorts } from "./run-ports.ts";
-import { accessOf, type Subjects, userIdentities } from "./subjects.ts";
+import { accessOf, userIdentities } from "./senders.ts";
 import { checkIsolation } from "./support.ts";
 
 export interface HostIsolationOptions extends PolicyFeedOptions {
