@@ -121,6 +121,16 @@ test("an old instance keeps its groups until a rollout has replaced it", async (
   t.deepEqual((await cluster.policyOf(db)).peers, []);
 });
 
+test("an old instance does not return to a group that it has left when old versions are deleted", async (t) => {
+  const cluster = new FeedCluster(1, { keptVersions: 2 });
+  const checked = { healthChecks: [{ protocol: "COMMAND", command: { value: "true" }, maxConsecutiveFailures: 0 }] };
+  cluster.deploy("/shop/web", { ...checked, networkGroups: ["left"] });
+  const [old] = cluster.liveTasks();
+  cluster.deploy("/shop/web", { ...checked, networkGroups: ["kept"] });
+  for (let i = 0; i < 5; i += 1) cluster.deploy("/shop/web", { ...checked, cmd: "sick", env: { TRY: `${i}` }, networkGroups: ["new"] });
+  t.deepEqual((await cluster.policyOf(old)).identity.groups, ["kept", "new"]);
+});
+
 test("release steps and one-off commands get the policy of their service, also after a takeover", async (t) => {
   const cluster = new FeedCluster(1);
   await cluster.fetch("any");
