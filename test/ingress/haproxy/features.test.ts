@@ -66,7 +66,9 @@ const HASHED =
 
 testBothWays("the daemon checks a slow hash once, and the request then continues with its body", async (t, rig) => {
   const web = await rig.instance("web");
-  const apply = (file) => rig.apply({ web: routed({ "a.test/api": { users: usersOf(file), stripPrefix: true, allow: [LOOPBACK] } }, web) });
+  // With several owners, HAProxy also counts the requests of each.
+  const other = { owner: "other", ...service(["other.test"], web) };
+  const apply = (file) => rig.apply({ other, web: routed({ "a.test/api": { users: usersOf(file), stripPrefix: true, allow: [LOOPBACK] } }, web) });
   await apply(HASHED);
   {
     await using _daemon = await servePasswords(rig.options.directory, () => rig.ingress.table);

@@ -19,9 +19,12 @@ const namesOf = ({ httpRoutes, tcpPorts }) => [...httpRoutes.map((route) => rout
 test("an invalid feature is refused with its reason", async (t) => {
   const { call, succeed } = await startApi(t);
   await succeed(APPLY, idle("web", { routes: [{ host }] }));
-  const refusals = [
+  const refusals: [object, RegExp][] = [
     [{ allow: [] }, /allows no address/],
-    ...["10.0.0.0/33", "10.0.0.256", "010.0.0.1", "10.1", "fe80::1%eth0", "::1]?"].map((range) => [{ allow: [range] }, /not an address or a range/]),
+    ...["10.0.0.0/33", "10.0.0.256", "010.0.0.1", "10.1", "fe80::1%eth0", "::1]?"].map((range): [object, RegExp] => [
+      { allow: [range] },
+      /not an address or a range/,
+    ]),
     [{ allow: Array(65).fill("10.0.0.1") }, /64/],
     [{ basicAuth: "ann:password" }, /^(?!.*ann:password).*must name a secret/s],
     [{ redirect: "other.example/path" }, /not a host to redirect to/],
@@ -151,7 +154,7 @@ test("a deploy token may tighten a protection, but not weaken one or add a redir
   const shop = (...routes: object[]) => ({ id: "shop", apps: [idle("web", { routes })] });
   const admin = { host, path: "/admin", allow, basicAuth: { secret: "shop/users" } };
   await succeed(APPLY, shop({ host }, { host, path: "/api" }, admin));
-  const refusals = [
+  const refusals: [object[], RegExp][] = [
     [[{ host }], /weaken the protection of the route shop.example\/admin/],
     [[{ ...admin, allow: undefined }], /weaken/],
     [[{ ...admin, allow: ["10.0.0.0/7"] }], /weaken/],
