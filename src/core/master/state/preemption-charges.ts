@@ -1,4 +1,4 @@
-/** What each role with a quota limit has recently preempted and not used (20.6). Only the leader's memory has it. */
+/** Counts the resources that each role with a quota limit has recently preempted and not used (20.6). A new leader starts at zero. */
 import type { Resources } from "../../model/resources/resources.ts";
 
 const CHARGE_MS = 300_000;
