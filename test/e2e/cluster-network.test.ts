@@ -1,6 +1,6 @@
 /** The cluster network between two hosts that setup and join have prepared. The third host is not in the cluster. */
 import test from "ava";
-import { CONTAINER_AGENT, ContainerHosts, installContainerTools } from "../support/container-tools.ts";
+import { CONTAINER_AGENT, ContainerHosts, installContainerTools, installWireGuard, UserspaceWireGuard } from "../support/container-tools.ts";
 import { eventually } from "../support/eventually.ts";
 import { type IsolatedHost, isolatedHosts } from "../support/isolated-hosts.ts";
 
@@ -110,6 +110,30 @@ onHosts("the agent enables forwarding again after ip_forward was reset", async (
   await h2.sh("echo 1 > /proc/sys/net/ipv4/ip_forward; echo 0 > /proc/sys/net/ipv4/ip_forward");
   await eventually("the repair", async () => (await get(h1, db, web)) === db);
   t.is(await h2.sh("cat /proc/sys/net/ipv4/ip_forward"), "0");
+});
+
+const withWireGuard = test.serial.skipIf(ContainerHosts.missing ?? UserspaceWireGuard.missing);
+
+withWireGuard("26.3 26.5 encryption is turned on and off under running containers, and a lost key is replaced everywhere", async (t) => {
+  const peersOfH1 = () => h1.sh("nsenter --net=$(echo /run/mesarch-tunnel-*) wg show mesarch-wg peers");
+  const untilTraffic = async (mtu: number) => {
+    for (const host of [h1, h2]) await eventually("the MTU", async () => (await host.sh("ip link show master mesarch1")).includes(`mtu ${mtu}`));
+    await eventually("traffic", async () => (await get(h1, web, db)) === web);
+  };
+  await Promise.all([installWireGuard(h1), installWireGuard(h2)]);
+  await eventually("both agents to report a key", () => h1.sh("mesarch network encrypt --yes"));
+  await untilTraffic(1390);
+  await eventually("working paths", async () => /ok +network .*2 paths tested.*, and 2 between containers/.test(await doctor()));
+
+  const lost = await peersOfH1();
+  t.regex(lost, /^\S{44}$/);
+  await h2.sh("rm /var/lib/mesarch/agent/cluster-network-key");
+  await eventually("the new key", async () => !(await peersOfH1()).includes(lost));
+  await untilTraffic(1390);
+
+  await h1.sh("mesarch network encrypt --off --yes");
+  await untilTraffic(1450);
+  t.notRegex(await h2.sh("ls /run"), /mesarch-tunnel/);
 });
 
 onHosts("19.5 the network works without any daemon, and an agent repairs it without a master", async (t) => {
