@@ -1,4 +1,7 @@
-/** I57: no subnet of the cluster network belongs to two agents, and at rest every member has exactly the registry's routes, and the same label key. */
+/**
+ * I57: no subnet of the cluster network belongs to two agents. At rest every member has exactly the registry's routes, the same label key,
+ * and the current public key of every member.
+ */
 import { subnetText } from "../../src/core/model/cluster-network.ts";
 import type { Evidence } from "./evidence.ts";
 import { Tally, type Verdict } from "./verdict.ts";
@@ -27,6 +30,11 @@ export function subnets(evidence: Evidence): readonly Verdict[] {
     if (subnet !== routes.get(agent)?.[0]) tally.violated(`${agent} and the registry disagree about its subnet`, event);
     if (subnet === undefined) continue;
     tally.tested();
+    const publicKeys = new Map(event.value.publicKeys);
+    for (const { value: peer } of evidence.of("agentRoutes")) {
+      if (peer.subnet !== undefined && publicKeys.get(peer.subnet) !== peer.publicKey)
+        tally.violated(`${agent} lacks the key of ${peer.agent}`, event);
+    }
     if (labelKeys.add(event.value.labelKey).size > 1) tally.violated(`the label key of ${agent} differs from that of another agent`, event);
     if (textOf(event.value.routes) !== textOf(routes.values())) tally.violated(`the routes of ${agent} differ from the registry's`, event);
   }

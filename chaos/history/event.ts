@@ -118,8 +118,15 @@ interface Observations extends CopyObservations, FrameworkObservations, HostObse
   readonly agentOperation: { readonly agent: string; readonly uuid: string };
   /** At the final readings: the reservations in its journal, and the volumes on its disk as "role id". */
   readonly agentReservations: { readonly agent: string; readonly reserved: Amounts; readonly stored: readonly string[] };
-  /** At the end: the host's subnet in the cluster network, the endpoint of every subnet, and the key with which it isolates. */
-  readonly agentRoutes: { readonly agent: string; readonly subnet?: number; readonly routes: readonly (readonly [number, number])[]; readonly labelKey?: string };
+  /** At the end: the host's subnet in the cluster network, the endpoint of every subnet, the key with which it isolates, and its own and all subnets' WireGuard keys. */
+  readonly agentRoutes: {
+    readonly agent: string;
+    readonly subnet?: number;
+    readonly routes: readonly (readonly [number, number])[];
+    readonly labelKey?: string;
+    readonly publicKey?: string;
+    readonly publicKeys?: readonly (readonly [number, string])[];
+  };
   /** A task found the data of these tasks on its volume, and has durably added its own. */
   readonly witnessVolume: { readonly task: string; readonly found: readonly string[] };
   /** The data that these tasks wrote to a volume was removed. */

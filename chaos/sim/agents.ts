@@ -217,8 +217,9 @@ export class AgentHost {
 
   recordRoutes(): void {
     if (this.#networkHost === undefined) return;
-    const { subnet, routes = [], labelKey } = this.#networkHost.membership ?? {};
-    this.#say("agentRoutes", { agent: this.id, subnet, routes: [...routes], labelKey });
+    const { subnet, routes = [], labelKey, publicKeys = [] } = this.#networkHost.membership ?? {};
+    const keys = { labelKey, publicKey: this.#networkHost.publicKey, publicKeys: [...publicKeys] };
+    this.#say("agentRoutes", { agent: this.id, subnet, routes: [...routes], ...keys });
   }
 
   /** SIGKILL to the agent alone. */

@@ -113,7 +113,7 @@ export class CommandLine {
   }
 
   enableNetwork(range: string): void {
-    const settings = { range, port: DEFAULT_VXLAN_PORT, mtu: 0, isIsolated: true };
+    const settings = { range, port: DEFAULT_VXLAN_PORT, mtu: 0, isIsolated: true, isEncrypted: true };
     void this.#lastingly("network", () => this.#ask("enableNetwork", { range }, { $case: "setNetwork", value: { settings } }));
   }
 

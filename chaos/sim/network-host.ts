@@ -15,8 +15,17 @@ export class SimNetworkHost {
     this.#endpoint = FIRST_ENDPOINT + Number(name.slice(1));
   }
 
+  /** As on a real host, each subnet has another key. */
+  get publicKey(): string {
+    return Buffer.alloc(32, `${this.#endpoint} ${this.membership?.subnet} `).toString("base64");
+  }
+
   open({ clock }: SimProcess): NetworkHost {
+    const currentKey = (): string => this.publicKey;
     return {
+      get publicKey() {
+        return currentKey();
+      },
       endpoint: this.#endpoint,
       stored: this.membership,
       check: async () => {},
