@@ -114,27 +114,35 @@ onHosts("the agent enables forwarding again after ip_forward was reset", async (
 
 const withWireGuard = test.serial.skipIf(ContainerHosts.missing ?? UserspaceWireGuard.missing);
 
-withWireGuard("26.3 26.5 encryption is turned on and off under running containers, and a lost key is replaced everywhere", async (t) => {
-  const peersOfH1 = () => h1.sh("nsenter --net=$(echo /run/mesarch-tunnel-*) wg show mesarch-wg peers");
-  const untilTraffic = async (mtu: number) => {
-    for (const host of [h1, h2]) await eventually("the MTU", async () => (await host.sh("ip link show master mesarch1")).includes(`mtu ${mtu}`));
-    await eventually("traffic", async () => (await get(h1, web, db)) === web);
-  };
-  await Promise.all([installWireGuard(h1), installWireGuard(h2)]);
-  await eventually("both agents to report a key", () => h1.sh("mesarch network encrypt --yes"));
-  await untilTraffic(1390);
-  await eventually("working paths", async () => /ok +network .*2 paths tested.*, and 2 between containers/.test(await doctor()));
+withWireGuard(
+  "26.3 26.4 26.5 encryption is turned on and off under running containers, with a host that lacks WireGuard and then loses its key",
+  async (t) => {
+    const peersOfH1 = () => h1.sh("nsenter --net=$(echo /run/mesarch-tunnel-*) wg show mesarch-wg peers");
+    const untilTraffic = async (mtu: number) => {
+      for (const host of [h1, h2]) await eventually("the MTU", async () => (await host.sh("ip link show master mesarch1")).includes(`mtu ${mtu}`));
+      await eventually("traffic", async () => (await get(h1, web, db)) === web);
+    };
+    await installWireGuard(h1);
+    t.regex((await h1.run("mesarch network encrypt --yes")).err, /agent h2: it cannot encrypt/);
+    await h1.sh("mesarch network encrypt --yes --force");
+    await eventually("only h2 to be cut off", async () => /encrypted, but h2 cannot enforce that/.test(await doctor()));
+    t.notRegex(await doctor(), /Allow UDP port/);
+    t.regex(await h1.sh("mesarch network list"), /h2 .*the network is encrypted, but the host/);
+    await installWireGuard(h2);
+    await untilTraffic(1390);
+    await eventually("working paths", async () => /ok +network .*2 paths tested.*, and 2 between containers/.test(await doctor()));
 
-  const lost = await peersOfH1();
-  t.regex(lost, /^\S{44}$/);
-  await h2.sh("rm /var/lib/mesarch/agent/cluster-network-key");
-  await eventually("the new key", async () => !(await peersOfH1()).includes(lost));
-  await untilTraffic(1390);
+    const lost = await peersOfH1();
+    t.regex(lost, /^\S{44}$/);
+    await h2.sh("rm /var/lib/mesarch/agent/cluster-network-key");
+    await eventually("the new key", async () => !(await peersOfH1()).includes(lost));
+    await untilTraffic(1390);
 
-  await h1.sh("mesarch network encrypt --off --yes");
-  await untilTraffic(1450);
-  t.notRegex(await h2.sh("ls /run"), /mesarch-tunnel/);
-});
+    await h1.sh("mesarch network encrypt --off --yes");
+    await untilTraffic(1450);
+    t.notRegex(await h2.sh("ls /run"), /mesarch-tunnel/);
+  },
+);
 
 onHosts("19.5 the network works without any daemon, and an agent repairs it without a master", async (t) => {
   await Promise.all([h1.sh("mesarch host stop"), h2.sh("mesarch host stop")]);

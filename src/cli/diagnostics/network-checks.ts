@@ -18,7 +18,9 @@ export async function examineNetwork(operator: OperatorClient, facts: ClusterFac
   const settings = facts?.status.network?.settings;
   if (facts === undefined || settings === undefined || facts.isStale) return [];
   const agents = facts.agents.filter(({ connected, silence }) => connected && silence === undefined);
-  const members = agents.filter(({ network }) => network?.subnet !== undefined);
+  // A host that cannot encrypt has a finding of its own. No firewall rule would repair its paths.
+  const isCutOff = ({ network }: AgentView): boolean => settings.isEncrypted === true && network?.lacksProtection === true;
+  const members = agents.filter((agent) => agent.network?.subnet !== undefined && !isCutOff(agent));
   const tests = daemonsOf([], members).map(async (daemon): Promise<Path[]> => {
     const page = await readPage(operator, daemon, PATHS_ENDPOINT);
     if (page instanceof Error || page.status !== 200) return [];
