@@ -1,4 +1,4 @@
-/** What must hold for an encrypted tunnel between two hosts. It runs with wireguard-go here, and with the kernel's WireGuard in the guest. */
+/** The tests of an encrypted tunnel between two hosts. They run with wireguard-go here, and with the kernel's WireGuard in the guest. */
 import type { ExecutionContext } from "ava";
 import { eventually } from "../../../support/eventually.ts";
 import type { Remote } from "../../../support/remote-module.ts";
