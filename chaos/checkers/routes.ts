@@ -9,6 +9,8 @@ type Table = EventOf<"ingressTable">["value"];
 const MAX_WAIT_MS = 30_000;
 const INGRESS_EXPIRY_MS = 15_000;
 const RECONNECT_MS = 3_000;
+/** The framework measures its term with its own clock. */
+const CLOCK_TOLERANCE_MS = 1_000;
 
 export function routes(evidence: Evidence): readonly Verdict[] {
   return [backends(evidence), drains(evidence)];
@@ -50,6 +52,12 @@ function runsOnReachableHost(evidence: Evidence, task: string, { fetchedAt, gene
   return update?.value.state === "TASK_RUNNING" && update.t >= (firstTerm?.t ?? 0);
 }
 
+/** An instance may decide on a kill before it learns that it was replaced. The masters no longer accept its calls (18.7). */
+function isFromEndedTerm(evidence: Evidence, at: number, termMs: number): boolean {
+  const servingSince = at - termMs + CLOCK_TOLERANCE_MS;
+  return evidence.of("frameworkTerm").some(({ t, value }) => value.framework === "services" && servingSince < t && t <= at);
+}
+
 /** Tested: kills of instances that the ingress has listed. */
 function drains(evidence: Evidence): Verdict {
   const tally = new Tally("I64");
@@ -57,6 +65,7 @@ function drains(evidence: Evidence): Verdict {
     const { task, isUnreachable, isServiceDown, waitedMs, termMs, polledMsAgo = Infinity } = kill.value;
     const isIngressAwaited = polledMsAgo < INGRESS_EXPIRY_MS || termMs < RECONNECT_MS;
     if (isUnreachable || isServiceDown || waitedMs >= MAX_WAIT_MS || !isIngressAwaited) continue;
+    if (isFromEndedTerm(evidence, kill.t, termMs)) continue;
     // A recovery kills an instance whose host is off, or whose lease has ended.
     if (evidence.of("writerEnd").some(({ t, value }) => value.task === task && t <= kill.t)) continue;
     const listing = evidence.of("ingressTable").findLast(({ t, value }) => t <= kill.t && Object.values(value.backends).flat().includes(task));
