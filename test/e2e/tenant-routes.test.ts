@@ -51,7 +51,7 @@ test.skipIf(Prerequisites.missing)("a tenant publishes a granted name with a cer
   await admin("service", "acme", "enable", pebble.directory, `--trust=${pebble.trustFile}`, "--email=ops@shop.test");
   await eventually("the certificate", () => tables.at(-1).certificates.size === 1 && tables.at(-1).challenges.size === 0);
   t.regex((await as("bob", "service", "status", "web")).out, /^url: https:\/\/shop.test:8443$/m);
-  t.regex(await admin("service", "routes"), /https:\/\/shop.test:8443 +\/web +- +\d{4}-/);
+  t.regex(await admin("service", "routes"), /https:\/\/shop.test:8443 +\/web +\d{4}-/);
   t.regex(await admin("task", "list"), /web/);
   for (const kind of ["task", "service"]) t.notRegex((await as(INGRESS_PRINCIPAL, kind, "list")).out, /web/);
   t.regex((await as(INGRESS_PRINCIPAL, "registry", "dump")).err, /only for the ingress/);
