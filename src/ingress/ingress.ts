@@ -374,7 +374,7 @@ export class Ingress {
     if (this.#worker === undefined) await this.#certificates.checkAll();
     const certificates = this.#certificates.nextList();
     await this.#recordTraffic();
-    const keepAlive = new KeepAliveServers(plan);
+    const keepAlive = await KeepAliveServers.forStart(plan);
     const config = configFiles(plan, keepAlive, this.#options, this.#table !== undefined, this.#readiness);
     const files = [certificates.files(), config].values().flatMap((each) => each);
     const { worker, oldWorkers } = await this.#updates.recordStart(program, () => this.#haproxy.load(program, files));

@@ -10,6 +10,8 @@
  * A pool for which there are too few servers has only the entry for retries, so its requests get new connections.
  */
 import { hash } from "node:crypto";
+import { systemClock } from "../util/async/clock.ts";
+import { inTurns } from "../util/async/in-turns.ts";
 import type { Command } from "./haproxy/commands.ts";
 import { keepAliveServer, NO_ADDRESS, SERVERS_PER_BACKEND } from "./haproxy/keep-alive-config.ts";
 import { KEEP_ALIVE_MAP } from "./haproxy/names.ts";
@@ -17,6 +19,7 @@ import { isLastResort, type Plan, type PlannedBackend } from "./plan.ts";
 
 export const MIN_SPARE_SERVERS = 256;
 const POOL_ID_LENGTH = 32;
+const TURN_MS = 5;
 
 interface PoolState {
   readonly planned: PlannedBackend;
@@ -49,13 +52,18 @@ export class KeepAliveServers {
   readonly #pools = new Map<string, PoolState>();
   readonly #waiting = new Set<string>();
 
-  /** The state in which a worker starts. */
-  constructor(plan: Plan) {
+  private constructor(plan: Plan) {
     const needed = serversNeeded(plan);
     const count = needed + Math.max(MIN_SPARE_SERVERS, needed / 2);
     this.addresses = Array.from({ length: Math.ceil(count / SERVERS_PER_BACKEND) * SERVERS_PER_BACKEND });
     this.#free = new Set(this.addresses.keys());
-    this.update(plan);
+  }
+
+  /** Returns the state in which a worker starts. Its files have that state, so the commands are dropped. */
+  static async forStart(plan: Plan): Promise<KeepAliveServers> {
+    const servers = new KeepAliveServers(plan);
+    await inTurns(systemClock, TURN_MS, httpPools(plan), ([slot, planned]) => void servers.#changePool(slot, planned).toArray());
+    return servers;
   }
 
   get hasWaitingPools(): boolean {

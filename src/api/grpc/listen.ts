@@ -1,7 +1,7 @@
 /** Binds a gRPC server to an address, with an error a person can act on. */
 import { Server, ServerCredentials, type ServerInterceptor } from "@grpc/grpc-js";
 import { MesarchError } from "../../util/base/errors.ts";
-import { openFileLimit } from "../transport/open-files.ts";
+import { openFileLimit } from "../../util/files/open-files.ts";
 import { ANONYMOUS } from "../../core/model/caller.ts";
 import { splitListenAddress } from "../../core/model/host-port.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";

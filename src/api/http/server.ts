@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { errorTable, MesarchError, toMesarchError } from "../../util/base/errors.ts";
-import { openFileLimit } from "../transport/open-files.ts";
+import { openFileLimit } from "../../util/files/open-files.ts";
 import { deadPeers } from "./dead-peers.ts";
 import { type HostPort, hostPort, isLoopback } from "../../core/model/host-port.ts";
 import { AUTHENTICATION_REQUIRED } from "../../core/model/authentication-required.ts";

@@ -3,7 +3,7 @@
  * and refuse to start with many instances. But these checks almost never run.
  */
 import { availableParallelism } from "node:os";
-import { openFileLimit } from "../../api/transport/open-files.ts";
+import { openFileLimit } from "../../util/files/open-files.ts";
 import { MAX_DESCRIPTORS } from "../capacity.ts";
 
 const RESERVED_FILES = 64;
