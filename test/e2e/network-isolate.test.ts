@@ -6,7 +6,8 @@ import { missingPrerequisite } from "../agent/images/image-world.ts";
 import { eventually } from "../support/eventually.ts";
 import { missingProgram, Runc } from "../support/host-programs.ts";
 
-const onHost = test.skipIf(PrivateHost.missing ?? Runc.missing ?? missingPrerequisite ?? missingProgram("ss"));
+const Containers = { missing: PrivateHost.missing ?? Runc.missing ?? missingPrerequisite ?? missingProgram("ss") };
+const onHost = test.skipIf(Containers.missing);
 
 const SERVER = `${process.execPath} -e 'net.createServer((socket) => socket.on("error", () => {})).listen(5432)'`;
 /** It keeps one connection open. Whenever the file of its name is missing, it writes whether a new connection succeeds. */
