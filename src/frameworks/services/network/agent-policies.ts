@@ -22,6 +22,8 @@ interface Result {
 
 /** The peers of an agent's policies may have about this size together. */
 const MAX_PEER_BYTES = 1024 * 1024;
+/** A peer counts as at least this size. Each one is in up to three of the agent's rules, which every start on its host writes again. */
+const MIN_BYTES_PER_PEER = 128;
 
 export class AgentPolicies {
   /** Output: the agents whose policies may have changed. */
@@ -103,7 +105,8 @@ function entryOf({ member, tasks }: MemberTasks): Entry {
 }
 
 function resultOf(policy: NetworkPolicy): Result {
-  return { policy, digest: digestOf(JSON.stringify(policy)), bytes: Buffer.byteLength(JSON.stringify(policy.peers)) };
+  const bytes = Math.max(Buffer.byteLength(JSON.stringify(policy.peers)), policy.peers.length * MIN_BYTES_PER_PEER);
+  return { policy, digest: digestOf(JSON.stringify(policy)), bytes };
 }
 
 /** Owners who need less than an equal share leave the rest to the others, so only the largest lose peers. */

@@ -207,6 +207,14 @@ test("one owner's large policies neither enlarge a response without bound nor co
   t.deepEqual(response.policies.find(({ taskIds }) => taskIds[0] === "/shop/db").policy.peers, [identityOf("ann", ["/reports"])]);
 });
 
+test("short names do not let an owner put more peers into a host's rules", (t) => {
+  const policies = new AgentPolicies();
+  for (let i = 0; i < 200; i += 1) policies.set(`/bob/s${i}`, placed("bob", `/bob/s${i}`, { networkGroups: ["a", `g${i}`] }));
+  Array.from(policies.refresh());
+  const peers = policies.responseFor("a").policies.flatMap(({ policy }) => policy.peers).length;
+  t.true(peers > 7_900 && peers <= 8_192, String(peers));
+});
+
 test("only an active instance with a master sends policies", async (t) => {
   const { context, session } = await startApi(t);
   const request = { method: "POST", body: Buffer.from('{"agentId":"a"}'), signal: new AbortController().signal };
