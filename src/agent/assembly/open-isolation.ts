@@ -29,6 +29,7 @@ export async function openIsolation(assembly: Assembly, firewall: HostFirewall, 
   const rules = new HostIsolation({
     directory: paths.networks,
     policies: await RunPolicies.open(paths.networkPolicies),
+    watcher: { directory: paths.networkRules, membership: paths.clusterNetwork },
     stored,
     subjects,
     sandbox: paths.sandbox,

@@ -12,6 +12,7 @@
  *     ├── revocations         its copy of the revoked tokens and identities
  *     ├── cluster-network     its subnet, and the routes to the other agents
  *     ├── network-policies    whom its containers admit on an isolated network
+ *     ├── network-rules/      the rules of that isolation, which a watcher loads again after a reload of the firewall
  *     ├── host-access         who may reach private ports, if the cluster restricts that
  *     ├── executor-key        makes the tokens of executors, if they have some
  *     ├── http-port           where it served HTTP, if it may choose
@@ -56,6 +57,7 @@ export interface WorkPaths {
   readonly launched: string;
   readonly networks: string;
   readonly networkPolicies: string;
+  readonly networkRules: string;
   readonly ipc: string;
   readonly images: string;
   readonly dns: string;
@@ -88,6 +90,7 @@ export function workPaths(root: string): WorkPaths {
     launched: join(root, "launched"),
     networks: join(root, "networks"),
     networkPolicies: join(root, "network-policies"),
+    networkRules: join(root, "network-rules"),
     ipc: join(root, "ipc"),
     images: join(root, "images"),
     dns: join(root, "dns"),

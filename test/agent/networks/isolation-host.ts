@@ -25,6 +25,7 @@ const ROUTES = new Map([1, 2].map((index) => [subnetOf(index), parseAddress(`192
 
 const subjects = new Map<string, Subject>();
 const framework = { isPresent: true, revision: 0, confirmed: "", policies: new Map<string, NetworkPolicy>(), changed: Promise.withResolvers<void>() };
+let restorations = 0;
 let agent: { index: number; host: VxlanHost; isolation: HostIsolation; networks: Networks; stop: AbortController };
 
 async function call({ body, signal }: ServicesRequest): Promise<PoliciesResponse> {
@@ -53,6 +54,7 @@ export async function start(index: number, plugins: string, daemonUid: number): 
   const isolation: HostIsolation = new HostIsolation({
     directory: "/run/networks",
     policies: await RunPolicies.open("/run/network-policies"),
+    watcher: { directory: "/run/network-rules", membership: "/run/cluster-network" },
     stored: host.stored,
     subjects: Promise.resolve({ get: (runId) => subjects.get(runId), living: () => [...subjects.keys()] }),
     sandbox: (runId) => `/run/sandboxes/${runId}`,
@@ -61,7 +63,10 @@ export async function start(index: number, plugins: string, daemonUid: number): 
     agentId: () => "agent",
     clock,
     onUnreachable: () => {},
-    onRestored: () => void firewall.repair(),
+    onRestored: () => {
+      restorations += 1;
+      firewall.repair().catch(() => {});
+    },
   });
   const networks = openNetworks({ directory: "/run/networks", plugins, forwarding, cluster: async () => host.configuration() });
   agent = { index, host, isolation, networks: withIsolation(networks, isolation), stop: new AbortController() };
@@ -69,6 +74,7 @@ export async function start(index: number, plugins: string, daemonUid: number): 
 }
 
 export const stop = (): void => agent?.stop.abort();
+export const countRestorations = (): number => restorations;
 export const leaveNetwork = (): Promise<void> => agent.host.apply(undefined);
 export const setPath = (path: string): void => void (process.env["PATH"] = path);
 export const removeFramework = (): void => void (framework.isPresent = false);

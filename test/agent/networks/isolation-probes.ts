@@ -1,6 +1,8 @@
 /** Servers and clients for the tests of isolation. Load this module in each network namespace, with `RemoteModule`. */
+import { execFileSync } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";
 import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
 
@@ -48,4 +50,20 @@ export async function send(text: string, address: string, port: number, from: { 
   await using socket = createSocket("udp4").bind(from);
   await once(socket, "listening");
   return await new Promise((resolve) => socket.send(text, port, address, (error: NodeJS.ErrnoException | null) => resolve(error?.code ?? "sent")));
+}
+
+/** Sends the ICMP error "port unreachable" about a datagram that `to` has sent. Node has no raw sockets. */
+export function reportUnreachable({ to, about }: { to: string; about: { from: number; address: string; port: number } }): void {
+  const script = `my ($to, $from, $address, $port) = @ARGV;
+    my $body = pack("CCnNCCna4a4n4", 0x45, 0, 28, 0, 64, 17, 0, inet_aton($to), inet_aton($address), $from, $port, 8, 0);
+    my $sum = 0x0303 + unpack("%32n*", $body);
+    socket(my $raw, PF_INET, SOCK_RAW, 1) or die $!;
+    send($raw, pack("CCnN", 3, 3, 0xffff - $sum % 0xffff, 0) . $body, 0, pack_sockaddr_in(0, inet_aton($to))) or die $!;`;
+  execFileSync("perl", ["-MSocket", "-e", script, to, String(about.from), about.address, String(about.port)]);
+}
+
+/** The number of ICMP errors "destination unreachable" that this network namespace has received. */
+export function countUnreachable(): number {
+  const [names, values] = readFileSync("/proc/net/snmp", "utf8").match(/^Icmp: .*/gm)!;
+  return Number(values!.split(" ")[names.split(" ").indexOf("InDestUnreachs")]);
 }

@@ -45,6 +45,8 @@ export async function isolationSite(t: ExecutionContext, { isIsolated = true, fi
     return module.functions<Module>();
   };
   const agents = [1, 2].map(() => load<typeof Agent>(NEW_HOST, import.meta.resolve("./isolation-host.ts")));
+  // Teardowns run in reverse order. This one ends the watchers, which outlive the agents.
+  t.teardown(() => Promise.all(agents.map((agent) => agent.sh("rm -f /run/cluster-network; nft 'add table ip end; delete table ip end'"))));
   await agents[0]!.sh(`ip link add eth0 type veth peer name eth0 netns ${await agents[1]!.pid()}`);
   let runs = 0;
   const setUp = async (agent: Remote<typeof Agent>, index: number): Promise<Host> => {

@@ -284,7 +284,7 @@ test.serial.skipIf(Vxlan.missing)(
 
     await Promise.all([a.agent.leaveNetwork(), b.agent.apply(false)]);
     t.is(await outcome(stranger.process, server.address), "ok");
-    for (const { agent } of [a, b]) t.notRegex(await agent.sh("nft list tables; ls /run"), /mesarch-isolation|network-policies/);
+    for (const { agent } of [a, b]) t.notRegex(await agent.sh("nft list tables; ls /run"), /mesarch-isolation|network-policies|network-rules/);
   },
 );
 
@@ -298,3 +298,87 @@ test.serial.skipIf(Vxlan.missing)("25.6 a host whose nft fails reports that, and
   await a.agent.apply(true);
   t.deepEqual(await outcomes(a.agent, await a.startContainer(ALICE, { name: "bridge" })), ["ok"]);
 });
+
+/** The number of processes that receive the events of nftables. */
+async function monitors({ agent }: Host): Promise<number> {
+  return (await agent.sh("cat /proc/net/netlink")).match(/^\S+ +12 +\d+ +0*40 /gm)?.length ?? 0;
+}
+
+function untilMonitors(host: Host, count: number): Promise<unknown> {
+  return eventually(`${count} monitors`, async () => (await monitors(host)) === count);
+}
+
+async function reloadFirewall({ agent }: Host): Promise<void> {
+  await agent.sh("nft flush ruleset");
+  await eventually("the rules", async () => (await agent.sh("nft list tables")).includes("netdev mesarch-isolation"));
+}
+
+test.serial.skipIf(Vxlan.missing)("25.6 one watcher restores the rules while the agent is down, and ends with the isolation", async (t) => {
+  const [a, b] = await isolationSite(t);
+  await b.restartAgent();
+  await b.agent.apply(true);
+  const [server, client, stranger] = await Promise.all([b.startContainer(ALICE), a.startContainer(ALICE), b.startContainer(BOB)]);
+  await untilMonitors(b, 2);
+  await Promise.all([a.agent.stop(), b.agent.stop()]);
+  for (const host of [a, b, b]) {
+    await untilMonitors(host, 1);
+    await reloadFirewall(host);
+    t.deepEqual([await outcome(client.process, server.address), await outcome(stranger.process, server.address)], ["ok", REFUSED]);
+  }
+  const count = (port: number): string => `udp dport ${port} udp length 8 counter`;
+  await b.agent.sh(`nft 'table ip seen { chain input { type filter hook input priority 10; ${count(6051)}; ${count(6052)}; }; }'`);
+  for (const port of [6051, 6052]) {
+    for (const { process } of [client, stranger]) for (const address of [b.address, "10.208.2.1"]) await process.send("", address, port);
+  }
+  await eventually("the other port's datagrams", async () => /6052 .* packets [34] /.test(await b.agent.sh("nft list table ip seen")));
+  t.regex(await b.agent.sh("nft list table ip seen"), /6051 .* packets 0 /);
+
+  // The agent must still notice the reload, because its other rules are gone too.
+  const restorations = await b.agent.countRestorations();
+  await b.agent.apply(true);
+  t.is(await b.agent.countRestorations(), restorations + 1);
+
+  await b.agent.apply(false);
+  await untilMonitors(b, 0);
+  t.notRegex(await b.agent.sh("nft list tables"), /mesarch-isolation/);
+
+  // As after a rollback and another upgrade.
+  await a.agent.sh(`sed -i 's/"isIsolated":true,//' /run/cluster-network; nft 'add table ip other; delete table ip other'`);
+  await untilMonitors(a, 0);
+  await a.restartAgent();
+  await a.agent.apply(false);
+  t.notRegex(await a.agent.sh("nft list tables"), /mesarch-isolation/);
+});
+
+for (const filtersBridges of [false, true]) {
+  const variant = filtersBridges ? "with br_netfilter" : "without br_netfilter";
+
+  test.serial.skipIf(Vxlan.missing)(`25.3 25.4 fragments follow the policy, and only a peer can report an error, ${variant}`, async (t) => {
+    const [a, b] = await isolationSite(t, { filtersBridges });
+    const [client, near, far, ...strangers] = await Promise.all([
+      a.startContainer(ALICE),
+      a.startContainer(ALICE),
+      b.startContainer(ALICE),
+      a.startContainer(BOB),
+      b.startContainer(BOB),
+    ]);
+    const large = "x".repeat(20_000);
+    for (const { process, address } of [near, far]) {
+      await process.collect(99);
+      for (const stranger of strangers) await stranger.process.send(`${large}stranger`, address, 99);
+      await client.process.send(`${large}client`, address, 99, { port: 1234 });
+      await untilReceived(process, "client");
+      t.is((await process.textReceived()).replace(large, ""), "client");
+    }
+
+    await client.process.collect(98);
+    for (const [at, server] of [near, far].entries()) {
+      const error = { to: client.address, about: { from: 1234, address: server.address, port: 99 } };
+      for (const { process } of strangers) await process.reportUnreachable(error);
+      await server.process.reportUnreachable(error);
+      await server.process.send(`done${at}`, client.address, 98);
+      await untilReceived(client.process, `done${at}`);
+      t.is(await client.process.countUnreachable(), at + 1);
+    }
+  });
+}

@@ -17,11 +17,13 @@ import { type Access, type Endpoint, isolationRules } from "./rules.ts";
 import { RunPorts } from "./run-ports.ts";
 import { accessOf, userIdentities } from "./senders.ts";
 import { checkIsolation } from "./support.ts";
+import { RulesWatcher, type WatcherFiles } from "./watcher.ts";
 
 export interface HostIsolationOptions extends PolicyFeedOptions {
   /** Holds the networks of all runs. */
   readonly directory: string;
   readonly policies: RunPolicies;
+  readonly watcher: WatcherFiles;
   /** The membership that the previous agent process stored. */
   readonly stored: Membership | undefined;
   /** Resolves when the agent has recovered its runs. */
@@ -40,7 +42,8 @@ const MONITOR_RESTART_MS = 1_000;
 
 export class HostIsolation {
   readonly #options: HostIsolationOptions;
-  readonly #tables = new IsolationTables();
+  readonly #watcher: RulesWatcher;
+  readonly #tables: IsolationTables;
   readonly #ports: RunPorts;
   readonly #feed: PolicyFeed;
   readonly #queue = new KeyedQueue();
@@ -59,6 +62,8 @@ export class HostIsolation {
 
   constructor(options: HostIsolationOptions) {
     this.#options = options;
+    this.#watcher = new RulesWatcher(options.watcher);
+    this.#tables = new IsolationTables(this.#watcher);
     this.#ports = new RunPorts(options.directory);
     this.#feed = new PolicyFeed(options, { receive: (listed) => void (options.policies.listed = listed), apply: () => this.#update() });
     this.#setTarget(options.stored);
@@ -75,7 +80,10 @@ export class HostIsolation {
   /** Makes the kernel match the membership, and repairs what was removed. Rejects with the reason why the host cannot isolate. */
   async apply(membership: Membership | undefined): Promise<void> {
     const wasActive = this.isActive;
-    if (membership?.settings.isIsolated !== true) return wasActive ? this.#remove() : undefined;
+    if (membership?.settings.isIsolated !== true) {
+      // An agent of an earlier release may have run in between, and has left the rules in place.
+      return wasActive || (membership !== undefined && this.#watcher.hasRules) ? this.#remove() : undefined;
+    }
     this.#setTarget(membership);
     if (!wasActive) {
       const forgotten = this.#queue.run("", () => this.#ports.forget());
@@ -188,6 +196,7 @@ export class HostIsolation {
     // The other tables must exist before the tunnel does, and this one needs its device.
     await this.#tables.set(existsSync(`/proc/sys/net/ipv4/conf/${TUNNEL_DEVICE}`) ? { ...others, netdev } : others);
     if (isDamaged) this.#options.onRestored();
+    if (mustVerify) await this.#watcher.ensureRunning();
   }
 
   async #endpoints(subjects: Subjects): Promise<Endpoint[]> {
@@ -238,6 +247,7 @@ export class HostIsolation {
           () => true,
           () => false,
         ));
+      await this.#watcher.dismiss();
       if (canHaveRules) await this.#tables.set({});
       this.#setTarget(undefined);
       this.#feed.setNeeded(false);

@@ -4,13 +4,17 @@ import { createInterface } from "node:readline";
 import { searchPath } from "../../../util/programs/environment.ts";
 import { runTool } from "../tools.ts";
 import type { Ruleset } from "./rules.ts";
-import { findNft, TABLE } from "./support.ts";
-
-const FAMILIES = ["bridge", "ip", "netdev"] as const;
+import { FAMILIES, findNft, REMOVAL, TABLE } from "./support.ts";
+import type { RulesWatcher } from "./watcher.ts";
 
 /** Calls must not overlap. */
 export class IsolationTables {
   #applied: { readonly script: string; readonly listing: string } | undefined;
+  readonly #watcher: RulesWatcher;
+
+  constructor(watcher: RulesWatcher) {
+    this.#watcher = watcher;
+  }
 
   get isSet(): boolean {
     return this.#applied !== undefined;
@@ -19,10 +23,8 @@ export class IsolationTables {
   /** Replaces all tables in one transaction. It starts no process if the rules are unchanged. */
   async set(rules: Ruleset): Promise<void> {
     const families = FAMILIES.filter((family) => rules[family] !== undefined);
-    const script = [
-      ...FAMILIES.flatMap((family) => [`add table ${family} ${TABLE}`, `delete table ${family} ${TABLE}`]),
-      ...families.map((family) => `table ${family} ${TABLE} {\n${rules[family]}\n}`),
-    ].join("\n");
+    const script = [...REMOVAL, ...families.map((family) => `table ${family} ${TABLE} {\n${rules[family]}\n}`)].join("\n");
+    if (families.length > 0) await this.#watcher.save(script);
     if (script === this.#applied?.script) return;
     this.#applied = undefined;
     await runTool([await findNft(), "--file", "-"], [script]);
@@ -39,9 +41,14 @@ export class IsolationTables {
   }
 }
 
-/** Omits a table that is missing. */
+/** Omits a table that is missing. The handles differ after the watcher has restored the tables. */
 async function list(): Promise<string> {
-  return runTool(["sh", "-c", `for family in ${FAMILIES.join(" ")}; do "$0" list table "$family" ${TABLE} 2> /dev/null; done; :`, await findNft()]);
+  return runTool([
+    "sh",
+    "-c",
+    `for family in ${FAMILIES.join(" ")}; do "$0" --handle list table "$family" ${TABLE} 2> /dev/null; done; :`,
+    await findNft(),
+  ]);
 }
 
 /** Calls `onDeleted` when the tables are deleted, also by `set`. Resolves when the monitor has ended or the signal has fired. */

@@ -113,6 +113,11 @@ function addressSets({ endpoints, users, labels }: IsolationFacts): string[] {
       "ether_addr . ipv4_addr",
       endpoints.map(({ mac, address }) => `${mac} . ${address}`),
     ),
+    set(
+      "selves",
+      "ipv4_addr . ipv4_addr",
+      endpoints.map(({ address }) => `${address} . ${address}`),
+    ),
     set("published", "ipv4_addr . inet_proto . inet_service", published),
     set("users", "uid", [...users.keys()].map(String)),
     set("clients", "ipv4_addr . mark", marks(".")),
@@ -124,10 +129,14 @@ function hooks({ range, tunnelPort }: IsolationFacts): string[] {
   // The entry of a connection outlives its container, so its translation alone does not prove that the port is published.
   const acceptPublished = "ct status dnat ip daddr . meta l4proto . th dport @published accept";
   const guard = [`udp dport ${tunnelPort} meta mark ${ENCAPSULATED} meta mark set 0 accept`, `udp dport ${tunnelPort} meta skuid != 0 drop`];
+  // The agent's iptables rules do this too, but only the agent restores those after a reload.
+  const closeTunnel = (match: string): string[] => (tunnelPort === undefined ? [] : [`${match} udp dport ${tunnelPort} drop`]);
   return [
     hook("forward", "-10", [
       'iifname != "mesarch*" oifname != "mesarch*" accept',
+      ...closeTunnel('oifname != "mesarch*"'),
       `iifname ${OWN_BRIDGES} ip saddr @containers ether saddr . ip saddr != @sources drop`,
+      `iifname ${OWN_BRIDGES} ip saddr @containers ip protocol icmp jump own_errors`,
       "ct state related accept",
       `ct direction reply ct mark ${REVERSED} iifname ${OWN_BRIDGES} goto from_container`,
       "ct direction reply goto reply",
@@ -142,6 +151,7 @@ function hooks({ range, tunnelPort }: IsolationFacts): string[] {
       "goto refuse",
     ]),
     hook("input", "-10", [
+      ...closeTunnel('iifname "mesarch*"'),
       `iifname != ${OWN_BRIDGES} accept`,
       "ct state related accept",
       "ct direction reply accept",
@@ -158,6 +168,11 @@ function hooks({ range, tunnelPort }: IsolationFacts): string[] {
       "ct direction reply goto reply",
       acceptPublished,
       "goto from_user",
+    ]),
+    // A container may report errors only about its own connections. One that this host does not know is invalid here, but related elsewhere.
+    chain("own_errors", [
+      "ct state invalid drop",
+      "ct state related ip saddr . ct original ip saddr != @selves ip saddr . ct reply ip saddr != @selves drop",
     ]),
     // A mark that the host's own firewall has set is left alone.
     chain(

@@ -5,6 +5,9 @@ import { runTool } from "../tools.ts";
 
 /** The name of the tables in each family. */
 export const TABLE = "mesarch-isolation";
+export const FAMILIES = ["bridge", "ip", "netdev"] as const;
+/** These commands also succeed if a table is missing. */
+export const REMOVAL: readonly string[] = FAMILIES.flatMap((family) => [`add table ${family} ${TABLE}`, `delete table ${family} ${TABLE}`]);
 
 /** One rule for each feature of the kernel that the isolation needs. */
 const FEATURES = `
