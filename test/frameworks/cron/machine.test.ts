@@ -319,3 +319,10 @@ test("two large principals leave jobs for a third", (t) => {
   t.throws(() => add("bob", 20), { code: "exhausted", message: /keeps the rest for principals with fewer jobs/ });
   t.notThrows(() => add("ann", 2));
 });
+
+test("a large principal can change its job although cron is nearly full", (t) => {
+  const cluster = new SimulatedCluster({ maxBytes: 50_000, maxJobs: 10, maxJobsPerPrincipal: 10 });
+  cluster.apply({ name: "large", historyLimit: 1 }, "eve");
+  cluster.apply({ name: "large", historyLimit: 1, command: "x".repeat(45_000) }, "eve");
+  t.throws(() => cluster.apply({ name: "other", historyLimit: 1 }, "eve"), { message: /keeps the rest/ });
+});

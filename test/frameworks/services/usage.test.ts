@@ -59,15 +59,33 @@ test("two large owners leave part of the framework's capacity to a third", (t) =
   t.notThrows(() => apply("alice", 49));
 });
 
-test("two large owners leave routes for a third", (t) => {
+test("an admin may use the last tenth, and an owner in it can still update", (t) => {
+  const capacity = { objects: 100, instances: 100, bytes: 100_000, everyHost: 1 };
+  const cluster = new SimulatedCluster(1, { capacity, capacityPerOwner: capacity });
+  const options = { owner: { principal: "alice" }, force: true };
+  const large = { id: "large", instances: 0, cmd: "x".repeat(46_000) };
+  cluster.apply(large, options);
+  t.throws(() => cluster.apply({ ...large, id: "other" }, options), { message: /keeps the rest for smaller owners/ });
+  cluster.apply({ ...large, id: "other" }, { ...options, isAdmin: true });
+  t.throws(() => cluster.apply({ id: "small", instances: 0 }, options), { message: /keeps the rest for smaller owners/ });
+  cluster.apply({ id: "small", instances: 0 }, { ...options, isAdmin: true });
+  t.notThrows(() => cluster.apply({ id: "small", instances: 0, cmd: "another command" }, options));
+});
+
+test("two large owners leave routes for a third, but can replace their own", (t) => {
   const cluster = new SimulatedCluster();
+  const apply = (principal: string, index: number, paths: string[], isAdmin: boolean): void => {
+    const routes = paths.map((path) => ({ host: `h${index}.${principal}.example`, path }));
+    cluster.apply({ id: `${principal}${index}`, instances: 0, routes }, { owner: { principal }, isAdmin, force: true });
+  };
+  const paths = Array.from({ length: 25 }, (_, j) => `/p${j}`);
   const publish = (principal: string, count: number): void => {
-    for (let i = 0; i < count / 25; i++) {
-      const routes = Array.from({ length: 25 }, (_, j) => ({ host: `h${i}.${principal}.example`, path: `/p${j}` }));
-      cluster.apply({ id: `${principal}${i}`, instances: 0, routes }, { owner: { principal }, isAdmin: true });
-    }
+    for (let i = 0; i < count / 25; i++) apply(principal, i, paths, true);
   };
   publish("alice", 2_500);
-  t.throws(() => publish("bob", 2_500), { code: "exhausted", message: /^\/bob80: .* the owner's share/ });
-  t.notThrows(() => publish("carol", 250));
+  publish("bob", 2_100);
+  t.throws(() => apply("bob", 0, [...paths, "/new"], false), { code: "exhausted", message: /^\/bob0: .* the owner's share/ });
+  t.notThrows(() => apply("bob", 0, [...paths.slice(1), "/new"], false));
+  publish("carol", 25);
+  t.notThrows(() => apply("carol", 0, [...paths, "/new"], false));
 });

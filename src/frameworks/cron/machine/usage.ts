@@ -83,7 +83,9 @@ export class Usage {
     const growth = jsonBytes(after) + reservedForRuns(after) - (before === undefined ? 0 : jsonBytes(before) + reservedForRuns(before));
     if (growth > 0 && this.#accounts.total.bytes + growth > maxBytes) throw tooManyBytes("cron", maxBytes);
     this.#checkShare(principal, growth);
-    if (this.#takesReserve(principal, "jobs", Number(before === undefined), maxJobs) || this.#takesReserve(principal, "bytes", growth, maxBytes)) {
+    // An existing job can always be changed within the limits above.
+    if (before !== undefined) return;
+    if (this.#takesReserve(principal, "jobs", 1, maxJobs) || this.#takesReserve(principal, "bytes", growth, maxBytes)) {
       throw exhausted("cron is nearly full, and keeps the rest for principals with fewer jobs");
     }
   }

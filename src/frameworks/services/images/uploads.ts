@@ -150,12 +150,13 @@ export class Uploads {
     return removed;
   }
 
-  /** The owner "" of an open cluster shares the disk with no other. */
+  /** Nothing is kept for others on an open cluster, or while only one owner has uploaded anything. */
   async #limitsOf(owner: string): Promise<Limits> {
     const { disk } = this.coordinator.replica;
     const diskBytes = await disk.room();
     const stored = disk.owners.values().reduce((sum, { blobs }) => sum + totalSize(blobs.values()), 0);
-    return { bytes: this.bytesPerOwner, diskBytes, sharedBytes: owner === "" ? 0 : Math.max(0, diskBytes + stored) };
+    const isShared = owner !== "" && disk.owners.entries().some(([other, { blobs }]) => other !== owner && blobs.size > 0);
+    return { bytes: this.bytesPerOwner, diskBytes, sharedBytes: isShared ? Math.max(0, diskBytes + stored) : 0 };
   }
 
   #refusal(excess: Excess): MesarchError {

@@ -53,14 +53,14 @@ export class Usage {
   }
 
   /** Throws "exhausted" if `growth` would exceed a limit. */
-  check(growth: Usage, settings: Settings): void {
-    const exceeded = this.exceededBy(growth, settings);
+  check(growth: Usage, settings: Settings, isAdmin: boolean = false): void {
+    const exceeded = this.exceededBy(growth, settings, isAdmin);
     if (exceeded !== undefined)
       throw new MesarchError("exhausted", exceeded, { remedy: "Remove or scale down other services, or purge removed ones." });
   }
 
   /** Describes a limit that `growth` would exceed, if any. The owner "" of an open cluster has only the framework's limits. */
-  exceededBy(growth: Usage, { capacity, capacityPerOwner, recordBytesPerOwner }: Settings): string | undefined {
+  exceededBy(growth: Usage, { capacity, capacityPerOwner, recordBytesPerOwner }: Settings, isAdmin: boolean = false): string | undefined {
     for (const [principal, amounts] of growth.#accounts.byOwner) {
       if (principal === "") continue;
       const holder = `principal '${principal}'`;
@@ -70,12 +70,15 @@ export class Usage {
         return `${holder} may store at most ${recordBytesPerOwner} bytes, including the records of instances, volumes and removed services`;
       }
     }
-    return exceededLimit(this.#accounts.total, growth.#accounts.total, capacity, "the services framework") ?? this.#reserveTakenBy(growth, capacity);
+    const exceeded = exceededLimit(this.#accounts.total, growth.#accounts.total, capacity, "the services framework");
+    return exceeded ?? (isAdmin ? undefined : this.#reserveTakenBy(growth, capacity));
   }
 
   #reserveTakenBy(growth: Usage, capacity: Capacity): string | undefined {
     for (const [principal, amounts] of growth.#accounts.byOwner) {
       const kind = KINDS.find((each) => {
+        // Every update, restart and rollback stores a version, and must remain possible.
+        if (each === "bytes" && amounts.objects <= 0) return false;
         const free = capacity[each] - this.#accounts.total[each] - growth.#accounts.total[each];
         return principal !== "" && amounts[each] > 0 && free < reserveFor(this.#accounts.of(principal)[each] + amounts[each], capacity[each]);
       });

@@ -28,6 +28,12 @@ test("23.5: owners that fill the disk leave room for a newcomer", async (t) => {
   t.like(await upload(world.as("new"), "new", imageOf(0.3 * MB)), { hosts: 1 });
 });
 
+test("23.5: the only owner can use the whole disk", async (t) => {
+  const { world, used } = await withSmallDisk(t);
+  for (let count = 0; count < 5; count += 1) await upload(world.as("first"), "first", imageOf(3.8 * MB));
+  t.true(used() > 19 * MB);
+});
+
 test("23.5: blobs that were begun together cannot take the room of others", async (t) => {
   const { world } = await withSmallDisk(t);
   const [bob, blobs] = [world.as("bob"), Array.from({ length: 5 }, () => randomBytes(3.9 * MB))];

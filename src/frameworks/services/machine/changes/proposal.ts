@@ -128,7 +128,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
   for (const change of changes) checkRunnable(state, change, change.owner ?? request.owner!, options);
   checkGuests(state, changes, request.owner);
   if (options.force !== true) checkLocks(state, changes);
-  checkCapacity(state, changes, groups, request.owner);
+  checkCapacity(state, changes, groups, request.owner, options.isAdmin === true);
   checkRoles(state, changes, request.owner);
   return proposal;
 }
@@ -259,7 +259,7 @@ export function onlyGivesUp(change: ServiceChange): boolean {
   return onlyScalesDown(change) || onlyRemovesRoutes(change);
 }
 
-function checkCapacity(state: State, changes: readonly Proposed[], groups: Overlay["groups"], creator: Owner | undefined): void {
+function checkCapacity(state: State, changes: readonly Proposed[], groups: Overlay["groups"], creator: Owner | undefined, isAdmin: boolean): void {
   const growth = new Usage();
   for (const change of changes) {
     const { action, owner, before, after } = change;
@@ -274,5 +274,5 @@ function checkCapacity(state: State, changes: readonly Proposed[], groups: Overl
     if (group !== undefined)
       growth.add((old?.owner ?? creator!).principal, { objects: old ? 0 : 1, bytes: groupBytes(group) - (old ? groupBytes(old) : 0) });
   }
-  state.usage.check(growth, state.settings);
+  state.usage.check(growth, state.settings, isAdmin);
 }

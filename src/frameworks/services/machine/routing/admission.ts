@@ -114,7 +114,9 @@ export class RouteAdmission {
     if (principal !== "" && (this.#counts.get(principal) ?? 0) >= MAX_ROUTES_PER_OWNER)
       return `the limit of ${MAX_ROUTES_PER_OWNER} routes for an owner`;
     if (this.#total >= MAX_ROUTES) return `the limit of ${MAX_ROUTES} routes`;
-    const reserve = principal === "" ? 0 : reserveFor(this.#counts.get(principal) ?? 0, MAX_ROUTES);
+    const held = this.#counts.get(principal) ?? 0;
+    const isReplacement = held < (this.#state.routing.routeCounts.get(principal) ?? 0);
+    const reserve = principal === "" || this.#options.isAdmin === true || isReplacement ? 0 : reserveFor(held, MAX_ROUTES);
     return this.#total >= MAX_ROUTES - reserve ? `the owner's share of the cluster's ${MAX_ROUTES} routes, which are nearly used up` : undefined;
   }
 
