@@ -148,6 +148,7 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
   const services = new ApiClient({ name: "services", operator, identity: masters.identity, timeoutMs: config.timeout });
   const access = joinsGroups(flags) ? await requestAccess(services, flags) : undefined;
   if (access?.warning !== undefined) tell(`warning: no short name resolves, because ${printable(access.warning)}`);
+  if (access?.groupsWarning !== undefined) tell(`warning: ${printable(access.groupsWarning)}. Choose its groups with --network-group.`);
   // Only a certificate for all roles may raise a task above the priority of its role.
   const certifiedRole = priority === undefined || priority === "batch" ? config.role : "%";
   const credentials = await frameworkCredentials(operator, { ...masters, role: certifiedRole, user: config.user });

@@ -8,10 +8,11 @@ import type { AllowedClient } from "../../frameworks/services/definitions/app.ts
 import { parentOf, ROOT } from "../../frameworks/services/definitions/ids.ts";
 import { withGroups } from "../../frameworks/services/definitions/isolation.ts";
 import { parseOneOffTaskId, parseStepTaskId, parseTaskId } from "../../frameworks/services/machine/instances/task-ids.ts";
+import { backupClientOf, foreignDependenciesOf, textsOfApp } from "../../frameworks/services/network/mentions.ts";
 import { admits, identityOfMember, networkPolicies } from "../../frameworks/services/network/policies.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import { someOf } from "../diagnostics/finding.ts";
-import { ServiceNames, textsOfApp, textsOfJob } from "./service-mentions.ts";
+import { ServiceNames, textsOfJob } from "./service-mentions.ts";
 
 export type Service = Pick<ServiceView, "id" | "owner" | "tenant" | "app" | "stableAddress">;
 export type Job = Pick<JobView, "name" | "owner" | "spec">;
@@ -25,7 +26,7 @@ export interface Workloads {
 }
 
 export interface BlockedPath {
-  /** A service's id, `job NAME` or `task ID`. */
+  /** A service's id, `backup of ID`, `job NAME` or `task ID`. */
   readonly client: string;
   /** Likewise, or an address outside the cluster network. */
   readonly server: string;
@@ -110,7 +111,15 @@ function addMentions(found: BlockedPaths, parties: ReadonlyMap<string, Party>, j
       if (!isShortName || tenantOf(server) === tenantOf(client)) found.judge(client, server, "named");
     }
   };
-  for (const party of parties.values()) add(party, parentOf(party.name), textsOfApp(party.service!.app));
+  for (const party of parties.values()) {
+    const { id, app, owner } = party.service!;
+    add(party, parentOf(id), textsOfApp(app));
+    for (const server of foreignDependenciesOf(app).flatMap((other) => parties.get(other) ?? [])) found.judge(party, server, "named");
+    const backup = backupClientOf(app);
+    if (backup === undefined) continue;
+    const identity = identityOfMember({ app: backup.app, owner: owner.principal });
+    add({ ...party, name: `backup of ${id}`, identity, isJob: true }, parentOf(id), [backup.host]);
+  }
   const projects = Map.groupBy(parties.values(), ({ name }) => parentOf(name));
   for (const job of jobs) {
     const { serviceGroup } = job.spec;
@@ -125,9 +134,11 @@ function tenantOf({ service, identity }: Party): string {
 
 /** Without `networkGroups`, a job joins the groups of the services in its `serviceGroup`. */
 function identityOfJob({ owner, spec }: Job, project: readonly Party[]): NetworkIdentity {
-  const isOnHost = (spec.container?.network ?? "HOST") === "HOST" && !spec.container?.networkInfos.length;
+  const { container, serviceGroup = ROOT } = spec;
+  // Only a named network carries groups. On the agent's bridge, a job has that of its project.
+  if (!container?.networkInfos.length) return identityOf(owner.principal, (container?.network ?? "HOST") === "HOST" ? [] : [serviceGroup]);
   const joined = project.filter((party) => tenantOf(party) === owner.principal).flatMap(({ identity }) => identity.groups);
-  return identityOf(owner.principal, isOnHost ? [] : (spec.networkGroups ?? withGroups([spec.serviceGroup ?? ROOT], joined.sort())));
+  return identityOf(owner.principal, spec.networkGroups ?? withGroups([serviceGroup], joined.sort()));
 }
 
 /** Clients with one identity share a row, so that a large project does not produce a row for each pair. */

@@ -2,6 +2,7 @@
 import type { JobSpec } from "../../frameworks/cron/jobs/job.ts";
 import type { App } from "../../frameworks/services/definitions/app.ts";
 import { parentOf, segmentsOf } from "../../frameworks/services/definitions/ids.ts";
+import { idOfShortName, namesIn } from "../../frameworks/services/network/mentions.ts";
 
 export interface Mention {
   readonly id: string;
@@ -9,21 +10,14 @@ export interface Mention {
 }
 
 /** The default domains of the services framework. */
-const DOMAIN = /\.(?:services\.mesarch|marathon\.mesos)\.?$/;
-const MAX_NAME_LENGTH = 253;
-
-export function textsOfApp({ cmd, args = [], env, files = [], releaseStep, container }: App): string[] {
-  const parameters = container?.docker?.parameters.filter(({ key }) => key === "env" || key === "entrypoint") ?? [];
-  const step = [releaseStep?.cmd, ...(releaseStep?.args ?? [])];
-  const values = [cmd, ...args, ...Object.values(env), ...files.map(({ text }) => text), ...step, ...parameters.map(({ value }) => value)];
-  return values.filter((value) => typeof value === "string");
-}
+const DOMAIN = /\.(?:services\.mesarch|marathon\.mesos)$/;
 
 export function textsOfJob({ command, arguments: args = [], environmentVariables = [] }: JobSpec): string[] {
   return [command, ...args, ...environmentVariables.map(({ value }) => value ?? "")];
 }
 
 export class ServiceNames {
+  readonly #ids = new Set<string>();
   /** Without the domain. */
   readonly #byFullName = new Map<string, string>();
   /** By the project and the name. Services may share an alias. */
@@ -31,6 +25,7 @@ export class ServiceNames {
 
   constructor(apps: Iterable<Pick<App, "id" | "aliases">>) {
     for (const { id, aliases = [] } of apps) {
+      this.#ids.add(id);
       const labels = segmentsOf(id).toReversed();
       // The second form is that of Mesos-DNS.
       for (const separator of [".", "-"]) this.#byFullName.set(labels.join(separator), id);
@@ -43,11 +38,11 @@ export class ServiceNames {
 
   /** `project` is the group whose short names the client resolves, if it has one. */
   *mentionedIn(texts: readonly string[], project: string | undefined): Generator<Mention> {
-    const tokens = new Set(texts.flatMap((text) => text.toLowerCase().split(/[^\w.-]+/)));
-    for (const token of tokens) {
-      if (token.length > MAX_NAME_LENGTH) continue;
+    for (const token of namesIn(texts)) {
       const id = DOMAIN.test(token) ? this.#longestMatch(token.replace(DOMAIN, "").split(".")) : undefined;
       if (id !== undefined) yield { id, isShortName: false };
+      const nested = project !== undefined && token.includes(".") ? idOfShortName(token, project) : "";
+      if (this.#ids.has(nested)) yield { id: nested, isShortName: true };
       for (const each of this.#byShortName.get(`${project} ${token.replace(/^tasks\./, "")}`) ?? []) yield { id: each, isShortName: true };
     }
   }

@@ -25,6 +25,8 @@ export interface ServiceAccess {
   readonly hasStableAddresses?: boolean | undefined;
   /** The services in these groups admit the task from now on. Absent in the responses of releases up to 0.3.0. */
   readonly networkGroups?: readonly string[] | undefined;
+  /** Names the groups of the project that did not fit into `networkGroups`. */
+  readonly groupsWarning?: string | undefined;
   /** Why no short name resolves at the moment. */
   readonly warning?: string | undefined;
 }

@@ -100,3 +100,17 @@ test("a job of a project is in the groups of its services, unless it names its o
   const job = (name: string, networkGroups?: string[]) => ({ name, owner: { principal: "ann" }, spec: { ...spec, networkGroups } });
   t.deepEqual(lines({ services, jobs: [job("plain"), job("both", ["back", "front"]), job("front", ["front"])] }), ["job front > /shop/db: named"]);
 });
+
+test("templates, nested groups, dependencies, backups and jobs on the bridge are examined", (t) => {
+  const services = [
+    service("/shop/data/db", "ann", { networkGroups: ["back"] }),
+    service("/shop/web", "ann", { env: { DB: "db.data" } }),
+    service("/a/web", "ann", { templates: [{ env: "DB", text: "db.data.shop.services.mesarch" }] }),
+    service("/b/web", "ann", { dependencies: ["/shop/data/db"] }),
+    service("/c/web", "ann", { dependencies: ["/shop/data/db"], templates: [{ env: "DB", text: "{{address /shop/data/db 0}}" }] }),
+    service("/d/web", "ann", { durability: { backup: { repository: "s3:http://db.data.shop.services.mesarch/all" } } }),
+  ];
+  const spec = { command: "dump db", serviceGroup: "/shop/data", container: { network: "BRIDGE", networkInfos: [] } };
+  const found = find({ services, jobs: [{ name: "dump", owner: { principal: "ann" }, spec }] });
+  t.deepEqual(found.map(({ client }) => client).sort(), ["/a/web", "/b/web", "/shop/web", "backup of /d/web", "job dump"]);
+});

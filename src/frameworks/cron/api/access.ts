@@ -101,8 +101,13 @@ async function checkAccess({ readAccess }: ApiContext, spec: JobSpec, owner: str
   const request = accessRequestOf(spec, owner);
   if (request === undefined) return [];
   const result = await readAccess(request);
-  if (!(result instanceof MesarchError))
-    return result.warning === undefined ? [] : [`serviceGroup: no short name resolves, because ${result.warning}.`];
+  if (!(result instanceof MesarchError)) {
+    const { warning, groupsWarning } = result;
+    return [
+      ...(warning === undefined ? [] : [`serviceGroup: no short name resolves, because ${warning}.`]),
+      ...(groupsWarning === undefined ? [] : [`serviceGroup: ${groupsWarning}. Name the groups that the job needs in networkGroups.`]),
+    ];
+  }
   if (result.code === "invalid") throw new MesarchError("invalid", result.message, { remedy: result.remedy });
   return [`its runs will wait for the services framework, which has their secrets and names: ${result.message}.`];
 }

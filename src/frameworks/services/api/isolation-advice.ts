@@ -3,16 +3,16 @@ import { MAX_PEERS } from "../../../core/model/network-policy.ts";
 import type { Owner } from "../../../sdk/index.ts";
 import type { Steps } from "../../common/steps.ts";
 import { inTurns } from "../../common/turns.ts";
-import type { App } from "../definitions/app.ts";
+import { parentOf } from "../definitions/ids.ts";
 import { hasOwnAddress } from "../definitions/isolation.ts";
 import { memberOf, type ServiceMember } from "../machine/network/members.ts";
 import { currentVersion, type State } from "../machine/state.ts";
+import { backupClientOf, foreignDependenciesOf, idOfShortName, namesIn, textsOfApp } from "../network/mentions.ts";
 import { admits, identityOfMember, type NetworkMember, networkPolicies, PeerIndex } from "../network/policies.ts";
 import type { ServiceChange } from "../views.ts";
 import type { ApiContext } from "./access.ts";
 
 const MAX_WARNINGS = 20;
-const MAX_NAME_LENGTH = 253;
 
 /** The services as they are after the changes, also for a dry run. */
 interface Members {
@@ -30,8 +30,8 @@ export async function isolationWarnings(context: ApiContext, changes: readonly S
     get: (id) => (changed.has(id) ? changed.get(id) : read((state) => storedMember(state, id))),
     storedIds: () => read(({ services }) => [...services.keys()]),
   };
-  const domain = read(({ settings }) => settings.dnsDomain);
-  const warnings = [...(await inTurns(excessWarnings(members))), ...(domain === undefined ? [] : await inTurns(refusalWarnings(members, domain)))];
+  const domains = [read(({ settings }) => settings.dnsDomain) ?? [], "marathon.mesos"].flat();
+  const warnings = [...(await inTurns(excessWarnings(members))), ...(await inTurns(refusalWarnings(members, domains)))];
   return warnings.length > 0 && (await context.isIsolated?.()) === true ? warnings.slice(0, MAX_WARNINGS) : [];
 }
 
@@ -58,25 +58,34 @@ function* excessWarnings({ changed, get, storedIds }: Members): Steps<string[]> 
   return incomplete.map((id) => `${id}: ${problem}. Use fewer groups, or allowFrom: ["*"].`);
 }
 
-function* refusalWarnings({ changed, get }: Members, domain: string): Steps<string[]> {
-  const warnings = new Set<string>();
+function* refusalWarnings({ changed, get }: Members, domains: readonly string[]): Steps<string[]> {
+  const warnings = new Map<string, string>();
+  const judge = (client: NetworkMember, subject: string, verb: string, server: NetworkMember | undefined): void => {
+    if (server === undefined || warnings.size >= MAX_WARNINGS) return;
+    const key = `${subject} ${server.app.id}`;
+    if (!warnings.has(key) && !isAdmitted(client, server)) warnings.set(key, describeRefusal(client, `${subject} ${verb}`, server));
+  };
+  const named = (client: NetworkMember, name: string): NetworkMember | undefined => {
+    const domain = domains.find((each) => name.endsWith(`.${each}`));
+    if (domain !== undefined) return serverNamed(name.slice(0, -domain.length - 1), get);
+    const server = get(idOfShortName(name, parentOf(client.app.id)));
+    // Short names resolve only within a tenant.
+    return server?.tenant === client.tenant ? server : undefined;
+  };
   for (const client of changed.values().filter((member) => member !== undefined)) {
-    for (const name of fullNamesIn(client.app, domain)) {
-      const server = serverNamed(name, get);
-      if (server !== undefined && !isAdmitted(client, server) && warnings.size < MAX_WARNINGS) warnings.add(describeRefusal(client, server));
+    const { id } = client.app;
+    // A name without a dot is often only a word, and a project separates its own services on purpose.
+    for (const name of namesIn(textsOfApp(client.app))) {
+      if (!name.includes(".")) continue;
+      judge(client, id, "names", named(client, name));
       yield;
     }
+    for (const other of foreignDependenciesOf(client.app)) judge(client, id, "depends on", get(other));
+    const backup = backupClientOf(client.app);
+    if (backup !== undefined) judge({ ...client, app: backup.app }, `the backup of ${id}`, "goes to", named(client, backup.host.toLowerCase()));
     yield;
   }
-  return [...warnings];
-}
-
-/** Returns the names without the domain. */
-function fullNamesIn({ cmd, args, env, files, releaseStep }: App, domain: string): Set<string> {
-  const text = [cmd, args, Object.values(env), files?.map((file) => file.text), releaseStep?.cmd, releaseStep?.args].flat().join(" ");
-  const words = text.includes(domain) ? text.split(/[^\w.-]+/).map((word) => (word.endsWith(".") ? word.slice(0, -1) : word)) : [];
-  const names = words.filter((word) => word.length <= MAX_NAME_LENGTH && word.endsWith(`.${domain}`));
-  return new Set(names.map((name) => name.slice(0, -domain.length - 1)));
+  return [...warnings.values()];
 }
 
 /** The name may begin with an index or a port. */
@@ -90,9 +99,9 @@ function isAdmitted(client: NetworkMember, server: NetworkMember): boolean {
   return !hasOwnAddress(server.app) || admits(networkPolicies([client, server]).get(server.app.id)!, identityOfMember(client));
 }
 
-function describeRefusal(client: NetworkMember, server: NetworkMember): string {
+function describeRefusal(client: NetworkMember, relation: string, server: NetworkMember): string {
   const { owner, groups } = identityOfMember(client);
   const entry = { ...((owner !== server.owner || groups.length === 0) && { owner }), group: groups[0] };
   const remedy = `Add ${JSON.stringify(entry)} to allowFrom of ${server.app.id}.`;
-  return `${client.app.id} names ${server.app.id}, which refuses its connections because the network is isolated. ${remedy}`;
+  return `${relation} ${server.app.id}, which refuses its connections because the network is isolated. ${remedy}`;
 }

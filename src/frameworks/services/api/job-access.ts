@@ -7,7 +7,7 @@ import { json } from "../../common/routes.ts";
 import { type AccessRequest, CLIENT_HEADER, MAX_JOB_SECRETS, type ServiceAccess } from "../../common/service-access.ts";
 import { inTurns } from "../../common/turns.ts";
 import { readId, ROOT } from "../definitions/ids.ts";
-import { groupsFor, isRemembered, rememberGroups } from "../machine/network/joined-groups.ts";
+import { groupsFor, isRemembered, omittedGroupsWarning, rememberGroups } from "../machine/network/joined-groups.ts";
 import { type ApiContext, isAdmin } from "./access.ts";
 
 export async function jobAccess(context: ApiContext, { user, headers, body }: ApiRequest): Promise<ApiResponse> {
@@ -33,7 +33,7 @@ async function accessFor({ services }: ApiContext, request: AccessRequest): Prom
   if (networkGroups !== undefined && !read((state) => isRemembered(state, request.owner, networkGroups))) {
     await command((state) => rememberGroups(state, request.owner, networkGroups), true);
   }
-  return { ...access, networkGroups };
+  return { ...access, networkGroups, groupsWarning: read((state) => omittedGroupsWarning(state, request)) };
 }
 
 /** On a cluster without authentication, cron cannot be distinguished from other callers. */

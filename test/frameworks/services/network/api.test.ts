@@ -72,3 +72,26 @@ test("apply warns if a service has more kinds of clients than its policy holds",
   const { warnings } = await call(APPLY, contained("/shop/db", { allowFrom: [{ owner: "bob" }] }), "admin");
   t.regex(warnings.join(), /^\/shop\/db: its clients have more than 256 combinations/);
 });
+
+test("apply also warns about templates, nested groups, dependencies and backup repositories", async (t) => {
+  const call = await startShop(t);
+  await call(APPLY, [contained("/blog/data/db"), contained("/store/s3")], "admin");
+  const warningsOf = async (fields): Promise<string> => (await call(`${APPLY}?dryRun=true`, contained("/blog/web", fields), "admin")).warnings.join();
+  t.regex(await warningsOf({ templates: [{ env: "DB", text: "db.shop.services.mesarch" }] }), /^\/blog\/web names \/shop\/db,/);
+  t.regex(await warningsOf({ env: { DB: "db.shop.marathon.mesos" } }), /^\/blog\/web names \/shop\/db,/);
+  t.regex(await warningsOf({ env: { DB: "db.data:5432" } }), /Add \{"group":"\/blog"\} to allowFrom of \/blog\/data\/db\.$/);
+  t.regex(await warningsOf({ dependencies: ["/shop/db"] }), /^\/blog\/web depends on \/shop\/db,/);
+  const secrets = { password: "key", accessKeyId: "key", secretAccessKey: "key" };
+  await call("PUT /mesarch/v1/secrets/key", "value", "admin");
+  const durability = { backup: { repository: "s3:http://s3.store.services.mesarch:9000/all", secrets } };
+  const container = { volumes: [{ containerPath: "data", mode: "RW", persistent: { size: 10 } }] };
+  t.regex(await warningsOf({ durability, container }), /the backup of \/blog\/web goes to \/store\/s3,/);
+});
+
+test("a task that cannot join all groups of its project is told which it lacks", async (t) => {
+  const call = await startShop(t);
+  const access = () => call(`POST ${NETWORK_ACCESS_PATH}`, { group: "/shop" }, "admin");
+  t.is((await access()).groupsWarning, undefined);
+  await call(APPLY, contained("/shop/hub", { networkGroups: Array.from({ length: 14 }, (_, i) => `net${i}`) }), "admin");
+  t.regex((await access()).groupsWarning, /cannot reach shop_front$/);
+});

@@ -4,6 +4,7 @@
  */
 import { sameContent } from "../../../../sdk/index.ts";
 import { CLUSTER_NETWORK } from "../../../../core/model/cluster-network.ts";
+import { MAX_GROUPS } from "../../../../core/model/network-policy.ts";
 import type { AccessRequest } from "../../../common/service-access.ts";
 import { hasOwnAddress, networkGroupsOf, withGroups } from "../../definitions/isolation.ts";
 import { ROOT } from "../../definitions/ids.ts";
@@ -18,14 +19,29 @@ export interface JoinedRecord {
   readonly combinations: readonly (readonly string[])[];
 }
 
+type GroupRequest = Omit<AccessRequest, "secrets">;
+
+const MAX_NAMED = 5;
 const MAX_COMBINATIONS = 64;
 const MAX_RECORD_LENGTH = 32 * 1024;
 const MAX_EXAMINED = 1_000;
 
-/** Without `networkGroups`, a task of a project joins the groups of all its services. */
-export function groupsFor(state: State, { owner, group, networkGroups }: Omit<AccessRequest, "secrets">): string[] | undefined {
+/** Without `networkGroups`, a task of a project joins the groups of all its services, as far as a container can. */
+export function groupsFor(state: State, { owner, group, networkGroups }: GroupRequest): string[] | undefined {
   if (networkGroups !== undefined) return withGroups(networkGroups, []);
-  if (group === undefined) return undefined;
+  return group === undefined ? undefined : withGroups([group], groupsOfProject(state, owner, group));
+}
+
+/** Names the groups that `groupsFor` leaves out, if any. */
+export function omittedGroupsWarning(state: State, { owner, group, networkGroups }: GroupRequest): string | undefined {
+  if (networkGroups !== undefined || group === undefined) return undefined;
+  const omitted = [...new Set([group, ...groupsOfProject(state, owner, group)])].slice(MAX_GROUPS);
+  if (omitted.length === 0) return undefined;
+  const names = omitted.slice(0, MAX_NAMED).join(", ") + (omitted.length > MAX_NAMED ? ` and ${omitted.length - MAX_NAMED} more` : "");
+  return `a container can join only ${MAX_GROUPS} of the network groups of ${group}, so on an isolated network it cannot reach ${names}`;
+}
+
+function groupsOfProject(state: State, owner: string, group: string): string[] {
   const ofService = (id: string): readonly string[] => {
     const service = state.services.get(id);
     if (service === undefined) return [];
@@ -34,7 +50,7 @@ export function groupsFor(state: State, { owner, group, networkGroups }: Omit<Ac
     return isOwn && hasOwnAddress(app) ? networkGroupsOf(app) : [];
   };
   const ofServices = state.tree.children(group).values().take(MAX_EXAMINED).flatMap(ofService);
-  return withGroups([group], [...ofServices].sort());
+  return [...ofServices].sort();
 }
 
 /** Whether `rememberGroups` would store nothing. An entry in the older half is renewed, so that one in use is not dropped. */
