@@ -2,6 +2,7 @@
 import test from "ava";
 import { TENANT_IDS } from "../../../src/agent/containers/host/tenant-account.ts";
 import { PROBE_RUN_ID } from "../../../src/agent/networks/cluster/probe.ts";
+import { translationRules } from "../../../src/agent/networks/stable/rules.ts";
 import { eventually } from "../../support/eventually.ts";
 import { missingProgram } from "../../support/host-programs.ts";
 import { PATH } from "./firewall-site.ts";
@@ -382,3 +383,12 @@ for (const filtersBridges of [false, true]) {
     }
   });
 }
+
+test.serial.skipIf(Vxlan.missing)("25.3 a stable address follows the policy of its backend, which may be the client itself", async (t) => {
+  const [a, b] = await isolationSite(t);
+  const [client, ...others] = await Promise.all([a.startContainer(ALICE), a.startContainer(ALICE), b.startContainer(ALICE), b.startContainer(BOB)]);
+  const targets = [client, ...others].map(({ address }, at) => ({ address: `198.18.0.${at + 1}`, backends: [address], draining: [] }));
+  const rules = translationRules({ table: { names: [], targets }, forwarder: undefined, offset: 0 });
+  await client.process.sh(`iptables-restore <<'END'\n${rules}END`);
+  t.deepEqual(await Promise.all(targets.map(({ address }) => outcome(client.process, address))), ["ok", "ok", "ok", REFUSED]);
+});
