@@ -44,7 +44,8 @@ await build({
 
 // A worker thread needs a file of its own, beside the chunk that starts it.
 await build({
-  entryPoints: [join(root, "src/frameworks/services/acme/order-worker.ts")],
+  entryPoints: [join(root, "src/frameworks/services/acme/order-worker.ts"), join(root, "src/ingress/passwords/hash-worker.ts")],
+  entryNames: "[name]",
   outdir: join(commands, "../bundle"),
   bundle: true,
   packages: "external",

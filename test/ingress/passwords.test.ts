@@ -1,9 +1,6 @@
 import test from "ava";
 import { isSlowHash } from "../../src/frameworks/routing/table.ts";
 import { MAX_CHECKS_PER_OWNER, PasswordChecker } from "../../src/ingress/passwords/checker.ts";
-import { matchesHash } from "../../src/ingress/passwords/hashes.ts";
-import { systemClock } from "../../src/util/async/clock.ts";
-import { runInTurns } from "../../src/util/async/in-turns.ts";
 
 /** From `openssl passwd` and libxcrypt. */
 const HASHES = [
@@ -18,11 +15,11 @@ const HASHES = [
 
 for (const [password, stored] of HASHES) {
   test(`only its password matches ${stored}`, async (t) => {
-    const matches = (text: string) => runInTurns(systemClock, 5, matchesHash(Buffer.from(text), stored));
+    const table = { services: new Map([["/web", { pools: [{ httpRoutes: [{ users: { key: "key", hashes: [["ann", stored]] } }] }] }]]) };
+    const checker = new PasswordChecker();
+    const check = (text: string) => checker.check(table, "key", "ann", Buffer.from(text));
     t.true(isSlowHash(stored));
-    t.true(await matches(password));
-    t.false(await matches(`y${password}`));
-    t.is(await matches(""), password === "");
+    t.deepEqual(await Promise.all([password, `y${password}`, ""].map(check)), ["right", "wrong", password === "" ? "right" : "wrong"]);
   });
 }
 

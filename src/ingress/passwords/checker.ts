@@ -1,12 +1,14 @@
 /** Checks passwords against slow hashes, one at a time. The owners take turns, and the checks use at most half of a core. */
 import { hash } from "node:crypto";
+import { once } from "node:events";
+import { extname, join } from "node:path";
+import { Worker } from "node:worker_threads";
 import type { RoutingTable, Users } from "../../frameworks/routing/table.ts";
 import { delay } from "../../util/async/abort.ts";
 import { systemClock } from "../../util/async/clock.ts";
-import { runInTurns } from "../../util/async/in-turns.ts";
 import { FairQueue } from "../../util/base/fair-queue.ts";
 import { memoized } from "../../util/base/memoized.ts";
-import { matchesHash } from "./hashes.ts";
+import type { HashQuestion } from "./hash-worker.ts";
 
 export type Verdict = "right" | "wrong" | "busy";
 
@@ -20,7 +22,8 @@ interface Check {
 
 export const MAX_CHECKS_PER_OWNER = 16;
 const MAX_WAITERS_PER_CHECK = 100;
-const TURN_MS = 5;
+/** The build puts a copy beside the bundle. */
+const WORKER = join(import.meta.dirname, `hash-worker${extname(import.meta.filename)}`);
 
 const usersByKey = memoized(({ services }: RoutingTable) => {
   const found = new Map<string, { readonly owner: string; readonly users: Users }>();
@@ -35,6 +38,8 @@ export class PasswordChecker {
   /** By owner, and then by a digest of the credentials. */
   readonly #pending = new Map<string, Map<string, Check>>();
   #isRunning: boolean = false;
+  /** It exists only while checks are waiting. */
+  #worker: Worker | undefined;
 
   async check(table: RoutingTable, key: string, user: string, password: Buffer): Promise<Verdict> {
     const { owner, users } = usersByKey(table).get(key) ?? {};
@@ -63,12 +68,30 @@ export class PasswordChecker {
     this.#isRunning = true;
     for (let check = this.#queue.take(); check !== undefined; check = this.#queue.take()) {
       const startedAt = systemClock.now();
-      // OpenSSL refuses MD5 in FIPS mode.
-      const isRight = await runInTurns(systemClock, TURN_MS, matchesHash(check.password, check.stored)).catch(() => false);
+      const verdict = await this.#verify(check);
       check.forget();
-      for (const resolve of check.waiters) resolve(isRight ? "right" : "wrong");
+      for (const resolve of check.waiters) resolve(verdict);
       await delay(systemClock.now() - startedAt);
     }
+    this.#stopWorker();
     this.#isRunning = false;
+  }
+
+  async #verify({ password, stored }: Check): Promise<Verdict> {
+    try {
+      this.#worker ??= new Worker(WORKER, { execArgv: [] });
+      this.#worker.postMessage({ password: Uint8Array.from(password), stored } satisfies HashQuestion, []);
+      const [isRight] = (await once(this.#worker, "message")) as [boolean];
+      return isRight ? "right" : "wrong";
+    } catch {
+      // For example, OpenSSL refuses MD5 in FIPS mode.
+      this.#stopWorker();
+      return "busy";
+    }
+  }
+
+  #stopWorker(): void {
+    void this.#worker?.terminate();
+    this.#worker = undefined;
   }
 }
