@@ -26,7 +26,13 @@ import { noteWaits, failureOutput } from "../services/causes.ts";
 import { chooseInstance } from "../services/choose-instance.ts";
 import { defineCopyCommands } from "../services/copies.ts";
 import { noteCopies, noteUncopied, requireCopySupport } from "../services/copy-advice.ts";
-import { explainIgnoredFields, requireSharedVolumes } from "../services/deployed-project.ts";
+import {
+  explainIgnoredFields,
+  explainRouteFields,
+  requireRouteFields,
+  requireSharedVolumes,
+  withoutRouteFields,
+} from "../services/deployed-project.ts";
 import { defineEventsCommand } from "../services/events.ts";
 import { type FileFlags, withFileOptions } from "../services/file-options.ts";
 import { defineImagesCommand } from "../services/images.ts";
@@ -241,6 +247,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             const body = dryRun ? (dryRunBody ?? rest.body) : rest.body;
             const reply = await api.call({ ...rest, body, path: `${path}?${parameters}` }).catch((error: unknown) => {
               requireSharedVolumes(error);
+              requireRouteFields(error);
               const isInFile = source !== undefined && error instanceof MesarchError && error.code === "invalid";
               throw isInFile ? new MesarchError("invalid", `${source}: ${error.message}`, { remedy: error.remedy }) : explainOldFramework(error);
             });
@@ -252,7 +259,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           const report = await send(flags.dryRun === true);
           for (const line of removalNotes(report)) client.note(line);
           const warnings = isCompose === true ? explainIgnoredFields(report.warnings) : report.warnings.slice(printedWarnings);
-          for (const warning of warnings) client.note(`warning: ${warning}`);
+          for (const warning of [...explainRouteFields(report.warnings), ...withoutRouteFields(warnings)]) client.note(`warning: ${warning}`);
           if (isForPeople(client)) io.stdout.write(changesText(report));
           else await client.document({ kind: "ServiceChange", ...report });
           if (source !== undefined) noteUncopied(client, report.uncopied ?? [], isCompose === true);

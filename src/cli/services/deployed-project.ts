@@ -2,6 +2,7 @@
 import type { App } from "../../frameworks/services/definitions/app.ts";
 import { parentOf } from "../../frameworks/services/definitions/ids.ts";
 import { isProjectGroup } from "../../frameworks/services/definitions/privileges.ts";
+import { HTTP_FEATURES } from "../../frameworks/services/definitions/read-route-features.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Client } from "../client.ts";
@@ -53,4 +54,31 @@ export function explainIgnoredFields(warnings: readonly string[]): string[] {
     return effect === undefined ? warning : `the services framework is of an earlier release, which ${effect}`;
   });
   return [...new Set(explained)];
+}
+
+const NEWER_ROUTE_FIELDS = ["allow", ...HTTP_FEATURES];
+
+/** Recognizes how 0.3.0 reports a newer field of a route. That is an error if the service has routes already, and otherwise a warning. */
+function newerRouteField(message: string): string | undefined {
+  return NEWER_ROUTE_FIELDS.find((field) => message.includes(`.${field}: is not a field of a route`));
+}
+
+export function requireRouteFields(error: unknown): void {
+  const field = error instanceof MesarchError ? newerRouteField(error.message) : undefined;
+  if (field === undefined) return;
+  throw new MesarchError("refused", `the services framework is of an earlier release, in which a route cannot have ${field}; nothing was changed`, {
+    remedy: "Upgrade all hosts first; see docs/upgrade.md.",
+  });
+}
+
+/** Returns an explanation for each such warning. */
+export function explainRouteFields(warnings: readonly string[]): string[] {
+  return warnings.flatMap((warning) => {
+    if (newerRouteField(warning) === undefined) return [];
+    return `the services framework is of an earlier release. Upgrade all hosts, and apply the file again: ${warning.split(". ", 1)[0]}`;
+  });
+}
+
+export function withoutRouteFields(warnings: readonly string[]): string[] {
+  return warnings.filter((warning) => newerRouteField(warning) === undefined);
 }
