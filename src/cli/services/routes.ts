@@ -73,10 +73,14 @@ export async function noteInvalidCertificates(client: Client, name: string, valu
 
 function defineGrants(command: Command, io: Io): void {
   const add = command.command("add <target> <principal>").description("grant a domain with its subdomains, a port, or ports such as 7000-7099");
-  add.addOption(add.createOption("--routes <action>", "required if the holder of a shorter domain has routes in it").choices(["remove", "keep"]));
+  add.addOption(
+    add.createOption("--routes <action>", "for the routes that the holder of a shorter domain has in it; default: keep").choices(["remove", "keep"]),
+  );
   clientCommand(add).action((target: string, principal: string, { routes: action = "" }: { routes?: string }) =>
     withClient(add, io, async (client) => {
-      await call(client, { method: "PUT", path: `${pathOf("grants", target)}?routes=${action}`, body: { principal } });
+      const path = `${pathOf("grants", target)}?routes=${action}`;
+      const reply = (await call(client, { method: "PUT", path, body: { principal } })) as { warnings?: string[] } | undefined;
+      for (const warning of reply?.warnings ?? []) client.note(printable(`warning: ${warning}`));
       await client.done("add", target, `${target} is granted to ${principal}`);
     }),
   );

@@ -1,4 +1,4 @@
-/** Adds and removes grants. Both can take names from a principal, so the admin must choose what happens to its routes. */
+/** Adds and removes grants. Both can take names from a principal, and the admin chooses what happens to its routes. */
 import { MesarchError } from "../../../sdk/index.ts";
 import { inTurns } from "../../common/turns.ts";
 import { type Route, routesOf } from "../definitions/routes.ts";
@@ -10,42 +10,52 @@ import type { MachineAccess } from "../routing.ts";
 interface GrantChange {
   /** Whether the principal loses its right to this route. */
   readonly affects: (state: State, principal: string, route: Route) => boolean;
-  /** Follows "routes of /shop/web". */
-  readonly conflict: string;
+  /** Called if the admin has made no choice for the routes of these services. Unless it throws, they are kept. */
+  readonly onUndecided: (services: string) => void;
   readonly commit: () => Promise<void>;
 }
 
-export function giveGrant(machine: MachineAccess, target: string, grantee: string, routes: string | null): Promise<void> {
+/** Resolves with warnings. */
+export async function giveGrant(machine: MachineAccess, target: string, grantee: string, routes: string | null): Promise<string[]> {
   const grant = machine.read((state) => checkedGrant(state, target, grantee));
-  return changeGrant(machine, routes, {
+  const warnings: string[] = [];
+  await changeGrant(machine, routes, {
     affects: (state, principal, route) => isDisplacedBy(state, grant, principal, route),
-    conflict: "use this domain by the grant of a shorter one",
+    onUndecided: (services) => {
+      warnings.push(
+        `routes of ${services} use this domain by the grant of a shorter one, and stay. To remove them, repeat this with --routes remove.`,
+      );
+    },
     commit: () => machine.command((state) => addGrant(state, target, grantee), true),
   });
+  return warnings;
 }
 
 export function withdrawGrant(machine: MachineAccess, target: string, routes: string | null): Promise<void> {
   const grant = machine.read((state) => requireGrant(state, target));
   return changeGrant(machine, routes, {
     affects: (state, principal, route) => dependsOn(state, grant, principal, route),
-    conflict: "depend on this grant",
+    onUndecided: (services) => {
+      throw new MesarchError("conflict", `routes of ${services} depend on this grant`, {
+        remedy: "Add --routes remove to take them off the ingress, or --routes keep to prevent only new claims.",
+      });
+    },
     commit: () => machine.command((state) => removeGrant(state, grant)),
   });
 }
 
 /** The grant changes last, so that an interrupted request can be repeated. */
-async function changeGrant(machine: MachineAccess, routes: string | null, { affects, conflict, commit }: GrantChange): Promise<void> {
+async function changeGrant(machine: MachineAccess, routes: string | null, { affects, onUndecided, commit }: GrantChange): Promise<void> {
   const { withdrawals } = machine.read(({ routing }) => routing);
   const withdrawal = machine.read((state) => (principal: string, route: Route) => affects(state, principal, route));
   withdrawals.add(withdrawal);
   try {
     const { published, stored } = routes === "keep" ? { published: [], stored: [] } : await inTurns(affectedServices(machine, withdrawal));
     if (routes !== "remove" && published.length > 0) {
-      throw new MesarchError("conflict", `routes of ${published.slice(0, 5).join(", ")}${published.length > 5 ? " and others" : ""} ${conflict}`, {
-        remedy: "Add --routes remove to take them off the ingress, or --routes keep to prevent only new claims.",
-      });
+      onUndecided(`${published.slice(0, 5).join(", ")}${published.length > 5 ? " and others" : ""}`);
+    } else {
+      for (const id of stored) await machine.command((state) => unpublish(state, id, withdrawal));
     }
-    for (const id of stored) await machine.command((state) => unpublish(state, id, withdrawal));
     await commit();
   } finally {
     withdrawals.delete(withdrawal);

@@ -32,8 +32,10 @@ export const routingRoutes: Routes<ApiContext> = {
   "PUT /mesarch/v1/grants/:target": async ({ services }, request, target) => {
     await requireAdmin(request.user, "grant domains and ports");
     const principal = (await bodyOf(request)).object((fields) => fields.require("principal").string());
-    await giveGrant(services.routing.machine, target, principal, request.query.get("routes"));
-    return { status: 204 };
+    const routes = request.query.get("routes");
+    const warnings = await giveGrant(services.routing.machine, target, principal, routes);
+    // Clients up to 0.3.0 do not send the parameter, and expect no body.
+    return routes === null || warnings.length === 0 ? { status: 204 } : json({ warnings });
   },
   "DELETE /mesarch/v1/grants/:target": async ({ services }, { user, query }, target) => {
     await requireAdmin(user, "remove grants");

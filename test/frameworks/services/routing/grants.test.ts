@@ -23,11 +23,13 @@ test("a wildcard leaves out the names that are granted to others, also by a late
   t.deepEqual(exceptions(), [undefined, ["a.b.shop.example"]]);
 });
 
-test("a grant within another principal's domain needs a choice for that principal's routes", async (t) => {
+test("a grant within another principal's domain keeps that principal's routes with a warning, until the admin removes them", async (t) => {
   const { call, succeed, queries } = await startApi(t);
   await succeed("PUT /mesarch/v1/grants/shop.example", { principal: "ann" });
   await succeed(APPLY, routed("web", "*.shop.example", "pay.shop.example", "*.pay.shop.example", "old.shop.example"), "ann");
-  t.regex((await call("PUT /mesarch/v1/grants/pay.shop.example", { principal: "bob" })).message, /routes of \/web use this domain/);
+  await succeed("PUT /mesarch/v1/grants/pay.shop.example", { principal: "bob" });
+  t.regex((await call("PUT /mesarch/v1/grants/pay.shop.example?routes=", { principal: "bob" })).warnings[0], /routes of \/web use this domain/);
+  t.is(queries.routes("/web").length, 4);
   await succeed("PUT /mesarch/v1/grants/pay.shop.example?routes=remove", { principal: "bob" });
   await succeed("PUT /mesarch/v1/grants/old.shop.example?routes=keep", { principal: "bob" });
   t.deepEqual(

@@ -36,10 +36,10 @@ export function dependsOn(state: State, grant: GrantRecord, principal: string, r
   return first?.target === grant.target && next?.principal !== principal;
 }
 
-/** Whether this new grant would take the route's name out of a domain that is granted to the principal. */
+/** Whether this grant, which may exist already, takes the route's name out of a domain that is granted to the principal. */
 export function isDisplacedBy(state: State, grant: GrantRecord, principal: string, route: Route): boolean {
   if (principal === grant.principal || !`.${route.host ?? ""}`.endsWith(`.${grant.target}`)) return false;
-  const [first] = grantsFor(state, route);
+  const first = grantsFor(state, route).find(({ target }) => target !== grant.target);
   return first?.principal === principal && first.target.length < grant.target.length;
 }
 
