@@ -16,6 +16,7 @@ import { configFiles } from "./haproxy/config.ts";
 import type { Processes } from "./haproxy/control.ts";
 import { FRONTEND_PREFIX, READY } from "./haproxy/names.ts";
 import { Haproxy } from "./haproxy/process.ts";
+import { configuredIpv6Ports, takenIpv6Ports } from "./ipv6-ports.ts";
 import { KeepAliveServers } from "./keep-alive.ts";
 import { OldWorkers } from "./old-workers.ts";
 import { instanceOf, newLayout, type Plan, planFor, poolsOf } from "./plan.ts";
@@ -23,7 +24,7 @@ import { WorkerPorts } from "./ports.ts";
 import { NOT_READY, type NotReadyReason } from "./readiness.ts";
 import { ReloadBudget } from "./reload-budget.ts";
 import { nextTurn, type Turn } from "./service-turns.ts";
-import { type IngressSettings, ownPorts } from "./settings.ts";
+import { ALL_ADDRESSES, type IngressSettings, ownPorts, requiredAddress } from "./settings.ts";
 import { SpareSlots } from "./spare-slots.ts";
 import { emptyTable, loadTable, saveTable } from "./stored-table.ts";
 import { Traffic } from "./traffic.ts";
@@ -76,6 +77,8 @@ export class Ingress {
   /** An earlier daemon's HAProxy may be ahead of the saved table, so it is left alone until the framework sends one. */
   #isAdopted = false;
   #ports = new WorkerPorts([]);
+  /** The ports for which the worker also has a socket for all IPv6 addresses. */
+  #ipv6Ports: ReadonlySet<number> = new Set();
   #slots: SpareSlots | undefined;
   /** The services that the worker has. They are behind the table during a large change. */
   #turn: Turn = { services: new Map(), lingering: [], isLast: true };
@@ -114,6 +117,7 @@ export class Ingress {
     ingress.#logKept(undefined);
     ingress.#isAdopted = (await ingress.#inspect())?.worker !== undefined;
     if (ingress.#isAdopted) {
+      ingress.#ipv6Ports = await configuredIpv6Ports(directory);
       ingress.#workerReadiness = await ingress.#haproxy.control.readiness();
       ingress.#readiness = ingress.#workerReadiness ?? READY;
       log.info("adopted the running HAProxy");
@@ -243,7 +247,7 @@ export class Ingress {
     const ports = frontends.flatMap(({ proxy }) => (proxy.startsWith(FRONTEND_PREFIX) ? [Number(proxy.slice(FRONTEND_PREFIX.length))] : []));
     const open: number[] = [];
     // The worker also lists the frontends that it has closed.
-    for (const port of ports) if ((await listenError({ host: this.#options.ip, port })) !== undefined) open.push(port);
+    for (const port of ports) if ((await listenError({ host: requiredAddress(this.#options.ip), port })) !== undefined) open.push(port);
     this.#ports = new WorkerPorts(open);
     return processes;
   }
@@ -299,7 +303,9 @@ export class Ingress {
   /** HAProxy refuses a whole configuration if it cannot bind one port, so each new port is tried first. */
   async #isAvailable(port: number, isNew: NoteProblem): Promise<boolean> {
     const { ip, log } = this.#options;
-    const reason = this.#ports.open.has(port) ? undefined : await listenError({ host: ip, port });
+    // A closed frontend can open again only with all its sockets.
+    const host = this.#ports.configured.has(port) && this.#ipv6Ports.has(port) ? ip : requiredAddress(ip);
+    const reason = this.#ports.open.has(port) ? undefined : await listenError({ host, port });
     if (reason !== undefined && isNew(`port ${port}`)) log.warn("the ingress cannot listen on a port, and keeps trying", { port, reason });
     return reason === undefined;
   }
@@ -375,12 +381,16 @@ export class Ingress {
     const certificates = this.#certificates.nextList();
     await this.#recordTraffic();
     const keepAlive = await KeepAliveServers.forStart(plan);
-    const config = configFiles(plan, keepAlive, this.#options, this.#table !== undefined, this.#readiness);
+    const wantedIpv6 = this.#options.ip === ALL_ADDRESSES ? ports : new Set<number>();
+    const ipv4OnlyPorts = await takenIpv6Ports(wantedIpv6.difference(this.#ipv6Ports.intersection(this.#ports.open)));
+    for (const port of ipv4OnlyPorts) log.warn("another program has the IPv6 side of a port, so the ingress serves only IPv4 there", { port });
+    const config = configFiles(plan, keepAlive, { ...this.#options, ipv4OnlyPorts }, this.#table !== undefined, this.#readiness);
     const files = [certificates.files(), config].values().flatMap((each) => each);
     const { worker, oldWorkers } = await this.#updates.recordStart(program, () => this.#haproxy.load(program, files));
     this.#worker = new Worker(this.#haproxy.control, worker!, plan, keepAlive);
     this.#workerReadiness = this.#readiness;
     this.#ports = new WorkerPorts(plan.ports);
+    this.#ipv6Ports = wantedIpv6.difference(ipv4OnlyPorts);
     this.#slots = new SpareSlots(plan);
     this.#waiting = [];
     this.#turn = { services: table.services, lingering: [], isLast: true };

@@ -3,6 +3,8 @@ export const ALL_ADDRESSES = "::";
 
 export interface IngressSettings {
   readonly ip: string;
+  /** With all addresses: the ports whose IPv6 side another program has. */
+  readonly ipv4OnlyPorts?: ReadonlySet<number> | undefined;
   /** 0 disables a port. */
   readonly httpPort: number;
   readonly httpsPort: number;
@@ -24,4 +26,9 @@ export interface IngressSettings {
 /** The ports that no route can have. */
 export function ownPorts({ httpPort, httpsPort, healthPort }: IngressSettings): number[] {
   return [httpPort, httpsPort, healthPort].filter((port) => port !== 0);
+}
+
+/** The address on which a port must be free. */
+export function requiredAddress(ip: string): string {
+  return ip === ALL_ADDRESSES ? "0.0.0.0" : ip;
 }

@@ -11,8 +11,7 @@ import { claimsOf } from "../../security/authority.ts";
 import { enrolByToken } from "../../security/enrolment.ts";
 import type { Identity } from "../../security/own-identity.ts";
 import { MesarchError } from "../../util/base/errors.ts";
-import { listenAddress } from "../../ingress/listen-address.ts";
-import { ALL_ADDRESSES } from "../../ingress/settings.ts";
+import { ALL_ADDRESSES, requiredAddress } from "../../ingress/settings.ts";
 import { listenError } from "../../util/net/ports.ts";
 import { connectionOptions } from "../config/client-options.ts";
 import { compile } from "../config/compile.ts";
@@ -119,7 +118,7 @@ async function reservedPorts(host: Host): Promise<string[]> {
 
 /** Returns the options whose ports are unavailable. */
 async function reportPorts(host: Host): Promise<string[]> {
-  const ip = await listenAddress((await host.setting("ingress", "ip")) ?? ALL_ADDRESSES);
+  const ip = requiredAddress((await host.setting("ingress", "ip")) ?? ALL_ADDRESSES);
   const unavailable: string[] = [];
   for (const { option, port } of await host.ports("ingress")) {
     const reason = await listenError({ host: ip, port });

@@ -54,7 +54,10 @@ export class Control {
 
   async run({ line, payload, success = /^$/ }: Command): Promise<void> {
     const response = await this.#send(`${CURRENT_WORKER} ${line}${payload === undefined ? "" : ` <<\n${payload}\n`}`);
-    if (!success.test(response)) throw new MesarchError("refused", `HAProxy refused "${line}": ${response.slice(0, 300)}`);
+    if (success.test(response)) return;
+    // The value of a route has digests against which its passwords could be guessed.
+    const withoutValue = (text: string): string => text.replaceAll(/\|\S*/g, "|...");
+    throw new MesarchError("refused", `HAProxy refused "${withoutValue(line)}": ${withoutValue(response.slice(0, 300))}`);
   }
 
   async closeConnections(backend: string, server: string): Promise<void> {

@@ -73,6 +73,7 @@ function passwordRules(): string[] {
     `http-request set-var(txn.password) http_auth_pass,sha1,hex if ${has("key")}`,
     `http-request set-var(txn.digest) ${digest} if ${has("key")}`,
     `http-request set-var(txn.backend) str(${PASSWORD_BACKEND}) if ${isUnknown}`,
+    `http-request set-var(txn.slot) var(txn.route),field(2,|),concat(/) if { var(txn.backend) -m str ${PASSWORD_BACKEND} }`,
     `http-request allow if ${has("hashes")} ${FITS_CHECK} { var(txn.backend) -m str ${PASSWORD_BACKEND} }`,
     `${CHALLENGE} if { var(txn.backend) -m str ${PASSWORD_BACKEND} }`,
   ];

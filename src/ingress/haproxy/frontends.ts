@@ -11,9 +11,11 @@ import { routingRules } from "./routing-rules.ts";
 const HTTP_FIELDS = "%cp [%tr] %ft %b/%s %TR/%Tw/%Tc/%Tr/%Ta %ST %B %CC %CS %tsc %ac/%fc/%bc/%sc/%rc %sq/%bq %hr %hs %{+Q}r";
 const TCP_FIELDS = "%cp [%t] %ft %b/%s %Tw/%Tc/%Tt %B %ts %ac/%fc/%bc/%sc/%rc %sq/%bq";
 const serviceField = (backend: string): string => `service=%[${backend},map_str(${mapFile("services")},-)]`;
+/** `txn.slot` is set only while `txn.backend` is the backend for passwords, and ends with a slash. */
+const HTTP_SERVICE = serviceField("str(),concat(,txn.slot),concat(,txn.backend),field(1,/)");
 const LOG_RULES = {
   http: [
-    `  log-format '%[var(txn.client)]:${HTTP_FIELDS} ${serviceField("str(),concat(,txn.backend)")}'`,
+    `  log-format '%[var(txn.client)]:${HTTP_FIELDS} ${HTTP_SERVICE}'`,
     // No rule runs for an invalid request.
     `  error-log-format '%ci:${HTTP_FIELDS} service=-'`,
     "  capture request header host len 253",
@@ -22,8 +24,9 @@ const LOG_RULES = {
 };
 
 /** With one socket for both families, services would see IPv4 clients as ::ffff:192.0.2.1. */
-function listener(port: number, { ip }: IngressSettings, bindOptions = ""): string {
-  const addresses = ip === ALL_ADDRESSES ? [`0.0.0.0:${port}`, `[::]:${port} v6only`] : [hostPort(ip, port)];
+function listener(port: number, { ip, ipv4OnlyPorts }: IngressSettings, bindOptions = ""): string {
+  const ipv6 = ipv4OnlyPorts?.has(port) ? [] : [`[::]:${port} v6only`];
+  const addresses = ip === ALL_ADDRESSES ? [`0.0.0.0:${port}`, ...ipv6] : [hostPort(ip, port)];
   return [`\nfrontend ${FRONTEND_PREFIX}${port}`, ...addresses.map((address) => `  bind ${address}${bindOptions}`)].join("\n");
 }
 
@@ -90,11 +93,13 @@ frontend health
 export function successor(settings: IngressSettings): string {
   return `
 backend ${SUCCESSOR}
+  # Only the current worker knows the service, so it writes the access log.
+  http-response set-log-level silent
   server current unix@successor.sock
 
 frontend from-old-workers
   bind unix@successor.sock mode 600
-  no log
+${settings.accessLog === undefined ? "  no log" : LOG_RULES.http.join("\n").replace("%cp", "0")}
   # HAProxy loads only the maps that its configuration names, and the access log may be off.
   acl has_service be_name,map_str(${mapFile("services")}) -m found
   http-request set-var(txn.client) req.hdr_ip(x-real-ip)

@@ -40,6 +40,8 @@ backend ${PASSWORD_BACKEND}
   ${CHALLENGE} if { var(txn.passwords.verdict) -m str wrong }
   ${respond(503, "the password cannot be checked now")} hdr retry-after 5 unless { var(txn.passwords.verdict) -m str right }
   http-request track-sc1 var(txn.digest)
+  # The second pass writes the access log.
+  http-response set-log-level silent
   server again unix@successor.sock
 
 backend password-checker

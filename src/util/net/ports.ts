@@ -15,7 +15,7 @@ export async function isPortFree(port: number): Promise<boolean> {
 }
 
 /** Returns why this process cannot listen there, or undefined if it can. */
-export async function listenError(address: HostPort): Promise<string | undefined> {
+export async function listenError(address: HostPort & Pick<ListenOptions, "ipv6Only">): Promise<string | undefined> {
   try {
     const server = await listen(address);
     if (server === undefined) return "another program uses it";

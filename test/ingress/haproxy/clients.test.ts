@@ -2,11 +2,14 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import http2 from "node:http2";
-import { connect } from "node:net";
+import { Agent } from "node:http";
+import { connect, createServer } from "node:net";
 import { text } from "node:stream/consumers";
 import tls from "node:tls";
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
+import { parsePasswords } from "../../../src/frameworks/services/machine/routing/password-files.ts";
+import { servePasswords } from "../../../src/ingress/passwords/server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 
@@ -33,7 +36,11 @@ async function openSyslog(t) {
   await once(syslog, "listening");
   const lines = [];
   syslog.on("message", (line) => lines.push(String(line).trim()));
-  return { target: `${LOOPBACK}:${syslog.address().port}`, lineWith: (part) => eventually(part, () => lines.find((line) => line.includes(part))) };
+  return {
+    lines,
+    target: `${LOOPBACK}:${syslog.address().port}`,
+    lineWith: (part) => eventually(part, () => lines.find((line) => line.includes(part))),
+  };
 }
 
 test("the client is the last forwarded address that is not a trusted proxy", async (t) => {
@@ -133,4 +140,54 @@ test("a service gets the address of an IPv6 client", async (t) => {
   const rig = await openRig(t, { ip: "::1" });
   await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
   t.like(JSON.parse(await rig.get("a.test/headers", { host: "::1" })), { "x-real-ip": "::1", "x-forwarded-for": "::1" });
+});
+
+test("the access log has one line with the service for a refusal, a password check, and a request to an old worker", async (t) => {
+  const { target, lines, lineWith } = await openSyslog(t);
+  const rig = await openRig(t, { accessLog: target });
+  await using _daemon = await servePasswords(rig.options.directory, () => rig.ingress.table);
+  const web = service(["a.test", "login.test", "closed.test"], await rig.instance("web"));
+  web.pools[0].httpRoutes[1].users = parsePasswords(Buffer.from("ann:$apr1$Ab/d.123$aFDDH.jC6nJWcz4oErcvS.")).value;
+  web.pools[0].httpRoutes[2].allow = ["192.0.2.0/24"];
+  await rig.apply({ "/web": web });
+  const agent = new Agent({ keepAlive: true });
+  t.teardown(() => agent.destroy());
+  t.is(await rig.get("a.test/plain", { agent }), "web");
+  t.is(await rig.get("closed.test/forbidden"), 403);
+  t.is(await rig.get("login.test/anonymous"), 401);
+  t.is(await rig.get("login.test/wrong", { auth: "ann:wrong" }), 401);
+  for (const path of ["first", "second"]) t.is(await rig.get(`login.test/${path}`, { auth: "ann:secret" }), "web");
+  await rig.apply({ "/web": web, "/db": service(await freePorts(1)) });
+  t.like(await rig.request("a.test/old", { agent }), { body: "web", isReused: true });
+  await eventually("the end of the old worker", async () => (await rig.haproxy.processes()).oldWorkers.length === 0);
+  for (const path of ["plain", "forbidden", "anonymous", "wrong", "first", "second", "old"]) {
+    t.regex(await lineWith(`GET /${path} `), /: 127\.0\.0\.1:\d+ .* service=\/web$/);
+    t.is(lines.filter((line) => line.includes(`GET /${path} `)).length, 1, path);
+  }
+});
+
+test("the error of a refused command has no digests of passwords", async (t) => {
+  const { haproxy } = await openRig(t);
+  const { message } = await t.throwsAsync(haproxy.control.run({ line: "set map missing.map a.test/ |slot-0|||KEY|DIGEST" }));
+  t.regex(message, /set map missing\.map a\.test/);
+  t.notRegex(message, /KEY|DIGEST/);
+});
+
+test("a port whose IPv6 side another program has serves IPv4, also after an upgrade, and the others keep both", async (t) => {
+  const rig = await openRig(t, { ip: "0.0.0.0" });
+  const [taken, free] = await freePorts(2);
+  for (const port of [rig.options.httpPort, taken]) {
+    const other = createServer().listen({ host: "::1", port, ipv6Only: true });
+    t.teardown(() => other.close());
+    await once(other, "listening");
+  }
+  const web = await rig.instance("web");
+  rig.options.ip = "::";
+  // The second daemon adopts an HAProxy that has IPv6 sockets of its own.
+  for (let start = 0; start < 2; start++) {
+    await rig.startDaemon();
+    await rig.apply({ web: service(["a.test", taken, free], web) });
+    t.deepEqual([await rig.get("a.test"), await rig.get("any", { port: taken })], ["web", "web"]);
+    t.is(await rig.get("any", { host: "::1", port: free }), "web");
+  }
 });
