@@ -112,7 +112,8 @@ onHosts("the agent enables forwarding again after ip_forward was reset", async (
   t.is(await h2.sh("cat /proc/sys/net/ipv4/ip_forward"), "0");
 });
 
-const withWireGuard = test.serial.skipIf(ContainerHosts.missing ?? UserspaceWireGuard.missing);
+const EncryptingHosts = { missing: ContainerHosts.missing ?? UserspaceWireGuard.missing };
+const withWireGuard = test.serial.skipIf(EncryptingHosts.missing);
 
 withWireGuard(
   "26.3 26.4 26.5 encryption is turned on and off under running containers, with a host that lacks WireGuard and then loses its key",

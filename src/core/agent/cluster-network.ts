@@ -48,7 +48,7 @@ export function membershipAfter(before: Membership | undefined, update: NetworkU
 }
 
 /** A leader that does not know a key cannot remove it. The key ends with its route, or when that leads to another host (26.3). */
-function publicKeysAfter(before: Membership | undefined, routes: Routes, { subnets, publicKeys = [] }: NetworkAssignment): Map<number, string> {
+function publicKeysAfter(before: Membership | undefined, routes: Routes, { subnets, publicKeys }: NetworkAssignment): Map<number, string> {
   const keys = new Map(before?.publicKeys?.entries().filter(([subnet]) => routes.get(subnet) === before.routes.get(subnet)));
   for (const [index, subnet] of subnets.entries()) {
     const key = publicKeys[index];

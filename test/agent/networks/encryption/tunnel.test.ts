@@ -8,8 +8,8 @@ import { PATH } from "../firewall-site.ts";
 import { IsolatedHost, PLUGINS } from "../isolated-host.ts";
 import { A, BOTH, CASES, connect, ENCRYPTED, type Host } from "./cases.ts";
 
-const missing = IsolatedHost.missing ?? UserspaceWireGuard.missing ?? missingProgram("bridge", "tcpdump", "curl");
-const onHosts = test.serial.skipIf(missing);
+const Tools = { missing: IsolatedHost.missing ?? UserspaceWireGuard.missing ?? missingProgram("bridge", "tcpdump", "curl") };
+const onHosts = test.serial.skipIf(Tools.missing);
 
 /** `kernel` is the folder with a stand-in for `ip`. */
 function startHost(t: ExecutionContext, kernel: "userspace" | "no-wireguard"): Host {
