@@ -172,7 +172,7 @@ test("a tenant's tasks outside the network reach only that tenant's containers",
   const script = `for address in ${instances.map(({ address }) => address).join(" ")}; do
     curl -sf -m 10 -o /dev/null http://$address:8000/ && echo reached $address & done; wait`;
   const reached = (await as("bob", `run -- sh -c '${script}'`)).matchAll(/^reached (\S+)$/gm).map(([, address]) => address);
-  t.deepEqual(new Set(reached), new Set(instances.flatMap(({ service, address }) => (service === "ads/web" ? address : []))));
+  t.deepEqual([...reached].sort(), instances.flatMap(({ service, address }) => (service === "ads/web" ? address : [])).sort());
 });
 
 test("allowFrom admits another tenant in one direction, and neither it nor its removal restarts anything", async (t) => {
