@@ -49,7 +49,7 @@ export function nextTurn(served: Services, wanted: Services): Turn {
         isLast = false;
         continue;
       }
-      const step = after && approach(before?.owner === after.owner ? before : undefined, after, Math.max(1, budget));
+      const step = after && approach(before, after, Math.max(1, budget));
       if (step !== undefined) current.set(id, step.service);
       if (step?.service !== after) isLast = false;
       budget -= routeCost + vanishing + (step?.cost ?? 0);
@@ -89,9 +89,11 @@ function approach(before: RoutedService | undefined, after: RoutedService, budge
   const pools = after.pools.map((pool) => {
     const old = poolOf(before, pool.name)?.backends ?? [];
     const [added, removed] = [without(pool.backends, old), without(old, pool.backends)];
-    cost += Math.min(added.length, limit) + Math.min(removed.length, limit);
-    if (added.length <= limit && removed.length <= limit) return pool;
-    return { ...pool, backends: [...without(pool.backends, added.slice(limit)), ...removed.slice(limit)] };
+    // A new owner's requests must not reach the instances that it does not have.
+    const lingering = before?.owner === after.owner ? removed.slice(limit) : [];
+    cost += Math.min(added.length, limit) + removed.length - lingering.length;
+    if (added.length <= limit && lingering.length === 0) return pool;
+    return { ...pool, backends: [...without(pool.backends, added.slice(limit)), ...lingering] };
   });
   return { service: pools.every((pool, index) => pool === after.pools[index]) ? after : { ...after, pools }, cost };
 }

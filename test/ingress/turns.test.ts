@@ -66,3 +66,14 @@ test("a protected route is added in the first turn, and removed in the last", (t
   t.true(nextTurn(new Map(), new Map([...many(1_000), ["admin", admin]])).services.has("admin"));
   t.true(nextTurn(new Map([["admin", admin], ...many(1_000)]), new Map()).services.has("admin"));
 });
+
+test("services keep their instances when an upgraded framework begins to name their owners", (t) => {
+  const table = (owner) => new Map(Array.from({ length: 50 }, (_, i) => [`web-${i}`, service(owner, `h${i}.test`, backends(10 * i, 10))]));
+  t.deepEqual(nextTurn(table(undefined), table("shop")).services, table("shop"));
+});
+
+test("no instance of a service's previous owner lingers", (t) => {
+  const table = (owner, from) => new Map([["web", service(owner, "a.test", backends(from, 500))]]);
+  const { services, lingering } = nextTurn(table("ads", 0), table("pay", 500));
+  t.deepEqual([services.get("web").pools[0].backends, lingering], [backends(500, CHANGES_PER_TURN), []]);
+});
