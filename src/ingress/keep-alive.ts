@@ -7,7 +7,8 @@
  *     9f3c…             slot-2              for retries
  *     keepalive-0/s5    41d7…_10.0.0.5_80   the instance's name in its slot, for the daemon
  *
- * A pool for which there are too few servers has only the entry for retries, so its requests get new connections.
+ * A pool for which there are too few servers lacks the first entry, so its requests get new connections. Of the last free servers, an
+ * owner may take only as many as it leaves to the others.
  */
 import { hash } from "node:crypto";
 import { systemClock } from "../util/async/clock.ts";
@@ -15,9 +16,11 @@ import { inTurns } from "../util/async/in-turns.ts";
 import type { Command } from "./haproxy/commands.ts";
 import { keepAliveServer, NO_ADDRESS, SERVERS_PER_BACKEND } from "./haproxy/keep-alive-config.ts";
 import { KEEP_ALIVE_MAP } from "./haproxy/names.ts";
+import { SEVERAL_OWNERS } from "./owner-map.ts";
 import { isLastResort, type Plan, type PlannedBackend } from "./plan.ts";
 
 export const MIN_SPARE_SERVERS = 256;
+const RESERVED_SERVERS = 64;
 const POOL_ID_LENGTH = 32;
 const TURN_MS = 5;
 
@@ -42,6 +45,16 @@ function serversNeeded(plan: Plan): number {
   return httpPools(plan).reduce((sum, [, { servers, reusesConnections = true }]) => sum + (reusesConnections ? servers.size / 2 : 0), 0);
 }
 
+/** @param taken the number of servers that the owner has gained since the worker's start. */
+function mayTake(count: number, taken: number, free: number, { maps }: Plan): boolean {
+  const reserved = maps.owners.has(SEVERAL_OWNERS) ? Math.min(RESERVED_SERVERS, Math.max(0, taken + count)) : 0;
+  return count === 0 || count + reserved <= free;
+}
+
+function addTo(counts: Map<string, number>, owner: string, count: number): void {
+  counts.set(owner, (counts.get(owner) ?? 0) + count);
+}
+
 export class KeepAliveServers {
   /** The address of each server, if it has an instance. */
   readonly addresses: (string | undefined)[];
@@ -50,7 +63,12 @@ export class KeepAliveServers {
   /** By `slot/name`. A removed instance keeps its server until `release`. */
   readonly #assigned = new Map<string, number>();
   readonly #pools = new Map<string, PoolState>();
-  readonly #waiting = new Set<string>();
+  /** By slot: the number of servers that it lacks. */
+  readonly #waiting = new Map<string, number>();
+  /** The owner for whom each server was last taken. */
+  readonly #owners: string[] = [];
+  /** By owner: the servers that it has gained since the worker's start. */
+  readonly #taken = new Map<string, number>();
 
   private constructor(plan: Plan) {
     const needed = serversNeeded(plan);
@@ -62,7 +80,8 @@ export class KeepAliveServers {
   /** Returns the state in which a worker starts. Its files have that state, so the commands are dropped. */
   static async forStart(plan: Plan): Promise<KeepAliveServers> {
     const servers = new KeepAliveServers(plan);
-    await inTurns(systemClock, TURN_MS, httpPools(plan), ([slot, planned]) => void servers.#changePool(slot, planned).toArray());
+    await inTurns(systemClock, TURN_MS, httpPools(plan), ([slot]) => void servers.#changePool(slot, plan).toArray());
+    servers.#taken.clear();
     return servers;
   }
 
@@ -70,12 +89,26 @@ export class KeepAliveServers {
     return this.#waiting.size > 0;
   }
 
-  waitingPools(): Iterable<string> {
-    return this.#waiting;
-  }
-
-  hasRoomFor(plan: Plan): boolean {
-    return serversNeeded(plan) <= this.addresses.length;
+  /** Yields the slots that would still wait if all removed instances had released their servers. */
+  *poolsWithoutRoom(plan: Plan): Generator<string> {
+    if (!this.hasWaitingPools) return;
+    const taken = new Map(this.#taken);
+    let free = this.#free.size;
+    for (const [path, index] of this.#assigned) {
+      const [slot, name] = path.split("/");
+      if (plan.backends.get(slot!)?.servers.has(name!) === true) continue;
+      addTo(taken, this.#owners[index]!, -1);
+      free++;
+    }
+    for (const [slot, count] of this.#waiting) {
+      const owner = plan.maps.owners.get(slot)!;
+      if (mayTake(count, taken.get(owner) ?? 0, free, plan)) {
+        addTo(taken, owner, count);
+        free -= count;
+      } else {
+        yield slot;
+      }
+    }
   }
 
   *mapEntries(): Generator<[string, string]> {
@@ -100,10 +133,10 @@ export class KeepAliveServers {
     for (const [slot, planned] of httpPools(plan)) {
       const before = this.#pools.get(slot)?.planned;
       const isSame = before?.servers === planned.servers && before.reusesConnections === planned.reusesConnections;
-      if (!isSame || this.#waiting.has(slot)) for (const command of this.#changePool(slot, planned)) commands.push(command);
+      if (!isSame || this.#waiting.has(slot)) for (const command of this.#changePool(slot, plan)) commands.push(command);
     }
     for (const slot of this.#pools.keys()) {
-      if (!plan.backends.has(slot)) for (const command of this.#changePool(slot, undefined)) commands.push(command);
+      if (!plan.backends.has(slot)) for (const command of this.#changePool(slot, plan)) commands.push(command);
     }
     return commands;
   }
@@ -120,20 +153,24 @@ export class KeepAliveServers {
     if (index === undefined) return [];
     this.#assigned.delete(path);
     this.#free.add(index);
+    addTo(this.#taken, this.#owners[index]!, -1);
     return [{ line: `del map ${KEEP_ALIVE_MAP} ${keepAliveServer(index)}` }];
   }
 
-  *#changePool(slot: string, planned: PlannedBackend | undefined): Generator<Command> {
+  *#changePool(slot: string, plan: Plan): Generator<Command> {
+    const planned = plan.backends.get(slot);
+    const owner = plan.maps.owners.get(slot) ?? "";
     const before = this.#pools.get(slot);
     const instances = planned === undefined ? new Map<string, string>() : instancesOf(planned);
     const unassigned = [...instances.keys()].filter((name) => !this.#assigned.has(`${slot}/${name}`));
     this.#waiting.delete(slot);
-    if (unassigned.length > this.#free.size) {
-      this.#waiting.add(slot);
-      instances.clear();
+    if (!mayTake(unassigned.length, this.#taken.get(owner) ?? 0, this.#free.size, plan)) {
+      this.#waiting.set(slot, unassigned.length);
+      // The others stay as they are, because a command for each would delay other changes.
+      for (const name of unassigned) instances.delete(name);
     }
     const enabled = new Set(before?.turns);
-    for (const [name, address] of instances) if (!enabled.has(name)) yield* this.#enable(slot, name, address);
+    for (const [name, address] of instances) if (!enabled.has(name)) yield* this.#enable(slot, name, address, owner);
 
     const turns = nextTurns(before?.turns ?? [], new Set(instances.keys()));
     const entries = planned === undefined ? new Map<string, string>() : this.#entriesOf(slot, planned, turns);
@@ -147,11 +184,13 @@ export class KeepAliveServers {
     else this.#pools.set(slot, { planned, turns, entries });
   }
 
-  *#enable(slot: string, name: string, address: string): Generator<Command> {
+  *#enable(slot: string, name: string, address: string, owner: string): Generator<Command> {
     let index = this.#assigned.get(`${slot}/${name}`);
     if (index === undefined) {
       index = this.#free.values().next().value!;
       this.#free.delete(index);
+      this.#owners[index] = owner;
+      addTo(this.#taken, owner, 1);
       this.#assigned.set(`${slot}/${name}`, index);
       yield { line: `add map ${KEEP_ALIVE_MAP} ${keepAliveServer(index)} ${name}` };
     }
@@ -171,7 +210,7 @@ export class KeepAliveServers {
     const id = hash("sha256", poolKey!).slice(0, POOL_ID_LENGTH);
     const entries = new Map([[id, slot]]);
     for (const [turn, name] of turns.entries()) entries.set(`${turn}@${slot}`, this.serverOf(`${slot}/${name}`)!);
-    if (turns.length > 0) entries.set(slot, `${turns.length}:${id}`);
+    if (turns.length > 0 && !this.#waiting.has(slot)) entries.set(slot, `${turns.length}:${id}`);
     return entries;
   }
 }

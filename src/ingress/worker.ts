@@ -30,8 +30,7 @@ export class Worker {
 
   /** Returns the ids of the services that only a reload can give keep-alive servers. */
   servicesWithoutRoom(): string[] {
-    if (!this.#keepAlive.hasWaitingPools || this.#keepAlive.hasRoomFor(this.plan)) return [];
-    return Array.from(this.#keepAlive.waitingPools(), (slot) => this.plan.backends.get(slot)!.serviceId);
+    return Array.from(this.#keepAlive.poolsWithoutRoom(this.plan), (slot) => this.plan.backends.get(slot)!.serviceId);
   }
 
   /** After a rejection, the worker's state is unknown, and it must be replaced. */
