@@ -1,5 +1,6 @@
 /** Reads an authority's requests to wait (RFC 8555, sections 6.6 and 7.5.1). */
 import type { Pause } from "../machine/routing/acme-orders.ts";
+import { MAX_PAUSE_MS } from "../machine/routing/order-budgets.ts";
 
 /** A response that ends an order. */
 export interface Refusal {
@@ -16,8 +17,6 @@ export interface Refusal {
 /** For a response without `Retry-After`. */
 const RATE_LIMIT_PAUSE_MS = 3_600_000;
 const UNAVAILABLE_PAUSE_MS = 60_000;
-/** The longest period of Let's Encrypt's limits. A mistaken date must not stop all renewals for good. */
-const MAX_PAUSE_MS = 7 * 86_400_000;
 
 /** Returns undefined if the header is missing or invalid. A date is compared with the authority's own clock, if that is known. */
 export function retryAfterMs({ retryAfter = "", date = "" }: Pick<Refusal, "retryAfter" | "date">, now: number): number | undefined {

@@ -142,3 +142,18 @@ test("a route shows that it waits for a reload, and only to its owner", (t) => {
   t.regex(problem("ads").message, /a change of this route waits for a reload .* old workers/);
   t.deepEqual([problem("ads", 1), problem("pay")], [undefined, undefined]);
 });
+
+test("a clock that was a year ahead delays no order after it is corrected", async (t) => {
+  const { cluster, run, publish, begin } = start();
+  const hosts = names("ads", 2);
+  publish("ads", hosts);
+  const { pem } = await selfSigned(hosts[0], cluster.now);
+  run((state) => {
+    state.now += 365 * DAY_MS;
+    for (const host of hosts) orders.beginOrder(state, host);
+    orders.completeOrder(state, hosts[0], settings.directory, pem);
+    orders.pauseOrders(state, hosts[1], settings.directory, { scope: "account", ms: HOUR_MS }, "unavailable");
+    state.now -= 365 * DAY_MS;
+  });
+  t.deepEqual([begin(), begin(), begin()], [...hosts, undefined]);
+});

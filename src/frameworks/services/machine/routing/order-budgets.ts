@@ -9,12 +9,18 @@ import type { State } from "../state.ts";
 export const ORDERS = { burst: 50, refillMs: 180_000 } as const;
 export const FAILURES = { burst: 10, refillMs: 600_000 } as const;
 
+/** The longest period of Let's Encrypt's limits. A mistaken date must not stop all renewals for good. */
+export const MAX_PAUSE_MS = 7 * 86_400_000;
+/** Hosts' clocks may differ by this much. A record from further in the future was written with a wrong clock, and delays no order. */
+export const MAX_SKEW_MS = 3_600_000;
+
 const FULL = { orders: 0, failures: 0 } as const;
 
-export function budgetOf({ routing }: State, principal: string): OrderBudgetRecord {
+export function budgetOf({ routing, now }: State, principal: string): OrderBudgetRecord {
   const settingsId = routing.acme?.id ?? "";
   const record = routing.orderBudgets.get(principal);
-  return record?.settingsId === settingsId ? record : { principal, settingsId, buckets: {}, lastOrderAt: 0, limit: record?.limit };
+  const isCurrent = record?.settingsId === settingsId && record.lastOrderAt <= now + MAX_SKEW_MS;
+  return isCurrent ? record : { principal, settingsId, buckets: {}, lastOrderAt: 0, limit: record?.limit };
 }
 
 /** Returns the times from which each bucket has a token. */
@@ -43,9 +49,13 @@ export function limitOwner(state: State, principal: string, limit: AuthorityLimi
   store(state, { ...budget, limit: combined(state, budget.limit, limit) });
 }
 
+export function isInForce({ now }: State, { until }: AuthorityLimit): boolean {
+  return until > now && until <= now + MAX_PAUSE_MS + MAX_SKEW_MS;
+}
+
 /** Returns a limit that includes both. */
-export function combined({ now }: State, old: AuthorityLimit | undefined, added: AuthorityLimit): AuthorityLimit {
-  if (old?.directory !== added.directory || old.until <= now) return added;
+export function combined(state: State, old: AuthorityLimit | undefined, added: AuthorityLimit): AuthorityLimit {
+  if (old?.directory !== added.directory || !isInForce(state, old)) return added;
   return { ...(old.until > added.until ? old : added), domain: old.domain === added.domain ? added.domain : undefined };
 }
 

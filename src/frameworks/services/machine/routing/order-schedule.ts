@@ -2,7 +2,7 @@
 import type { AuthorityLimit, OrderKind } from "../records.ts";
 import type { State } from "../state.ts";
 import { liveIngresses } from "./ingresses.ts";
-import { budgetOf, tokensAt } from "./order-budgets.ts";
+import { budgetOf, isInForce, MAX_SKEW_MS, tokensAt } from "./order-budgets.ts";
 
 export interface NextAttempt {
   readonly at: number;
@@ -16,12 +16,15 @@ const MAX_ORDERS = 12;
 const MAX_ORDERS_PER_OWNER = 2;
 
 /** Considers only the host's certificate and its backoff. */
-export function orderDueAt({ routing: { acme, certificates, names } }: State, host: string): number {
+export function orderDueAt({ routing: { acme, certificates, names }, now }: State, host: string): number {
   if (acme === undefined) return Infinity;
   const { issued, attempt, lastOrder, isRequested } = certificates.get(host) ?? {};
-  const renewAt = issued?.directory === acme.directory && isRequested !== true ? issued.renewAt : 0;
+  // Only a clock that was far ahead puts a renewal well after both the expiry and the present.
+  const isTooLate = issued !== undefined && issued.renewAt > Math.max(issued.expiresAt, now) + 2 * MAX_SKEW_MS;
+  const renewAt = issued?.directory === acme.directory && isRequested !== true && !isTooLate ? issued.renewAt : 0;
   const hasNewOwner = lastOrder !== undefined && lastOrder.principal !== names.get(host)?.principal;
-  return Math.max(renewAt, attempt?.settingsId === acme.id && !hasNewOwner ? attempt.retryAt : 0);
+  const isFromFuture = lastOrder !== undefined && lastOrder.startedAt > now + MAX_SKEW_MS;
+  return Math.max(renewAt, attempt?.settingsId === acme.id && !hasNewOwner && !isFromFuture ? attempt.retryAt : 0);
 }
 
 /** A renewal replaces a working certificate that is due. */
@@ -39,7 +42,7 @@ export function nextAttempt(state: State, host: string): NextAttempt {
   const domain = budget.limit?.domain;
   const isExempt = kind === "renewal" && domain !== undefined && !`.${host}`.endsWith(`.${domain}`);
   function pause(limit: AuthorityLimit | undefined, obstacle: string, isQuoted: boolean): NextAttempt {
-    if (limit === undefined || limit.directory !== acme?.directory) return { at: 0 };
+    if (limit === undefined || limit.directory !== acme?.directory || !isInForce(state, limit)) return { at: 0 };
     return { at: limit.until, obstacle: isQuoted ? `${obstacle} (${limit.reason})` : obstacle };
   }
   const candidates = [
