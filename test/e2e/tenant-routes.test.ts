@@ -50,6 +50,13 @@ test.skipIf(Prerequisites.missing)("a tenant publishes a granted name with a cer
   t.regex(applied.err, /\/web: https:\/\/shop.test:8443\n.*mesarch service acme enable/);
   await admin("service", "acme", "enable", pebble.directory, `--trust=${pebble.trustFile}`, "--email=ops@shop.test");
   await eventually("the certificate", () => tables.at(-1).certificates.size === 1 && tables.at(-1).challenges.size === 0);
+  const key = () => tables.at(-1).certificates.get("shop.test").key;
+  const firstKey = key();
+  const renew = (name) => cluster.command("service", "acme", "renew", name, `--identity=${file("bob")}`);
+  t.regex((await renew("other.test")).err, /none of your routes has this host name/);
+  const renewed = await renew("shop.test");
+  t.regex(renewed.out + renewed.err, /the certificate of shop.test is ordered now/);
+  await eventually("the renewal", () => key() !== firstKey && tables.at(-1).challenges.size === 0);
   t.regex((await as("bob", "service", "status", "web")).out, /^url: https:\/\/shop.test:8443$/m);
   t.regex(await admin("service", "routes"), /https:\/\/shop.test:8443 +\/web +\d{4}-/);
   t.regex(await admin("task", "list"), /web/);
