@@ -9,7 +9,7 @@ import type { Certificate, IngressStatus, RoutedService } from "./table.ts";
 export const FEED_PATH = "/mesarch/v1/routing-table";
 /** The framework responds after this time even if nothing has changed. */
 export const POLL_MS = 5_000;
-/** For each list of a status, so that a request fits into a URL. A full `draining` list means that any backend may be draining. */
+/** For each list of a status, so that a request fits into a URL. See draining.ts for a full `draining` list. */
 export const MAX_REPORTED = 200;
 /** The same for `keptBackends`. A full list means that a kept route may lead to any instance. */
 export const MAX_KEPT_BACKENDS = 50;

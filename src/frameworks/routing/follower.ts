@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import { type ApiClient, sameContent } from "../../sdk/index.ts";
 import { delay } from "../../util/async/abort.ts";
 import { CLIENT_HEADER } from "../common/service-access.ts";
+import { drainingReport } from "./draining.ts";
 import { FeedCopy, type ReceivedTable } from "./feed-copy.ts";
 import { FEED_PATH, type FeedPage, type FeedPosition, type FeedRequest, MAX_REPORTED } from "./feed.ts";
 import type { IngressStatus } from "./table.ts";
@@ -79,5 +80,5 @@ async function poll(options: FollowerOptions, progress: Omit<FeedRequest, keyof 
 }
 
 function bounded(status: IngressStatus): IngressStatus {
-  return { ...status, failedPorts: status.failedPorts?.slice(0, MAX_REPORTED), draining: status.draining?.slice(0, MAX_REPORTED) };
+  return { ...status, failedPorts: status.failedPorts?.slice(0, MAX_REPORTED), ...drainingReport(status.draining) };
 }

@@ -108,6 +108,8 @@ export interface IngressStatus {
   readonly failedPorts?: readonly number[] | undefined;
   /** The ids of backends that have left the table and still have requests or connections. Their kills wait, for a limited time. */
   readonly draining?: readonly string[] | undefined;
+  /** Takes the place of a long `draining` list in a request; see draining.ts. */
+  readonly drainingBits?: string | undefined;
   /** The owners whose changes wait for a reload of HAProxy. Releases up to 0.3.0 do not send it. */
   readonly waiting?: readonly WaitingOwner[] | undefined;
   /** Undefined unless it serves routes or certificates that the framework has lost; see kept-routes.ts. */

@@ -6,6 +6,7 @@ import { parseDocumentInSteps } from "../../common/documents/parse.ts";
 import { json } from "../../common/routes.ts";
 import { CLIENT_HEADER } from "../../common/service-access.ts";
 import { inTurns } from "../../common/turns.ts";
+import { BITMAP_DIGITS } from "../../routing/draining.ts";
 import { type FeedPosition, type FeedRequest, MAX_REPORTED } from "../../routing/feed.ts";
 import { INGRESS_PRINCIPAL, type KeptSummary, type WaitingOwner } from "../../routing/table.ts";
 import { PORT_RANGE } from "../definitions/read-values.ts";
@@ -40,6 +41,7 @@ function readRequest(fields: Fields): FeedRequest {
     httpsPort: fields.get("httpsPort")?.integer(PORT_RANGE),
     failedPorts: list("failedPorts").map((port) => port.integer(PORT_RANGE)),
     draining: list("draining").map((id) => id.string(64)),
+    drainingBits: fields.get("drainingBits")?.string(BITMAP_DIGITS),
     waiting: list("waiting").map((each) => each.object(readWaiting)),
     sharesCertificates: fields.get("sharesCertificates")?.boolean(),
     kept: fields.get("kept")?.object(readKept),

@@ -1,5 +1,6 @@
 import test from "ava";
 import { CLIENT_HEADER } from "../../../../src/frameworks/common/service-access.ts";
+import { drainingReport } from "../../../../src/frameworks/routing/draining.ts";
 import { FEED_PATH } from "../../../../src/frameworks/routing/feed.ts";
 import { INGRESS_PRINCIPAL } from "../../../../src/frameworks/routing/table.ts";
 import { idle, startApi } from "../api/in-process.ts";
@@ -206,4 +207,13 @@ test("only a name's owner and admins may ask for its renewal", async (t) => {
   for (const principal of ["viewer", "operator", "ci"]) t.like(await renew(principal), { code: "refused" });
   t.deepEqual(await renew("bob"), await renew("bob", "unknown.example"));
   t.like(await renew("ann", "plain.shop.example"), { code: "invalid" });
+});
+
+test("the feed takes a report of many draining instances", async (t) => {
+  const { call, context } = await startApi(t);
+  const report = drainingReport(Array.from({ length: 5_000 }, (_, i) => String(i)));
+  const request = encodeURIComponent(JSON.stringify({ id: "a", host: "192.0.2.1", ...report }));
+  await call(`GET ${FEED_PATH}?request=${request}`, undefined, INGRESS_PRINCIPAL, { [CLIENT_HEADER]: "ingress" });
+  const stored = context.services.routing.machine.read(({ routing }) => routing.ingresses.get("a"));
+  t.like(stored, report);
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import test from "ava";
+import { drainingReport } from "../../../../src/frameworks/routing/draining.ts";
 import fc from "fast-check";
 import { HOST_ADDRESS_LABEL } from "../../../../src/core/model/labels.ts";
 import { remove, scale } from "../../../../src/frameworks/services/machine/commands.ts";
@@ -123,6 +124,20 @@ for (const [busySeconds, expected] of [
     const seconds = secondsUntilKill(({ reader, second, draining }) => {
       reader.read();
       reader.report({ draining: second < busySeconds ? draining : [] });
+    });
+    t.is(seconds, expected);
+  });
+}
+
+for (const [isAmongThem, expected] of [
+  [false, 2],
+  [true, 30],
+]) {
+  test(`with 500 other draining instances, one ${isAmongThem ? "with" : "without"} requests is killed after ${expected} s`, (t) => {
+    const others = Array.from({ length: 500 }, (_, i) => i.toString(16).padStart(32, "a"));
+    const seconds = secondsUntilKill(({ reader, draining }) => {
+      reader.read();
+      reader.report(drainingReport(isAmongThem ? [...others, ...draining] : others));
     });
     t.is(seconds, expected);
   });

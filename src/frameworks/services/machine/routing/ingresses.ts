@@ -1,5 +1,6 @@
 /** Tracks what the ingresses report, and decides whether an instance has been drained. */
-import { type FeedRequest, MAX_REPORTED, POLL_MS } from "../../../routing/feed.ts";
+import { mayBeDraining } from "../../../routing/draining.ts";
+import { type FeedRequest, POLL_MS } from "../../../routing/feed.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { parseTaskId } from "../instances/task-ids.ts";
 import { isAwaitingAgents } from "../stable/followers.ts";
@@ -73,6 +74,6 @@ export function isAwaitingTables(state: State, serviceId: string, { until, table
 export function isAwaitingIngresses(state: State, taskId: string, drain: Drain): boolean {
   if (state.now >= drain.until || drain.revision === undefined) return false;
   const id = backendId(taskId);
-  const isBusy = ({ draining = [] }: Ingress): boolean => draining.length >= MAX_REPORTED || draining.includes(id);
+  const isBusy = (ingress: Ingress): boolean => mayBeDraining(ingress, id);
   return !isAppliedEverywhere(state, drain.revision) || liveIngresses(state).some(isBusy);
 }
