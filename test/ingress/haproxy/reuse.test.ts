@@ -64,10 +64,10 @@ for (const when of ["at a start", "at run time"]) {
 test("the instances of each service take turns, also after one has left", async (t) => {
   const rig = await openRig(t);
   const [a, b, c, other] = await Promise.all(["a", "b", "c", "other"].map((name) => rig.instance(name)));
-  for (const [instances, expected] of [
-    [[a, b, c], "aabbcc"],
-    [[b, c], "bbbccc"],
-    [[a, c], "aaaccc"],
+  for (const { instances, expected } of [
+    { instances: [a, b, c], expected: "aabbcc" },
+    { instances: [b, c], expected: "bbbccc" },
+    { instances: [a, c], expected: "aaaccc" },
   ]) {
     await rig.apply({ web: service(["a.test"], ...instances), other: service(["b.test"], other) });
     const names = [];
