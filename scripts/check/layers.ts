@@ -237,6 +237,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "agent/containers/systemd",
       "agent/images/containerd-host",
       "agent/dns/unbound-process",
+      "agent/networks/isolation/watcher",
       "ingress/haproxy/process",
       "api/host/own-process",
       "cli/host/shell-supervisor",
@@ -294,7 +295,7 @@ export const restrictions: readonly ModuleRestriction[] = [
     ],
   },
   // A heartbeat from a worker thread would hide a stalled main loop (2.9). ACME orders send none.
-  { name: "threads", modules: ["worker_threads", "cluster", "vm"], paths: ["frameworks/services/acme"] },
+  { name: "threads", modules: ["worker_threads", "cluster", "vm"], paths: ["frameworks/services/acme", "ingress/passwords"] },
 ];
 
 /** These use no npm package, no Node module and no clock. */

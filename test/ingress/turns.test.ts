@@ -18,8 +18,8 @@ for (const [name, before, after] of [
 ]) {
   test(`${name} take bounded turns, and another owner's change is in the first`, (t) => {
     const pay = service("pay", "pay.test");
-    const wanted = new Map([...after, ["pay", pay]]);
-    let turn = { services: new Map([...before, ["pay", service("pay", "pay.test", backends(0, 1))]]), isLast: false };
+    const wanted = new Map(after).set("pay", pay);
+    let turn = { services: new Map(before).set("pay", service("pay", "pay.test", backends(0, 1))), isLast: false };
     for (let count = 0; count < 100 && !turn.isLast; count++) {
       const previous = turn.services;
       turn = nextTurn(previous, wanted);

@@ -1,6 +1,5 @@
 /** The options of `mesarch ingress`. */
 import { isIp, isIpv6, parseHostPort } from "../../core/model/host-port.ts";
-import { ALL_ADDRESSES } from "../../ingress/settings.ts";
 import { detectedAddressOption, logOptions } from "./daemon-options.ts";
 import { bytes, duration, integer, list, path, text, type Values } from "./declare.ts";
 import { checkFramework, frameworkOptions, NETWORK_GROUP } from "./framework-options.ts";
@@ -14,7 +13,7 @@ export const ingressOptions = {
   masters: frameworkOptions.masters,
   identity: frameworkOptions.identity,
   token: frameworkOptions.token,
-  ip: text({ doc: "Address to listen on; two colons: all IPv4 and IPv6 addresses; 0.0.0.0: all IPv4 addresses", default: ALL_ADDRESSES, ...address }),
+  ip: text({ doc: "Address to listen on; two colons: all IPv4 and IPv6 addresses; 0.0.0.0: all IPv4 addresses", default: "::", ...address }),
   advertiseHost: frameworkOptions.advertiseHost,
   detectedAddress: { ...detectedAddressOption, group: NETWORK_GROUP },
   httpPort: integer({ doc: "Port for HTTP; 0: none", default: 80, ...port }),

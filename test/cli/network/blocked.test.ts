@@ -6,7 +6,7 @@ const range = parseRange("10.208.0.0/12");
 const service = (id: string, owner: string, more = {}, view = {}) => ({
   id,
   owner: { principal: owner },
-  app: { id, env: {}, networks: [{ mode: "container", name: "cluster" }], ...more },
+  app: { id, env: {}, dependencies: [], networks: [{ mode: "container", name: "cluster" }], ...more },
   ...view,
 });
 const to = (address: string, port = 5432) => ({ direction: "out", protocol: "tcp", address, port });

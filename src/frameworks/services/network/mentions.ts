@@ -27,7 +27,7 @@ export function idOfShortName(name: string, project: string): string {
 }
 
 /** Those in other projects. A template's placeholders lead to a host's ports, which isolation leaves open, so their services are left out. */
-export function foreignDependenciesOf({ id, dependencies = [], templates = [] }: App): string[] {
+export function foreignDependenciesOf({ id, dependencies, templates = [] }: App): string[] {
   const project = parentOf(id);
   const foreign = dependencies.filter((other) => parentOf(other) !== project);
   const parts = foreign.length === 0 ? [] : templates.flatMap(({ text }) => parseTemplate(text, project));

@@ -41,7 +41,7 @@ class FeedCluster extends SimulatedCluster {
 
   async flush(): Promise<void> {
     this.feed.notify();
-    await this.feedClock.advance(1_000);
+    this.feedClock.advance(1_000);
     await new Promise(setImmediate);
   }
 

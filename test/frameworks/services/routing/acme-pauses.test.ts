@@ -57,7 +57,7 @@ for (const [name, path, responses, pause] of [
   ["a long validation", "/challenge", [pending({ "retry-after": "3600" })], { scope: "host" }],
 ]) {
   test(`${name} ends the order with a pause, and no request follows`, async (t) => {
-    const { result, requests } = await order(t, { [path]: [...responses] });
+    const { result, requests } = await order(t, { [path]: Array.from(responses) });
     t.like(result.pause, pause, result.message);
     t.is(requests.filter((each) => each.path === path).length, responses.length);
     t.is(requests.findLast((each) => each.path !== "/nonce").path, path);
