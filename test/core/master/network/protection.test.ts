@@ -53,6 +53,23 @@ test("19.7 an agent that was away when the protection ended does not turn it on 
   for (const member of [a, b]) t.like(member.membership.settings, NEITHER);
 });
 
+test("19.7 an agent with the membership of another cluster does not turn protection on in a new network", (t) => {
+  const { s, a } = withTwoMembers();
+  const stray = s.join({ membership: protectedNetwork().a.membership, publicKey: keyOf(1) });
+  t.deepEqual([s.tables.meta.network.labelKey, s.agentRow(a).network.problem], [undefined, ""]);
+  for (const member of [a, stray]) t.like(member.membership, { settings: NEITHER, labelKey: undefined });
+});
+
+test("19.7 a network that is enabled again after a restore adopts the protection of its agents", (t) => {
+  const { s, a, b, labelKey } = protectedNetwork();
+  s.tables.apply({ table: "meta", id: "", record: { ...s.tables.meta, network: undefined } });
+  s.failover({ generation: 2 });
+  for (const member of [a, b]) member.connect();
+  s.enable();
+  s.pass(5_000);
+  t.like(s.tables.meta.network, { settings: BOTH, labelKey });
+});
+
 const OFF = { isOn: false, generation: 1 };
 for (const [cause, network, generation] of [
   ["an older leader has rewritten the settings", { settings: PLAIN, generation: 1 }, 1],
@@ -94,7 +111,7 @@ test("19.7 turning protection on names the hosts that cannot follow, and force l
   t.is(refusal.code, "conflict");
   t.regex(refusal.message, /\(master m2: it runs an older version; agent \S+: it runs an older version, [^;]+; agent \S+: no nftables\)/);
   t.regex(s.enable(undefined, { isEncrypted: true }).message, /needs WireGuard/);
-  t.is(s.tables.meta.network.isolation, undefined);
+  t.false(s.tables.meta.network.isolation.isOn);
 
   s.enable(undefined, { isIsolated: true }, true);
   s.pass();

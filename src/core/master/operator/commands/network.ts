@@ -39,7 +39,9 @@ export const setNetwork: CommandEntry<"setNetwork"> = {
     // A restored backup may be older than the network, whose subnets the agents then still have.
     const generation = network?.generation ?? (lastEpochBefore === undefined ? current : 0);
     if (before === undefined) state.network.enabledAt = tx.now;
-    const next = withProtection(state, { ...network, settings, generation }, settings);
+    // No agent can rightly have a protection from before the first network, so none may bring one with its claim (19.7).
+    const off = network === undefined && lastEpochBefore === undefined ? { isOn: false, generation: current } : undefined;
+    const next = withProtection(state, { isolation: off, encryption: off, ...network, settings, generation }, settings);
     if (!sameContent(network, next)) storeNetwork(state, tx, next);
     const agents = parseRange(settings.range)!.size / SUBNET_SIZE;
     const delay = generation < current ? `. After a restore, new subnets take up to ${state.settings.agentPingTimeoutMs / 1_000} s` : "";
