@@ -2,6 +2,7 @@
 import { completeUpdate, membershipAfter, routesDigest } from "../core/agent/cluster-network.ts";
 import type { Membership, NetworkHost } from "../core/interfaces/network-host.ts";
 import { RANGE_FULL, settingsError, subnetText } from "../core/model/cluster-network.ts";
+import { lacksProtection } from "../core/model/network-protection.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { delay } from "../util/async/abort.ts";
 import type { Clock } from "../util/async/clock.ts";
@@ -122,7 +123,7 @@ export class NetworkMember {
 
   /** Whether the membership has the isolation and the encryption that the leader has asked for. */
   #isProtected({ settings }: Membership): boolean {
-    return (["isIsolated", "isEncrypted"] as const).every((flag) => settings[flag] === true || this.#settings?.[flag] !== true);
+    return !lacksProtection(settings, this.#settings);
   }
 
   async #findIsolationProblem(): Promise<string> {

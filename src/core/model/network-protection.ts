@@ -11,3 +11,8 @@ export function protectionProblem({ isIsolated, isEncrypted }: Protection, { iso
   if (isIsolated === true && isolationProblem !== "") return isolationProblem;
   return isEncrypted === true && publicKey === undefined ? "it cannot encrypt the network, which needs WireGuard" : "";
 }
+
+/** Whether `wanted` has a protection that `present` does not. */
+export function lacksProtection(present: Protection, wanted: Protection | undefined): boolean {
+  return (["isIsolated", "isEncrypted"] as const).some((flag) => wanted?.[flag] === true && present[flag] !== true);
+}

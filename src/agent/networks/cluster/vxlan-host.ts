@@ -13,7 +13,6 @@ import {
   subnetText,
 } from "../../../core/model/cluster-network.ts";
 import type { Clock } from "../../../util/async/clock.ts";
-import { replaceFile } from "../../../util/files/replace-file.ts";
 import { searchPath } from "../../../util/programs/environment.ts";
 import type { NetworkSettings } from "../../../wire/gen/mesarch/v1/network.ts";
 import type { NetworkConfiguration } from "../configurations.ts";
@@ -44,7 +43,7 @@ import { HostKey } from "./host-key.ts";
 import { becomeOwner, otherOwner, refuseOtherOwner } from "./host-owner.ts";
 import { testPaths } from "./paths.ts";
 import { rangeConflict } from "./ranges.ts";
-import { membershipText, readMembership } from "./stored-membership.ts";
+import { readMembership, storeMembership } from "./stored-membership.ts";
 import { ensureKeys, ensureWireGuard, removeWireGuard, wireGuardConfiguration } from "./wireguard.ts";
 
 export interface VxlanHostOptions {
@@ -231,7 +230,7 @@ export class VxlanHost implements NetworkHost {
 
   async #store(membership: Membership): Promise<void> {
     if (membership === this.#written) return;
-    await replaceFile(this.#options.file, membershipText(membership), { mode: 0o600, isDurable: true });
+    await storeMembership(this.#options.file, membership, this.#written);
     this.#written = membership;
   }
 
