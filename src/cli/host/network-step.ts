@@ -40,7 +40,9 @@ export async function protectionFor(
   const isChecked = host.record.daemons.includes("agent") && (isNewCluster || requests.includes("on"));
   const obstacles = isChecked ? await protectionObstacles(host.paths) : { isolationObstacle: undefined, encryptionObstacle: undefined };
   const facts = { ...obstacles, isNewCluster, isAddressPublic: isPublic(host.record.address) };
-  const { change, notes } = chooseProtection(options, facts, (await readRecord(host.paths))?.pendingProtection);
+  // A change of an enabled network may have been refused. A later setup must not make it without being asked.
+  const pending = range === undefined ? undefined : (await readRecord(host.paths))?.pendingProtection;
+  const { change, notes } = chooseProtection(options, facts, pending);
   for (const note of notes) host.note(note);
   return change;
 }

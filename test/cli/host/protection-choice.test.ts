@@ -1,5 +1,10 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import test from "ava";
 import { missingProtection } from "../../../src/cli/diagnostics/host-abilities.ts";
+import type { Host } from "../../../src/cli/host/host.ts";
+import { protectionFor } from "../../../src/cli/host/network-step.ts";
 import { chooseProtection } from "../../../src/cli/host/protection-choice.ts";
 
 const able = { isNewCluster: true, isAddressPublic: false, isolationObstacle: undefined, encryptionObstacle: undefined };
@@ -33,4 +38,14 @@ test("an existing cluster stays as it is, but an interrupted setup keeps its cho
   t.deepEqual(chooseProtection({}, existing, undefined), { change: undefined, notes: [] });
   const pending = { isIsolated: true, isEncrypted: true };
   t.deepEqual(chooseProtection({ encryptNetwork: "off" }, existing, pending).change, { isIsolated: true, isEncrypted: false });
+});
+
+test("a later setup repeats a failed choice only while it still has to enable the network", async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), "mesarch-protection-"));
+  t.teardown(() => rm(directory, { recursive: true }));
+  const record = { address: "10.0.0.1", daemons: ["master"], pendingProtection: { isIsolated: true } };
+  const host = { record, paths: { record: join(directory, "host.json") } } as unknown as Host;
+  await writeFile(host.paths.record, JSON.stringify(record));
+  t.like(await protectionFor(host, {}, false, "10.208.0.0/12"), { isIsolated: true });
+  t.is(await protectionFor(host, {}, false, undefined), undefined);
 });
