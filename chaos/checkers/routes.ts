@@ -55,7 +55,11 @@ function runsOnReachableHost(evidence: Evidence, task: string, { fetchedAt, gene
 /** An instance may decide on a kill before it learns that it was replaced. The masters no longer accept its calls (18.7). */
 function isFromEndedTerm(evidence: Evidence, at: number, termMs: number): boolean {
   const servingSince = at - termMs + CLOCK_TOLERANCE_MS;
-  return evidence.of("frameworkTerm").some(({ t, value }) => value.framework === "services" && servingSince < t && t <= at);
+  const takeovers = evidence
+    .of("frameworkTerm")
+    .filter(({ value }) => value.framework === "services")
+    .slice(1);
+  return takeovers.some(({ t }) => servingSince < t && t <= at);
 }
 
 /** Tested: kills of instances that the ingress has listed. */

@@ -8,7 +8,7 @@
  *     app    [back, front]   admits [back, front], [back] and [front] by itself
  *     db     [back]          admits [back] by itself, and [back, front] as a peer
  *
- * An identity is never given to another owner, so an outdated policy admits nobody who was not once allowed.
+ * An identity is never given to another owner, so an outdated policy admits only clients that were once allowed.
  */
 
 export const MAX_GROUPS = 16;

@@ -46,6 +46,11 @@ test("I64: a kill before the ingress has drained the instance is a violation", (
   t.is(outcome("I64", ...serving, killed({ termMs: 2_999, polledMsAgo: undefined })), "violated");
 });
 
+test("I64: a kill that a replaced framework has decided on is not tested", (t) => {
+  t.is(outcome("I64", ...serving, term(1), killed()), "untested");
+  t.is(outcome("I64", ...serving, term(1), killed({ termMs: 0 })), "violated");
+});
+
 test("I64: a kill beyond its bounds is not tested", (t) => {
   for (const facts of [{ waitedMs: 30_000 }, { polledMsAgo: 15_000 }, { polledMsAgo: undefined }, { isServiceDown: true }, { isUnreachable: true }]) {
     t.is(outcome("I64", ...serving, killed(facts)), "untested");
