@@ -34,6 +34,14 @@ for (const skewMs of [HOUR, -HOUR]) {
   });
 }
 
+test("a working copy stays current while a clock that was set back catches up with the ids of its snapshots", (t) => {
+  const cluster = CopyCluster.running({}, 2);
+  cluster.skewMs = -5 * MINUTE;
+  const states = new Set<string>();
+  for (const end = cluster.now + 7 * MINUTE; cluster.now < end; cluster.run(SECOND)) states.add(stateOf(cluster));
+  t.deepEqual([...states], ["current"]);
+});
+
 for (const skewMs of [0, HOUR, -HOUR]) {
   test(`a late report does not make a copy look newer, with a clock that is wrong by ${skewMs} ms`, (t) => {
     const cluster = CopyCluster.running({}, 2, (each) => (each.skewMs = skewMs));

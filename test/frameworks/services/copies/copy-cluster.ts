@@ -1,7 +1,14 @@
 /** The harness with agents that follow section 21. The data of a volume is the number of writes that it has. */
 import assert from "node:assert/strict";
 import { copyLabel, instructionOf } from "../../../../src/core/model/copy-labels.ts";
-import { type CopyInstruction, type CopyProblem, type CopyReport, type SetState, snapshotId } from "../../../../src/core/model/copy-tasks.ts";
+import {
+  type CopyInstruction,
+  type CopyProblem,
+  type CopyReport,
+  type SetState,
+  snapshotId,
+  takenAtOf,
+} from "../../../../src/core/model/copy-tasks.ts";
 import type { IndexCopiesView, MoveRequest, RecoverRequest, TransferView } from "../../../../src/frameworks/services/copy-views.ts";
 import { move, recover } from "../../../../src/frameworks/services/machine/copies/copy-commands.ts";
 import type { State } from "../../../../src/frameworks/services/machine/state.ts";
@@ -235,7 +242,11 @@ export class CopyCluster extends SimulatedCluster {
   }
 
   #snapshot(set: VolumeSet): string {
-    const id = snapshotId(set.state!.generation, this.now + this.skewMs);
+    const { generation } = set.state!;
+    const wall = this.now + this.skewMs;
+    // Ids keep rising after the clock was set back.
+    const later = [...set.snapshots.keys()].filter((id) => id.startsWith(`${generation}-`) && takenAtOf(id) > wall);
+    const id = snapshotId(generation, Math.max(wall, ...later.map((each) => takenAtOf(each) + 1)));
     set.snapshots.set(id, set.writes);
     return id;
   }

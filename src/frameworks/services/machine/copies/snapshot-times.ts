@@ -9,6 +9,8 @@ import { isDue, isWriterUp, newestOf } from "./sets.ts";
 const OLD_AFTER_INTERVALS = 3;
 /** A smaller difference between the clocks is not corrected. */
 const TOLERANCE_MS = 2_000;
+/** After a clock was set back, each id is 1 ms after the last one. Ids that are this close show no time, until the clock has caught up. */
+const COUNTED_IDS_MS = 10;
 /** How long a round may take without reporting progress or a problem. */
 const QUIET_ROUND_MS = 120_000;
 /** The loss of a host is noticed within this time, during which its copy may become old. */
@@ -43,7 +45,9 @@ export function measureClock(state: State, writer: Writer, copy: CopyRecord, sna
   watch.fetchedAt = now;
   const earliest = Math.max(launchedAt - TOLERANCE_MS, begunAt - intervalMs - QUIET_ROUND_MS);
   const afterPrevious = previous === undefined ? launchedAt : timeOf(previous, writer.set, copy) + intervalMs;
-  const possible = [timeOf(snapshot, writer.set, copy), takenAtOf(snapshot)].find((time) => time >= earliest && time <= now + TOLERANCE_MS);
+  const isCounted = previous !== undefined && Math.abs(takenAtOf(snapshot) - takenAtOf(previous)) <= COUNTED_IDS_MS;
+  const candidates = isCounted ? [] : [timeOf(snapshot, writer.set, copy), takenAtOf(snapshot)];
+  const possible = candidates.find((time) => time >= earliest && time <= now + TOLERANCE_MS);
   const time = possible ?? Math.min(now, Math.max(afterPrevious, begunAt));
   return { generation: generationOf(snapshot), offsetMs: Math.floor(time - takenAtOf(snapshot)) };
 }
