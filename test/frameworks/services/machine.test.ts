@@ -362,6 +362,29 @@ test("an unreachable instance is replaced after its inactive time, and one of th
   t.deepEqual([cluster.liveTasks().length, readyCount(cluster)], [1, 1]);
 });
 
+for (const [clock, skewMs, isReady] of [
+  ["is right", 0, true],
+  ["is behind", -60 * MINUTE, false],
+  ["is ahead", 60 * MINUTE, false],
+] as const) {
+  test(`a takeover that finds no stored start ${isReady ? "trusts" : "ignores"} the time of a host whose clock ${clock}`, (t) => {
+    const cluster = new SimulatedCluster();
+    cluster.apply({});
+    cluster.run(0);
+    const beforeStart = new Map(cluster.store);
+    cluster.report(cluster.liveTasks()[0]!, { state: TaskState.TASK_RUNNING, timestamp: (cluster.now + skewMs) / SECOND });
+    cluster.run(10 * SECOND);
+    t.like(cluster.instances(), [{ isReady: true }]);
+    // A full store has refused every write since the launch.
+    for (const [key, value] of beforeStart) cluster.store.set(key, value);
+    cluster.takeOver();
+    cluster.run(0);
+    t.like(cluster.instances(), [{ phase: "running", isReady }]);
+    cluster.run(2 * SECOND);
+    t.like(cluster.instances(), [{ isReady: true }]);
+  });
+}
+
 test("an expunged instance is killed when its agent returns, also after a takeover", (t) => {
   const cluster = running({});
   cluster.setReachable(cluster.agents[0]!, false);

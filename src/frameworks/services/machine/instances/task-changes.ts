@@ -83,7 +83,8 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   const isReconciled = state.instances.unconfirmed.delete(instance);
   const isUnreachable = status.state === TaskState.TASK_UNREACHABLE;
   const hasStarted = status.state === TaskState.TASK_RUNNING && instance.record.startedAt === undefined;
-  if (hasStarted) updateInstance(state, instance, { startedAt: state.now, origin: undefined });
+  if (hasStarted)
+    updateInstance(state, instance, { startedAt: isReconciled ? recoveredStart(state, instance, status) : state.now, origin: undefined });
   // A host that has rebooted reports its tasks as running just before it reports them as gone, so surplus.ts decides which instance stays.
   if (instance.phase === "unreachable" && instance.isLost && !isUnreachable && !runsOnEveryHost(instance.service))
     updateInstance(state, instance, { isReplaced: true });
@@ -123,6 +124,15 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   if (wasHealthy !== healthOf(instance)) emitInstance(state, instance, "health");
   if (hasStarted) replaceIfOtherImage(state, instance);
   reviewInstance(state, instance);
+}
+
+/**
+ * The previous term may have sent traffic to an instance whose start it could not store, so the time to become ready must not begin again.
+ * The host's clock may be wrong, so it moves the start by no more than that time.
+ */
+function recoveredStart({ now, settings }: State, { record }: Instance, { timestamp = 0 }: TaskStatus): number {
+  const reportedAt = Math.round(timestamp * 1_000);
+  return reportedAt < record.launch!.stagedAt ? now : Math.min(now, Math.max(reportedAt, now - settings.startupMs));
 }
 
 /** Names, routes and the templates of later launches get the host's new address. */
