@@ -201,6 +201,33 @@ test("13.2, 7.1 of a task adopted after its end the framework still hears what i
   t.deepEqual(framework.receivedStates("t1").slice(-2), ["RUNNING", "FINISHED"]);
 });
 
+for (const kind of ["adopted", "in the backup"]) {
+  test(`13.2, 7.3 an end that was sent before a restore may be acknowledged after it, for a task that is ${kind}`, (t) => {
+    const { s, agent, framework } = running();
+    const end = { ...framework.receivedUpdates("t1").at(-1)!, state: TASK_FINISHED, uuid: new Uint8Array(16).fill(9) };
+    agent.resendUpdate(TASK_FINISHED);
+    if (kind === "adopted") loseRows(s, "t1", framework.id);
+    s.failover(OLD_BACKUP);
+    agent.connect();
+    agent.report();
+    agent.report({ listed: true }, true);
+    framework.resubscribe();
+    t.like(s.taskRow("t1"), { state: TASK_RUNNING, latestState: TASK_FINISHED });
+    framework.acknowledge(end);
+    t.deepEqual(agent.received("acknowledge").at(-1)!.uuid, end.uuid);
+    agent.forget("t1");
+    t.is(framework.receivedStates("t1").at(-1), "FINISHED");
+    t.deepEqual(s.alarms, []);
+  });
+}
+
+test("7.3 without a restore, it is an alarm if an agent forgets an end that no leader has sent", (t) => {
+  const { s, agent } = running();
+  agent.resendUpdate(TASK_FINISHED);
+  agent.forget("t1");
+  t.regex(s.alarms.join(), /has forgotten launch/);
+});
+
 test("13.2, 7.1 a row that is behind what its framework acknowledged after the backup catches up, and the framework is told", (t) => {
   const { s, agent, framework } = launched();
   agent.hold("t1", TASK_RUNNING);
