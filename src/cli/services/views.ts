@@ -172,7 +172,7 @@ function stateOf({ phase, stopReason, isReady, isPrimary, healthy, hostState, ho
 /** A service with the defaults has no line. */
 function isolationLines(app: ServiceDetails["app"]): string[] {
   const { networkGroups, allowFrom, outbound } = app;
-  if (!hasOwnAddress(app) || (networkGroups ?? allowFrom ?? outbound) === undefined) return [];
+  if ((networkGroups ?? allowFrom ?? outbound) === undefined || !hasOwnAddress(app)) return [];
   const groups = `network groups: ${networkGroupsOf(app).join(", ")}${outbound === false ? " (no outbound connections)" : ""}`;
   return [groups, ...(allowFrom === undefined ? [] : [`also admits: ${allowFrom.map(describeClient).join(", ")}`])];
 }

@@ -23,6 +23,7 @@ interface Members {
 
 /** `creator` owns the new services. */
 export async function isolationWarnings(context: ApiContext, changes: readonly ServiceChange[], creator: Owner): Promise<string[]> {
+  if (context.isIsolated === undefined) return [];
   const { read } = context.services.routing.machine;
   const changed = new Map(changes.map(({ id, after, owner = creator }) => [id, after && read((state) => memberOf(state, after, owner))]));
   const members: Members = {
@@ -32,7 +33,7 @@ export async function isolationWarnings(context: ApiContext, changes: readonly S
   };
   const domains = [read(({ settings }) => settings.dnsDomain) ?? [], "marathon.mesos"].flat();
   const warnings = [...(await inTurns(excessWarnings(members))), ...(await inTurns(refusalWarnings(members, domains)))];
-  return warnings.length > 0 && (await context.isIsolated?.()) === true ? warnings.slice(0, MAX_WARNINGS) : [];
+  return warnings.length > 0 && (await context.isIsolated()) ? warnings.slice(0, MAX_WARNINGS) : [];
 }
 
 function storedMember(state: State, id: string): NetworkMember | undefined {
