@@ -177,5 +177,7 @@ export const CASES: Record<string, (t: ExecutionContext, a: Host, b: Host, plugi
     await apply([]);
     await untilEcho(a);
     await assertRefused();
+    // This ends the watchers of the rules, which would outlive the hosts.
+    for (const host of [a, b]) await host.applyIsolated(false);
   },
 };
