@@ -1,6 +1,6 @@
 /** How many open requests and connections an HAProxy worker can afford on this host. */
-import { readFile } from "node:fs/promises";
 import { totalmem } from "node:os";
+import { openFileLimit } from "../util/files/open-files.ts";
 
 export const MAX_DESCRIPTORS = 100_000;
 /** The rest is for idle connections, which belong to no owner. */
@@ -18,8 +18,6 @@ export function connectionCapacity({ descriptors, memoryBytes }: HostLimits, buf
 }
 
 /** HAProxy inherits the limits of this process. */
-export async function readHostLimits(): Promise<HostLimits> {
-  const limits = await readFile("/proc/self/limits", "utf8").catch(() => "");
-  const descriptors = Number(/^Max open files +\w+ +(\d+)/m.exec(limits)?.[1] ?? Infinity);
-  return { descriptors, memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Infinity) };
+export function hostLimits(): HostLimits {
+  return { descriptors: openFileLimit(), memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Infinity) };
 }

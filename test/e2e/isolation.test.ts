@@ -175,6 +175,12 @@ test("a tenant's tasks outside the network reach only that tenant's containers",
   t.deepEqual([...reached].sort(), instances.flatMap(({ service, address }) => (service === "ads/web" ? address : [])).sort());
 });
 
+test("an agent lists the connections of its tasks for an admin, but not for a tenant", async (t) => {
+  const statusFor = (identity) => h1.sh(`curl -sk --cert ${identity} -o /dev/null -w '%{http_code}' https://${h1.address}:5051/network/connections`);
+  t.is(await statusFor("/root/.config/mesarch/identity.pem"), "200");
+  t.is(await statusFor("/root/bob.pem"), "403");
+});
+
 test("allowFrom admits another tenant in one direction, and neither it nor its removal restarts anything", async (t) => {
   t.timeout(TIMEOUT_MS);
   const [instances, before] = [await untilRunning(), await taskIds()];

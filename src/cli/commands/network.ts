@@ -20,7 +20,7 @@ const enableOptions = {
     placeholder: "cidr",
   }),
   port: integer({ doc: `UDP port between the agents; default: unchanged, or ${DEFAULT_VXLAN_PORT}`, min: 1_024, max: 65_535 }),
-  mtu: integer({ doc: "MTU of new containers; 0: 50 below that of each host, and at most 1450; default: unchanged, or 0", min: 0, max: 9_000 }),
+  mtu: integer({ doc: "MTU of containers; 0: 50 below that of each host, and at most 1450; default: unchanged, or 0", min: 0, max: 9_000 }),
   isolate: onOff({ doc: "Also isolate projects from each other; on a network in use, prefer mesarch network isolate", default: false }),
   encrypt: onOff({ doc: "Also encrypt the traffic between hosts", default: false }),
 };

@@ -1,7 +1,7 @@
 /** Runs an ingress from its configuration, until it is stopped. */
 import { hostname } from "node:os";
 import { hostPort } from "../../core/model/host-port.ts";
-import { connectionCapacity, readHostLimits } from "../../ingress/capacity.ts";
+import { connectionCapacity, hostLimits } from "../../ingress/capacity.ts";
 import { bufferBytes } from "../../ingress/haproxy/config.ts";
 import { serveIngress } from "../../ingress/daemon.ts";
 import { openDirectory } from "../../ingress/directory.ts";
@@ -45,7 +45,7 @@ export async function runIngress(config: IngressConfig, { signal, onHangup }: Da
     responseTimeoutMs: config.responseTimeout,
     trustedProxies: config.trustedProxies ?? [],
     reservedPorts: config.reservedPorts?.map(Number),
-    connectionCapacity: connectionCapacity(await readHostLimits(), bufferBytes(config.maxHeaderSize)),
+    connectionCapacity: connectionCapacity(hostLimits(), bufferBytes(config.maxHeaderSize)),
     program,
     directory,
     get advertiseHost() {

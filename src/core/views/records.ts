@@ -70,7 +70,10 @@ export function agentView(tables: Tables, id: string, record: AgentRecord, live?
 function networkView(record: SubnetRecord, protection: Protection): AgentNetwork {
   const { subnet, endpoint, problem } = record;
   return {
-    ...(subnet !== 0 && protectionProblem(protection, record) !== "" && { lacksProtection: true }), ...(subnet !== 0 && { subnet: subnetText(subnet), endpoint: addressText(endpoint) }), ...(problem !== "" && { problem }) };
+    ...(subnet !== 0 && protectionProblem(protection, record) !== "" && { lacksProtection: true }),
+    ...(subnet !== 0 && { subnet: subnetText(subnet), endpoint: addressText(endpoint) }),
+    ...(problem !== "" && { problem }),
+  };
 }
 
 export function frameworkView(tables: Tables, id: string, record: FrameworkRecord, live?: LiveFacts): FrameworkView {

@@ -75,7 +75,7 @@ test("behind a proxy that names no port, the service gets the port that the clie
   t.is(await portOf("a.test:8443", { "x-forwarded-proto": "https" }, LOOPBACK), String(rig.options.httpPort));
 });
 
-test("the PROXY protocol is accepted from the listed load balancers, and from nobody else", async (t) => {
+test("the PROXY protocol is accepted from the listed load balancers, and from no other address", async (t) => {
   const rig = await openRig(t, { proxyProtocol: [BALANCER] });
   const { httpPort, httpsPort } = rig.options;
   const certificate = rig.certificate("tls.test");
