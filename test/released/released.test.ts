@@ -12,6 +12,7 @@ import { runCliInProcess, runCliWithEnv } from "../support/cli-in-process.ts";
 import { eventually } from "../support/eventually.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { startServices } from "../support/web-service.ts";
 import { Reopened } from "./reopened.ts";
 import { Root } from "../support/prerequisites.ts";
 
@@ -75,7 +76,7 @@ for (const { name } of folders) {
 
   if (held !== undefined) {
     test.serial.skipIf(Root.missing)(
-      `${name}: its services run again, and its jobs, volumes, quota and maintenance windows are unchanged`,
+      `${name}: its services run again, and its routes, grants, jobs, volumes, quota and maintenance windows are unchanged`,
       async (t) => {
         const { masters } = await reopened();
         await eventually("ready services", async () =>
@@ -87,6 +88,10 @@ for (const { name } of folders) {
           const found = query.startsWith("/") ? (await api.call({ path: query })).body : await listed(masters, query);
           t.deepEqual(withoutAddedKeys(found, wanted), wanted, query);
         }
+        const stored = (held["definitions"] ?? []).flatMap(({ routes = [] }) => routes);
+        const urls = (await listed(masters, "service routes")).map(({ url }) => url);
+        t.is(urls.length, stored.length);
+        for (const [i, { host, publicPort }] of stored.entries()) t.true(urls[i].includes(host ?? `:${publicPort}`), urls[i]);
       },
     );
 
@@ -101,6 +106,13 @@ for (const { name } of folders) {
         t.deepEqual(withoutAddedKeys(await listed(masters, query), held[query]), held[query], query);
       const tasks = column(await listed(masters, "task list --all"), "state");
       for (const id of Object.keys(expected.tasks)) t.true(id in tasks, id);
+      if (held["definitions"] === undefined) return;
+      await startServices(restored);
+      for (const query of ["definitions", "service grant list"]) {
+        // After a restore, the framework waits for running instances before it responds.
+        const found = await eventually(query, () => listed(masters, query));
+        t.deepEqual(withoutAddedKeys(found, held[query]), held[query], query);
+      }
     });
   }
 
@@ -142,7 +154,9 @@ for (const { name } of folders) {
   });
 }
 
+/** Returns the rows of a list command. "definitions" stands for the definitions in `service list`, which include the routes. */
 async function listed(masters: string, command: string): Promise<Row[]> {
+  if (command === "definitions") return (await listed(masters, "service list")).map(({ app }) => app);
   const { code, out, err } = await runCliInProcess([masters], ...words(command), "-o", "json");
   if (code !== 0) throw new Error(`mesarch ${command}: ${err}`);
   // A role with the default weight is listed only while it is in use.
