@@ -196,6 +196,7 @@ export const restrictions: readonly ModuleRestriction[] = [
   // containerd's hosts.toml has the same syntax as our configuration files.
   { name: "option-syntax", modules: ["smol-toml"], paths: ["cli/config", "agent/images"] },
   { name: "acme", modules: ["acme-client"], paths: ["frameworks/services/acme/order-worker"] },
+  { name: "mail", modules: ["nodemailer"], paths: ["frameworks/services/notifications/send-mail"] },
   { name: "password-hashes", modules: ["bcryptjs", "apache-md5"], paths: ["ingress/passwords/hash-worker"] },
   { name: "command-line", modules: ["commander", "picocolors"], paths: ["cli"] },
   { name: "browser", modules: ["preact", "preact-iso", "@preact", "uplot", "@xterm"], paths: ["ui"] },

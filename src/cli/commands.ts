@@ -38,6 +38,7 @@ export const commands: readonly CommandEntry[] = [
   { name: "completion", summary: "print the completion script for bash, zsh or fish", group: connect, load: () => import("./commands/completion.ts") },
   { name: "status", summary: "show the state of the cluster", group: inspect, load: () => import("./commands/status.ts") },
   { name: "doctor", summary: "check this host, etcd and the cluster, and suggest remedies", group: inspect, load: () => import("./commands/doctor.ts") },
+  { name: "notify", summary: "report problems to a webhook, a chat or a mail address; call a heartbeat URL", group: inspect, load: () => import("./commands/notify.ts") },
   { name: "top", summary: "show the agents, frameworks or tasks that use the most CPU or memory", group: inspect, load: () => import("./commands/top.ts") },
   { name: "events", summary: "list agents, frameworks and tasks; with -f, follow changes", group: inspect, load: () => import("./commands/events.ts") },
   { name: "trace", summary: "show the timeline of a task or of a failover", group: inspect, load: () => import("./commands/trace.ts") },

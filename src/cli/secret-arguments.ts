@@ -13,6 +13,9 @@ const REDACTORS = new Map<string, (value: string) => string>([
   ["join-token", (value) => (value.includes("/") ? value : HIDDEN)],
   ["docker-config", (value) => (value.includes("{") ? HIDDEN : value)],
   ["secret", (value) => (/^\w+=@/.test(value) ? value : withoutValue(value))],
+  ["webhook", withoutUrl],
+  ["slack", withoutUrl],
+  ["heartbeat", withoutUrl],
   ["env", withoutValue],
   ["e", withoutValue],
 ]);
@@ -43,6 +46,11 @@ export function redactArguments(args: readonly string[]): string[] {
 /** Typographic dashes count as hyphens, as in `plainDashes`. */
 function redactorOf(flag: string): ((value: string) => string) | undefined {
   return REDACTORS.get(/^[-\u2010-\u2015\u2212]{1,2}([\w-]+)=?$/.exec(flag)?.[1] ?? "");
+}
+
+/** The path of such a URL is its token. `@FILE` has no secret. */
+function withoutUrl(value: string): string {
+  return value.startsWith("@") || value === "-" ? value : HIDDEN;
 }
 
 function withoutValue(assignment: string): string {

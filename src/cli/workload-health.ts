@@ -62,6 +62,10 @@ export function leftByRestore({ services }: Workloads): string | undefined {
   return services === undefined || "error" in services ? undefined : services.leftByRestore;
 }
 
+export function frameworkWarnings({ services }: Workloads): readonly string[] {
+  return services === undefined || "error" in services ? [] : (services.warnings ?? []);
+}
+
 export function protectionIn({ services }: Workloads): ProtectionReport | undefined {
   return services === undefined || "error" in services ? undefined : services.volumes;
 }

@@ -12,7 +12,7 @@ import { Exit, exitCodeOf, explain } from "../exit-codes.ts";
 import { describeProtection } from "../network/switches.ts";
 import { describeBackups } from "../output/backups.ts";
 import { age, measuredSize } from "../output/render.ts";
-import { needsAttention, readWorkloads, withOutput, workloadLines, type Workloads } from "../workload-health.ts";
+import { frameworkWarnings, needsAttention, readWorkloads, withOutput, workloadLines, type Workloads } from "../workload-health.ts";
 
 /** How long any master is asked for what it knows, when none leads. */
 const LAST_KNOWN_MS = 5_000;
@@ -30,9 +30,10 @@ export const define: Define = (command, io) => {
           return lastKnown(client, io, error);
         });
         const workloads = status.leader === "" ? {} : await readWorkloads(client);
-        await show(status, client, io, workloads);
+        const warnings = [...status.warnings, ...frameworkWarnings(workloads)];
+        await show({ ...status, warnings }, client, io, workloads);
         if (options.workloads === true && needsAttention(workloads)) throw new Exit(5);
-        if (status.leader === "" || status.warnings.length > 0) throw new Exit(5);
+        if (status.leader === "" || warnings.length > 0) throw new Exit(5);
       }),
     );
 };

@@ -1,6 +1,7 @@
 /** Looks up the names that complete a word. Any master may answer, so completion also works without a leader. */
 import { Command } from "commander";
 import type { JobView } from "../../frameworks/cron/machine/views.ts";
+import { CHANNELS_PATH, type ChannelView } from "../../frameworks/services/notifications/channel.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import { type Client, withClient } from "../client.ts";
 import { connectionOptions } from "../config/client-options.ts";
@@ -39,6 +40,10 @@ const lookups: Readonly<Record<Exclude<NameKind, "context">, Lookup>> = {
     const { body } = await frameworkApi(client, "services").call({ path: "/mesarch/v1/services", signal });
     // Commands accept an id without its leading slash.
     return (body as ServiceView[]).map(({ id }) => ({ value: prefix.startsWith("/") ? id : id.replace(/^\//, "") }));
+  },
+  channel: async (client, _prefix, signal) => {
+    const { body } = await frameworkApi(client, "services").call({ path: CHANNELS_PATH, signal });
+    return (body as ChannelView[]).map(({ name, kind }) => ({ value: name, description: kind }));
   },
   job: async (client, _prefix, signal) => {
     const { body } = await frameworkApi(client, "cron").call({ path: "/mesarch/v1/jobs", signal });

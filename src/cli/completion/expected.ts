@@ -8,7 +8,7 @@ export interface Candidate {
 }
 
 /** The kinds of names that are looked up. */
-export type NameKind = "task" | "agent" | "host" | "framework" | "role" | "store" | "service" | "job" | "context";
+export type NameKind = "task" | "agent" | "host" | "framework" | "role" | "store" | "service" | "job" | "channel" | "context";
 
 export interface Expected {
   readonly what: readonly Candidate[] | NameKind | "files";
@@ -31,6 +31,7 @@ const KINDS: readonly (readonly [RegExp, Completion])[] = [
   [/^store delete /, "store"],
   [/^service (?!restore|purge)\w+ id$/, "service"],
   [/^cron (?!add )\w+ name$/, "job"],
+  [/^notify \w+ name$/, "channel"],
   [/^context \w+ name$| --context$/, "context"],
   [/ (file|files|destination)$/, "files"],
 ];

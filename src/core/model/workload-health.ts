@@ -29,6 +29,8 @@ export interface HealthReport {
   readonly leftByRestore?: string | undefined;
   /** Only the services framework has this, and not in releases up to 0.3.0. */
   readonly volumes?: ProtectionReport | undefined;
+  /** For admins: the notification channels that keep failing. */
+  readonly warnings?: readonly string[] | undefined;
 }
 
 /** A lower rank is more urgent. */

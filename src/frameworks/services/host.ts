@@ -24,6 +24,8 @@ import { ImageStore, type ImageStoreOptions } from "./images/image-store.ts";
 import { POLL_MS } from "./images/standby.ts";
 import { liveIngresses } from "./machine/routing/ingresses.ts";
 import { measureServices } from "./metrics.ts";
+import { runHeartbeats } from "./notifications/heartbeat.ts";
+import { StoredChannels } from "./notifications/stored-channels.ts";
 import { Services, servicesInfo } from "./services.ts";
 
 export interface ServicesHostOptions {
@@ -107,6 +109,8 @@ function servicesFramework(
       const dnsDomain = dnsPort === 0 ? undefined : domains[0];
       const findTask = (taskId: string): Promise<TaskView> => operator.task(taskId, { signal });
       const settings = { dnsServer, dnsDomain, volumeRetentionMs, imageWarning: images.warningFor.bind(images) };
+      const clusterId = async (): Promise<string> => (await operator.status({ allowStale: true, signal })).clusterId;
+      const channels = await StoredChannels.load(term, { log, clock: systemClock, clusterId });
       const services = await Services.start(term, { log, count, principal, findTask, settings });
       const names = new ServiceNames(services);
       if (!signal.aborted) discovery.names = names;
@@ -117,8 +121,10 @@ function servicesFramework(
       });
       signal.addEventListener("abort", () => (discovery.names = undefined), { once: true });
       startIssuer(services.routing, log, signal);
+      void runHeartbeats(term, channels, systemClock);
       const context = {
         services,
+        channels,
         names,
         uploads: images.lead(url, services, signal),
         cluster,

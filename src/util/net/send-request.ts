@@ -66,7 +66,7 @@ function start(socket: Socket, options: { method: string; path: string; headers:
   }
 }
 
-function dial(url: URL): Socket {
+export function dial(url: URL): Socket {
   return connect({ host: hostOf(url.hostname), port: portOf(url), noDelay: true });
 }
 
@@ -80,7 +80,7 @@ function secure(socket: Socket, url: URL, context: SecureContext, skipsVerificat
   return connectTls({ socket, host, ...(isIP(host) === 0 && { servername: host }), secureContext: context, rejectUnauthorized: !skipsVerification });
 }
 
-function secureContext({ authorities = [], client }: TlsSettings): SecureContext {
+export function secureContext({ authorities = [], client }: TlsSettings): SecureContext {
   trustHostAuthorities();
   const created = createSecureContext({ ...client });
   // The option `ca` would replace the defaults, and listing them again takes 60 ms for each connection.

@@ -13,6 +13,7 @@ import { withoutSecrets } from "../definitions/redaction.ts";
 import type { ServiceNames } from "../dns/service-names.ts";
 import type { Uploads } from "../images/uploads.ts";
 import { launchRequestOf } from "../launch/task-info.ts";
+import type { StoredChannels } from "../notifications/stored-channels.ts";
 import type { ApplyOptions, Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, ServiceChange } from "../views.ts";
 import { admitChanges, confineDefinitions, type NamedTarget, requireProject } from "./deploy-scope.ts";
@@ -25,6 +26,7 @@ export interface ApiContext {
   readonly names: ServiceNames;
   /** Without it, waiting instances have only the task tracker's reason. */
   readonly cluster?: SnapshotCache;
+  readonly channels?: StoredChannels;
   readonly uploads?: Uploads | undefined;
   /** Without it, no tag is resolved before a launch. */
   readonly tags?: TagResolver;

@@ -6,6 +6,7 @@ import { NETWORK_ACCESS_PATH, SERVICE_ACCESS_PATH } from "../../common/service-a
 import { DeploymentConflictError } from "../services.ts";
 import type { ApiContext } from "./access.ts";
 import { appRoutes } from "./apps.ts";
+import { channelRoutes } from "./channels.ts";
 import { copyRoutes } from "./copies.ts";
 import { dispatchForDeployer } from "./deployers.ts";
 import { deploymentRoutes } from "./deployments.ts";
@@ -36,6 +37,7 @@ const routes: Routes<ApiContext> = {
   ...deploymentRoutes,
   ...queueRoutes,
   ...nativeRoutes,
+  ...channelRoutes,
   ...copyRoutes,
   ...healthRoutes,
   ...imageRoutes,

@@ -7,6 +7,7 @@ import { describeLeftovers, restoreView } from "../machine/routing/restores.ts";
 import { surveyProtection } from "../protection.ts";
 import type { ServiceView } from "../views.ts";
 import { type ApiContext, visibleService, visibleServices } from "./access.ts";
+import { channelWarnings } from "./channels.ts";
 import { explainServices } from "./explain.ts";
 import { maySeeAll } from "./routing.ts";
 
@@ -22,7 +23,8 @@ export const healthRoutes: Routes<ApiContext> = {
     const left = describeLeftovers(context.services.routing.machine.read(restoreView));
     const leftByRestore = left !== undefined && (await maySeeAll(user)) ? left : undefined;
     const volumes = await surveyProtection(survey.workloads);
-    return json({ counts: survey.counts, workloads, leftByRestore, volumes } satisfies HealthReport);
+    const warnings = await channelWarnings(context, user);
+    return json({ counts: survey.counts, workloads, leftByRestore, volumes, warnings } satisfies HealthReport);
   },
   "GET /mesarch/v1/events/*": async (context, { user }, name) => {
     const { id } = await visibleService(context, user, name);

@@ -1,0 +1,196 @@
+/**
+ * The channels during one term, with the result of each one's last delivery. Each is one encrypted record in the framework's store.
+ * The services machine does not load these records, so an earlier release leaves them alone.
+ */
+import { randomUUID } from "node:crypto";
+import { type Clock, MesarchError, sameContent, type Term } from "../../../sdk/index.ts";
+import { withDeadline } from "../../../util/async/abort.ts";
+import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
+import { scaled } from "../../../util/async/timeout.ts";
+import { toMesarchError } from "../../../util/base/errors.ts";
+import type { Log } from "../../common/framework.ts";
+import { type Channel, type ChannelChange, type ChannelView, type Delivery, DELIVERY_TIMEOUT_MS, describeAddress } from "./channel.ts";
+import { chatText } from "./message-text.ts";
+import type { Channels, Notification } from "./notification.ts";
+import { sendHttp } from "./send-http.ts";
+import { sendMail } from "./send-mail.ts";
+
+export interface ChannelsOptions {
+  readonly log: Pick<Log, "warn">;
+  readonly clock: Clock;
+  /** Asks the masters, for the test message. */
+  readonly clusterId: () => Promise<string>;
+}
+
+interface ChannelRecord {
+  readonly channel: Channel;
+  lastDelivery?: Delivery;
+}
+
+const PREFIX = "channel/";
+const MAX_CHANNELS = 16;
+const FAILURES_BEFORE_WARNING = 3;
+/** All writes share one queue, so that the limit of channels holds for concurrent requests. */
+const WRITES = "writes";
+
+export class StoredChannels implements Channels {
+  readonly #term: Pick<Term, "store" | "signal">;
+  readonly #options: ChannelsOptions;
+  readonly #records = new Map<string, ChannelRecord>();
+  readonly #queue = new KeyedQueue();
+  /** The records whose last delivery waits in the queue. */
+  readonly #unsaved = new Set<ChannelRecord>();
+
+  static async load(term: Pick<Term, "store" | "signal">, options: ChannelsOptions): Promise<StoredChannels> {
+    const channels = new StoredChannels(term, options);
+    for await (const { key, value } of term.store.entries(PREFIX))
+      channels.#records.set(key.slice(PREFIX.length), JSON.parse(new TextDecoder().decode(value)) as ChannelRecord);
+    return channels;
+  }
+
+  private constructor(term: Pick<Term, "store" | "signal">, options: ChannelsOptions) {
+    this.#term = term;
+    this.#options = options;
+  }
+
+  list(): ChannelView[] {
+    return [...this.#records.keys()].sort().map((name) => viewOf(name, this.#find(name)));
+  }
+
+  names(): string[] {
+    return this.list().flatMap(({ name, kind }) => (kind === "heartbeat" ? [] : [name]));
+  }
+
+  warnings(): string[] {
+    return this.list().flatMap(({ name, lastDelivery: last }) =>
+      last !== undefined && last.failures >= FAILURES_BEFORE_WARNING
+        ? [`notification channel ${name} keeps failing: ${last.error}; check it with mesarch notify test ${name}`]
+        : [],
+    );
+  }
+
+  /** Resolves when the channel is stored. */
+  put(name: string, channel: Channel): Promise<ChannelChange> {
+    return this.#queue.run(WRITES, async () => {
+      const old = this.#records.get(name);
+      if (sameContent(old?.channel, channel)) return "unchanged";
+      if (old === undefined && this.#records.size >= MAX_CHANNELS)
+        throw new MesarchError("exhausted", `a cluster may have at most ${MAX_CHANNELS} channels`, {
+          remedy: "Remove one with mesarch notify remove.",
+        });
+      await this.#write(name, { channel });
+      this.#records.set(name, { channel });
+      return old === undefined ? "added" : "replaced";
+    });
+  }
+
+  remove(name: string): Promise<void> {
+    return this.#queue.run(WRITES, async () => {
+      this.#find(name);
+      await this.#write(name, undefined);
+      this.#records.delete(name);
+    });
+  }
+
+  async deliver(name: string, notification: Notification): Promise<void> {
+    const error = await this.#attempt(name, this.#find(name), notification);
+    if (error !== undefined) throw error;
+  }
+
+  /** Calls each heartbeat URL once. It never rejects. */
+  async sendHeartbeats(): Promise<void> {
+    const heartbeats = [...this.#records].filter(([, { channel }]) => channel.kind === "heartbeat");
+    await Promise.allSettled(heartbeats.map(([name, record]) => this.#attempt(name, record)));
+  }
+
+  /** Sends a test message, or calls a heartbeat URL. The result has the outcome. */
+  async test(name: string): Promise<ChannelView> {
+    const record = this.#find(name);
+    const notification: Notification = {
+      id: randomUUID(),
+      cluster: await this.#options.clusterId(),
+      time: new Date(this.#options.clock.wall()).toISOString(),
+      event: "test",
+      title: `Test of the notification channel ${name}`,
+      items: [],
+    };
+    await this.#attempt(name, record, notification);
+    return viewOf(name, record);
+  }
+
+  /** Resolves with the error if the delivery fails. Rejects if the term has ended. */
+  async #attempt(name: string, record: ChannelRecord, notification?: Notification): Promise<MesarchError | undefined> {
+    const { clock } = this.#options;
+    this.#requireActive();
+    using deadline = withDeadline(this.#term.signal, scaled(DELIVERY_TIMEOUT_MS, clock), clock);
+    const error = await send(record.channel, notification, deadline.signal).then(
+      () => undefined,
+      (cause: unknown) => (deadline.signal.aborted ? timedOut(record.channel) : toMesarchError(cause)),
+    );
+    if (error !== undefined) this.#requireActive();
+    this.#noteDelivery(name, record, error);
+    return error;
+  }
+
+  #noteDelivery(name: string, record: ChannelRecord, error: MesarchError | undefined): void {
+    const previous = record.lastDelivery;
+    const failures = error === undefined ? 0 : (previous?.failures ?? 0) + 1;
+    const time = new Date(this.#options.clock.wall()).toISOString();
+    record.lastDelivery = { time, failures, ...(error && { error: error.message, remedy: error.remedy }) };
+    if (error !== undefined && error.message !== previous?.error)
+      this.#options.log.warn("a notification channel has failed", { channel: name, reason: error.message });
+    // A heartbeat's unchanged result is not written every minute.
+    const isRepeated = previous !== undefined && previous.error === error?.message && (failures === 0 || failures > FAILURES_BEFORE_WARNING);
+    if (!isRepeated || record.channel.kind !== "heartbeat") this.#saveLater(name, record);
+  }
+
+  /** Deliveries do not wait for the store, so they also work during an outage of etcd. A lost result only makes the list out of date. */
+  #saveLater(name: string, record: ChannelRecord): void {
+    if (this.#unsaved.has(record)) return;
+    this.#unsaved.add(record);
+    const save = async (): Promise<void> => {
+      this.#unsaved.delete(record);
+      if (this.#records.get(name) === record) await this.#write(name, record);
+    };
+    this.#queue.run(WRITES, save).catch(() => {});
+  }
+
+  async #write(name: string, record: ChannelRecord | undefined): Promise<void> {
+    const change = record === undefined ? { value: null } : { value: JSON.stringify(record), secret: true };
+    await this.#term.store.write([{ key: `${PREFIX}${name}`, ...change }]).catch((error: unknown) => {
+      this.#requireActive();
+      throw error;
+    });
+  }
+
+  #find(name: string): ChannelRecord {
+    const record = this.#records.get(name);
+    if (record === undefined) throw new MesarchError("not_found", `there is no channel named ${name}`, { remedy: "See mesarch notify list." });
+    return record;
+  }
+
+  #requireActive(): void {
+    if (!this.#term.signal.aborted) return;
+    throw new MesarchError("unavailable", "this instance of the services framework is no longer active", {
+      remedy: "Repeat the request. It may already have taken effect.",
+    });
+  }
+}
+
+function viewOf(name: string, { channel, lastDelivery }: ChannelRecord): ChannelView {
+  return { name, kind: channel.kind, address: describeAddress(channel), lastDelivery };
+}
+
+/** Only a heartbeat needs no notification. */
+function send(channel: Channel, notification: Notification | undefined, signal: AbortSignal): Promise<void> {
+  if (channel.kind === "mail") return sendMail(channel, notification!, signal);
+  if (channel.kind === "slack") return sendHttp(channel, { text: chatText(notification!) }, signal);
+  return sendHttp(channel, channel.kind === "webhook" ? notification : undefined, signal);
+}
+
+function timedOut({ kind, url }: Channel): MesarchError {
+  const ports = kind === "mail" ? " Port 465 needs smtps://." : "";
+  return new MesarchError("timed_out", `${new URL(url).host} did not respond within ${DELIVERY_TIMEOUT_MS / 1_000} s`, {
+    remedy: `Check the address, and that the hosts of the services framework can reach it.${ports}`,
+  });
+}
