@@ -92,6 +92,12 @@ export interface ReadLogRequest {
   offset: number;
   /** Go on until the task has ended and all is read. */
   follow: boolean;
+  /** Asks for `times` in each chunk. Releases up to 0.3.0 ignore this field and the next. */
+  withTimes?:
+    | boolean
+    | undefined;
+  /** Milliseconds since 1970. The agent skips older output, except its last 64 KiB, in which a newer line may begin. */
+  sinceMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -101,6 +107,23 @@ export interface LogChunk {
   offset: number;
   /** What lay between the last chunk and this one is gone. */
   rotated: boolean;
+  times?: LogTimes | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface LogTimes {
+  /** In order. Together they cover the chunk. */
+  spans: LogSpan[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The bytes from the end of the previous span were written between these times: milliseconds since 1970, by the agent's clock. */
+export interface LogSpan {
+  /** The offset after its last byte. */
+  end: number;
+  /** 0 if it is unknown. */
+  earliestMs: number;
+  latestMs: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -536,7 +559,14 @@ export const CrashResponse: MessageFns<CrashResponse> = {
 };
 
 function createBaseReadLogRequest(): ReadLogRequest {
-  return { launchId: "", stream: "", offset: 0, follow: false };
+  return {
+    launchId: "",
+    stream: "",
+    offset: 0,
+    follow: false,
+    withTimes: undefined,
+    sinceMs: undefined,
+  };
 }
 
 export const ReadLogRequest: MessageFns<ReadLogRequest> = {
@@ -552,6 +582,12 @@ export const ReadLogRequest: MessageFns<ReadLogRequest> = {
     }
     if (message.follow !== false) {
       writer.uint32(32).bool(message.follow);
+    }
+    if (message.withTimes !== undefined) {
+      writer.uint32(40).bool(message.withTimes);
+    }
+    if (message.sinceMs !== undefined) {
+      writer.uint32(49).double(message.sinceMs);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -585,6 +621,16 @@ export const ReadLogRequest: MessageFns<ReadLogRequest> = {
             message.follow = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) break;
+            message.withTimes = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 49) break;
+            message.sinceMs = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -604,12 +650,14 @@ export const ReadLogRequest: MessageFns<ReadLogRequest> = {
     message.stream = object.stream ?? "";
     message.offset = object.offset ?? 0;
     message.follow = object.follow ?? false;
+    message.withTimes = object.withTimes ?? undefined;
+    message.sinceMs = object.sinceMs ?? undefined;
     return message;
   },
 };
 
 function createBaseLogChunk(): LogChunk {
-  return { data: NO_BYTES, offset: 0, rotated: false };
+  return { data: NO_BYTES, offset: 0, rotated: false, times: undefined };
 }
 
 export const LogChunk: MessageFns<LogChunk> = {
@@ -622,6 +670,9 @@ export const LogChunk: MessageFns<LogChunk> = {
     }
     if (message.rotated !== false) {
       writer.uint32(24).bool(message.rotated);
+    }
+    if (message.times !== undefined) {
+      LogTimes.encode(message.times, writer.uint32(34).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -650,6 +701,11 @@ export const LogChunk: MessageFns<LogChunk> = {
             message.rotated = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) break;
+            message.times = LogTimes.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -668,6 +724,119 @@ export const LogChunk: MessageFns<LogChunk> = {
     message.data = object.data ?? NO_BYTES;
     message.offset = object.offset ?? 0;
     message.rotated = object.rotated ?? false;
+    message.times = (object.times !== undefined && object.times !== null)
+      ? LogTimes.fromPartial(object.times)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseLogTimes(): LogTimes {
+  return { spans: [] };
+}
+
+export const LogTimes: MessageFns<LogTimes> = {
+  encode(message: LogTimes, writer: Writer = new Writer()): Writer {
+    for (const v of message.spans) {
+      LogSpan.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): LogTimes {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseLogTimes();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.spans = appended(message.spans, LogSpan.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<LogTimes>): LogTimes {
+    return LogTimes.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LogTimes>): LogTimes {
+    const message = createBaseLogTimes();
+    message.spans = object.spans?.map((e) => LogSpan.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseLogSpan(): LogSpan {
+  return { end: 0, earliestMs: 0, latestMs: 0 };
+}
+
+export const LogSpan: MessageFns<LogSpan> = {
+  encode(message: LogSpan, writer: Writer = new Writer()): Writer {
+    if (message.end !== 0) {
+      writer.uint32(8).uint64(message.end);
+    }
+    if (message.earliestMs !== 0) {
+      writer.uint32(17).double(message.earliestMs);
+    }
+    if (message.latestMs !== 0) {
+      writer.uint32(25).double(message.latestMs);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): LogSpan {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseLogSpan();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.end = reader.uint64Number();
+            continue;
+          }
+          case 2: {
+            if (tag !== 17) break;
+            message.earliestMs = reader.double();
+            continue;
+          }
+          case 3: {
+            if (tag !== 25) break;
+            message.latestMs = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<LogSpan>): LogSpan {
+    return LogSpan.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LogSpan>): LogSpan {
+    const message = createBaseLogSpan();
+    message.end = object.end ?? 0;
+    message.earliestMs = object.earliestMs ?? 0;
+    message.latestMs = object.latestMs ?? 0;
     return message;
   },
 };
