@@ -28,6 +28,8 @@ export function readMode(draft: Draft, deploy: Keys | undefined): void {
   // Without a number in the file, a service that was scaled keeps its own.
   const replicated = (replicas ?? scale) === undefined ? {} : { instances: draft.replicas };
   Object.assign(draft.fields, { replicated, global: { everyHost: true }, step: { releaseStep: true } }[draft.kind]);
+  // Its volumes are laid out for several instances, even if it starts with one.
+  if (draft.kind === "replicated" && fieldAt(draft.keys.self, "x-mesarch.autoscale.max") !== undefined) draft.replicas = Math.max(draft.replicas, 2);
 }
 
 export function readPlacement(draft: Draft, placement: Keys): void {

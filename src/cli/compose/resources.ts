@@ -1,5 +1,6 @@
 /** Reads the reservations and limits of a service, in `deploy.resources` and in their older keys. */
 import type { Field } from "../../frameworks/common/documents/field.ts";
+import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import type { Draft } from "./draft.ts";
 import type { Keys } from "./report.ts";
 import { readMebibytes } from "./values.ts";
@@ -42,6 +43,11 @@ export function readResources(draft: Draft, deploy: Keys | undefined): void {
     draft.project.report.refuse(deploy?.get("resources") ?? keys.self, "reserves more than its limit", "Raise the limit.");
   }
   Object.assign(draft.fields, { cpus, mem, resourceLimits });
+  const cpuTarget = reserved.cpus ? undefined : fieldAt(keys.self, "x-mesarch.autoscale.cpuPercent");
+  if (cpuTarget !== undefined) {
+    const remedy = "Set deploy.resources.reservations.cpus to what a busy instance uses.";
+    draft.project.report.warn(cpuTarget, `is a share of the reserved cpus, which are only ${cpus} by default`, remedy);
+  }
   const defaults = [
     ...(reserved.cpus ? [] : [`${cpus} cpus reserved`]),
     ...(reserved.mem ? [] : [`${mem} MiB reserved`]),

@@ -44,6 +44,7 @@ const NEWER_FIELDS: Readonly<Record<string, string>> = {
   allowFrom: NO_ISOLATION,
   outbound: NO_ISOLATION,
   stableAddresses: "has no stable addresses. After its upgrade, add x-mesarch: { stableAddresses: true } at the top level of the file",
+  autoscale: "has no autoscaling. After its upgrade, apply the file again",
   restartPolicy: "also restarts a service that exits with 0. After its upgrade, add x-mesarch: { restartPolicy: on-failure } to such a service",
 };
 

@@ -10,6 +10,7 @@ import type { TransferView } from "../../frameworks/services/copy-views.ts";
 import type { Failure, InstanceView, Notice, ServiceView, Waiting } from "../../frameworks/services/views.ts";
 import { describeSaves } from "../output/protection.ts";
 import { age, type Column, type Kind, table } from "../output/render.ts";
+import { autoscaleLines, rangeOf } from "./autoscaling.ts";
 import { releaseLines } from "./release.ts";
 import { sharingLines } from "./sharing.ts";
 
@@ -22,7 +23,7 @@ export const services: Kind<ServiceView> = {
   columns: [
     { header: "ID", value: ({ id }) => id },
     { header: "STATUS", value: ({ health, status }) => health?.state ?? status },
-    { header: "READY", value: ({ counts, app, desired }) => `${counts.ready}/${desired ?? app.instances}` },
+    { header: "READY", value: ({ counts, app, desired }) => `${counts.ready}/${desired ?? app.instances}${rangeOf(app)}` },
     { header: "RESTARTS", value: ({ restarts }) => restarts, align: "right", wide: true },
     { header: "CPUS", value: ({ app }) => app.cpus, align: "right" },
     { header: "MEM", value: ({ app }) => `${app.mem}MiB`, align: "right" },
@@ -53,6 +54,7 @@ export function statusText(service: ServiceDetails, output: readonly string[] = 
     ...(health !== undefined && isUnhealthy(health.state) ? [`reason: ${health.reason}`] : []),
     ...(owner.principal === "" ? [] : [`owner: ${owner.principal}`]),
     ...(service.stableAddress === undefined ? [] : [`stable address: ${service.stableAddress}`]),
+    ...autoscaleLines(service, Date.now()),
     ...isolationLines(app),
     ...routes.map(({ url }) => `url: ${url}`),
     ...(app.imageDigest === undefined ? [] : [`image: ${withDigest(app.container!.docker!.image, app.imageDigest)}`]),

@@ -45,10 +45,24 @@ export interface ServiceView {
   readonly routes?: readonly RouteView[] | undefined;
   /** The address that its short name has in containers with `stableAddresses`. Absent if there are none in its group. */
   readonly stableAddress?: string;
+  /** Set if `app.autoscale` is, which has the range and the targets. */
+  readonly autoscaling?: AutoscaleView | undefined;
   /** Undefined if the last rollout has succeeded. */
   readonly rollout?: RolloutView | undefined;
   /** The latest one. */
   readonly releaseStep?: StepView | undefined;
+}
+
+/** The last measurement of an autoscaled service. A figure is absent if it is unknown, or has no target. */
+export interface AutoscaleView {
+  /** The average of the instances, in percent of their `cpus`. */
+  readonly cpuPercent?: number | undefined;
+  /** For each ready instance. */
+  readonly requestsPerSecond?: number | undefined;
+  /** The number of instances that the measured load asks for, which can be outside of the range. */
+  readonly needed?: number | undefined;
+  /** When instances are removed, if the load stays as it is. */
+  readonly scalesDownAt?: number | undefined;
 }
 
 export interface SharingView {
@@ -102,7 +116,7 @@ export interface UnstableIndexes {
 export interface HistoryEvent {
   /** For a repeated event, the last time. */
   readonly at: number;
-  readonly kind: "rollout" | "restart" | "check" | "move" | "health" | "primary" | "end";
+  readonly kind: "rollout" | "restart" | "check" | "move" | "health" | "primary" | "end" | "scale";
   readonly message: string;
   /** For `health`: the new state. */
   readonly state?: HealthState | undefined;
@@ -204,6 +218,8 @@ export interface Notice {
     | "image_volume_kept"
     | "orphans"
     | "no_primary"
+    | "autoscale_limited"
+    | "autoscale_no_data"
     | "surplus";
   readonly message: string;
   readonly indexes: readonly number[];

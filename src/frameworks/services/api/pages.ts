@@ -15,6 +15,7 @@ import { serviceDetails, type ServiceDetails } from "./native.ts";
 export interface ServiceSummary extends Pick<ServiceView, "id" | "status" | "health" | "restarts" | "counts" | "version"> {
   readonly owner: string;
   readonly instances: number;
+  readonly autoscale?: ServiceView["app"]["autoscale"];
   /** The resources of one instance. */
   readonly cpus: number;
   readonly mem: number;
@@ -90,7 +91,9 @@ export const pageRoutes: Routes<ApiContext> = {
     const [summaries, pace] = [[] as VersionSummary[], pacer(systemClock)];
     for (const [index, { version, app }] of stored.entries()) {
       const previous = stored[index + 1];
-      const changes = previous && differences(redact(previous.app), redact(app));
+      // Autoscaling changes the count of a version in place, so a difference in it is not one that a user made.
+      const count = app.autoscale !== undefined && { instances: app.instances };
+      const changes = previous && differences({ ...redact(previous.app), ...count }, redact(app));
       summaries.push({ version, changes: changes?.slice(0, MAX_CHANGES), omittedChanges: Math.max(0, (changes?.length ?? 0) - MAX_CHANGES) });
       await pace();
     }
@@ -107,10 +110,11 @@ function summaryOf({
   version,
   desired,
   restarts,
-  app: { cpus, mem },
+  app: { cpus, mem, autoscale },
   waiting,
   routes,
 }: ServiceView): ServiceSummary {
   const url = routes?.[0]?.url;
-  return { id, owner: owner.principal, status, health, counts, version, instances: desired, restarts, cpus, mem, waiting: waiting[0]?.message, url };
+  const sizes = { instances: desired, autoscale, cpus, mem };
+  return { id, owner: owner.principal, status, health, counts, version, ...sizes, restarts, waiting: waiting[0]?.message, url };
 }

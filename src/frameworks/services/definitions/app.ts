@@ -4,6 +4,7 @@ import type { DockerCheckSettings } from "../../../core/model/docker-health.ts";
 import type { Priority } from "../../../sdk/index.ts";
 import type { Constraint } from "../../common/constraints.ts";
 import type { Artifact } from "../../common/task-parts.ts";
+import type { Autoscale } from "./autoscale.ts";
 import type { Route } from "./routes.ts";
 import type { Template } from "./templates.ts";
 import type { Durability } from "./durability.ts";
@@ -65,6 +66,8 @@ export interface App {
   readonly priority?: Priority | undefined;
   /** One instance runs on each agent that meets the constraints. `instances` is then 1, or 0 while the service is suspended. */
   readonly everyHost?: true | undefined;
+  /** The framework then chooses `instances`, unless that is 0. */
+  readonly autoscale?: Autoscale | undefined;
   /** If this is set, even to an empty list, the labels publish nothing. */
   readonly routes?: readonly Route[] | undefined;
   /** The routes that the labels of marathon-lb got when the definition was applied. Definitions from older releases have none. */

@@ -50,6 +50,7 @@ const FIELDS: Readonly<Record<keyof App, FieldTraits>> = {
   spread: { restarts: false, inMarathon: false },
   priority: { restarts: true, inMarathon: false },
   everyHost: { restarts: true, inMarathon: false },
+  autoscale: { restarts: false, inMarathon: false },
   routes: { restarts: false, inMarathon: false },
   labelRoutes: { restarts: false, inMarathon: false },
   files: { restarts: true, inMarathon: false },

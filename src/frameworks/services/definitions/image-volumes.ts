@@ -26,6 +26,7 @@ interface VolumeChoice {
 /** Whether the service asks for such mounts, and nothing in its definition rules out a persistent volume. */
 export function wantsImageVolumes(app: App): boolean {
   const mayReserve = app.role !== "*" && app.acceptedResourceRoles?.includes("*") !== false;
+  if (app.autoscale !== undefined) return false;
   return typeof app.imageVolumes === "object" && (mayReserve || app.volumesFrom !== undefined) && canHaveMounts(app);
 }
 

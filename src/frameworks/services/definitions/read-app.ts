@@ -4,6 +4,7 @@ import { type App, isStateful, isStep, type Limit, roleOf, usesHostNetwork } fro
 import { parentOf, readAliases, readDependencies, readId, ROOT } from "./ids.ts";
 import { labelRoutesOf } from "./label-routes.ts";
 import { limits } from "./limits.ts";
+import { checkAutoscale, readAutoscale } from "./read-autoscale.ts";
 import { readChecks } from "./read-checks.ts";
 import { readConstraints } from "../../common/read-constraints.ts";
 import { readPriority } from "../../common/read-priority.ts";
@@ -36,7 +37,9 @@ export function readApp(field: Field, base: string, routesIn: RoutesReader = rea
   if (JSON.stringify(app).length > limits.definitionBytes) {
     field.refuse(`the definition is larger than ${limits.definitionBytes / 1024} KiB`, "Move large values into files, and list them in fetch.");
   }
-  return { ...app, labelRoutes: labelRoutesOf(app, field) };
+  const complete = { ...app, labelRoutes: labelRoutesOf(app, field) };
+  checkAutoscale(field, complete);
+  return complete;
 }
 
 function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
@@ -97,6 +100,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     priority: readPriority(fields.nonEmpty("priority")),
     spread: fields.get("spread")?.boolean() === false ? false : undefined,
     everyHost,
+    autoscale: readAutoscale(fields.get("autoscale")),
     volumesFrom: readVolumesFrom(fields.nonEmpty("volumesFrom"), id),
     routes: routesIn(fields.get("routes"), { networks, ports, labels }),
     ...release,

@@ -23,7 +23,7 @@ export function scale(state: State, id: string, instances: number, options: Chan
   if (!Number.isInteger(instances) || instances < 0 || instances > limits.instances) {
     throw new MesarchError("invalid", `the number of instances must be a whole number from 0 to ${limits.instances}`);
   }
-  const result = change(state, { edits: [{ id, app: { ...appOf(state, id), instances } }] }, options);
+  const result = change(state, { edits: [{ id, app: { ...appOf(state, id), instances }, setsCount: true }] }, options);
   if (options.dryRun !== true) confirmDefinition(state, id);
   return result;
 }
@@ -122,7 +122,7 @@ export function killAndScale(state: State, taskIds: readonly string[], options: 
   const edits = [...Map.groupBy(instancesOf(state, taskIds), ({ service }) => service)].map(([service, instances]): Edit => {
     const { id, indexes } = service.record;
     const dropped = new Set(instances.map(({ record }) => record.index)).intersection(new Set(indexes));
-    return { id, app: { ...appOf(state, id), instances: indexes.length - dropped.size }, dropped: [...dropped] };
+    return { id, app: { ...appOf(state, id), instances: indexes.length - dropped.size }, dropped: [...dropped], setsCount: true };
   });
   return change(state, { edits }, options);
 }

@@ -3,6 +3,7 @@ import type { HealthState } from "../../../core/model/workload-health.ts";
 import { Deadlines, type PipelineChange, TaskTracker } from "../../../sdk/index.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import type { Failure, HistoryEvent, ServicesEvent } from "../views.ts";
+import type { AutoscaleState } from "./autoscale/autoscale-state.ts";
 import { BackupState } from "./backups/backup-state.ts";
 import { CopyState } from "./copies/copy-state.ts";
 import { Roster } from "./every-host/roster.ts";
@@ -57,6 +58,7 @@ export interface Service extends VolumeHolder {
   stepRetryAt?: number;
   /** A takeover resets it. */
   progress?: Progress | undefined;
+  autoscaling?: AutoscaleState | undefined;
 }
 
 export interface FailureSeries {
@@ -107,6 +109,8 @@ export class State {
   readonly tree = new IdTree();
   readonly usage = new Usage();
   readonly servicePorts = new Counter<number>();
+  /** The ids of the services whose current version has `autoscale`. */
+  readonly autoscaled = new Set<string>();
 
   readonly instances: InstanceState = new InstanceState();
   readonly orphans: OrphanState = new OrphanState();

@@ -4,6 +4,7 @@ import type { App, Group } from "../../definitions/app.ts";
 import { ancestorsOf, ROOT } from "../../definitions/ids.ts";
 import type { Definitions, GroupUpdate } from "../../definitions/read-definitions.ts";
 import type { ChangeOptions, ChangeResult } from "../../views.ts";
+import { ignoredCountWarnings } from "../autoscale/requested-counts.ts";
 import { removalOf } from "../commands.ts";
 import { confirmDefinition } from "../instances/orphan-replacement.ts";
 import { currentVersion, isRemoving, type State } from "../state.ts";
@@ -34,6 +35,7 @@ export function apply(state: State, { apps, groups, rollbacks, scalings, uncount
       app: uncounted?.has(app.id) === true ? withCurrentCount(state, app) : app,
       image: options.images?.get(app.id),
       resumes: scalings?.has(app.id) !== true,
+      setsCount: scalings?.has(app.id),
       isRollback: rollbacks?.has(app.id) === true,
     };
   const edits = [...apps.map(editOf), ...removal.edits];
@@ -43,7 +45,8 @@ export function apply(state: State, { apps, groups, rollbacks, scalings, uncount
   });
   const result = change(state, { edits, groups: new Map([...defined, ...removal.groups]), owner: options.owner }, options);
   if (options.dryRun !== true) for (const { id } of apps) confirmDefinition(state, id);
-  return result;
+  const counted = apps.filter(({ id }) => uncounted?.has(id) === false && rollbacks?.has(id) !== true);
+  return { ...result, warnings: [...result.warnings, ...ignoredCountWarnings(counted, result.changes)] };
 }
 
 /** A suspended service takes the number of `app`, so that applying its file resumes it. */

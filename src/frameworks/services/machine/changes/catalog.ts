@@ -1,5 +1,6 @@
 /** Adds and removes services, versions and groups, and keeps the indexes and the usage in step with them. */
 import type { App } from "../../definitions/app.ts";
+import { claimedInstances } from "../../definitions/autoscale.ts";
 import { ROOT } from "../../definitions/ids.ts";
 import { raiseFormat } from "../copies/store-format.ts";
 import { changesIsolation } from "../network/members.ts";
@@ -58,7 +59,9 @@ export function deleteService(state: State, service: Service): void {
 /** Counts or uncounts the instances and service ports of the current version. */
 export function countCurrent(state: State, service: Service, sign: 1 | -1): void {
   const { app } = currentVersion(service);
-  state.usage.add(service.record.owner.principal, { instances: sign * app.instances, everyHost: app.everyHost ? sign : 0 });
+  state.usage.add(service.record.owner.principal, { instances: sign * claimedInstances(app), everyHost: app.everyHost ? sign : 0 });
+  if (sign > 0 && app.autoscale !== undefined) state.autoscaled.add(app.id);
+  else state.autoscaled.delete(app.id);
   for (const { servicePort } of app.ports) state.servicePorts.add(servicePort, sign);
   if (app.primaryCheck !== undefined) state.routing.primaryChecks.add(neighborhoodOf(service), sign);
 }

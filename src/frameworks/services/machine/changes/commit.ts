@@ -155,7 +155,7 @@ function confirm(state: State, service: Service, requestId: string | undefined):
 }
 
 /** An offer may arrive before the service is next converged, so launches that are no longer wanted are dropped here. */
-function reviewInstances(state: State, service: Service): void {
+export function reviewInstances(state: State, service: Service): void {
   const { runVersion } = currentVersion(service);
   const indexes = new Set(service.record.indexes);
   for (const instance of service.instances.values()) {

@@ -1,12 +1,14 @@
 /** Checks a change of definitions and works out its effects, without changing any state. */
 import { MesarchError, type Owner, sameContent } from "../../../../sdk/index.ts";
 import { type App, type Group, isStep } from "../../definitions/app.ts";
+import { claimedInstances } from "../../definitions/autoscale.ts";
 import { differences, needsRestart } from "../../definitions/difference.ts";
 import { ancestorsOf } from "../../definitions/ids.ts";
 import { routesOf } from "../../definitions/routes.ts";
 import { checkLaunchable } from "../../launch/launchable.ts";
 import { stepAppOf } from "../../launch/release-step.ts";
 import type { ChangeOptions, ChangeResult, ResolvedImage, RolloutFailure, ServiceChange } from "../../views.ts";
+import { checkAutoscaled, manualScalingWarnings, withAutoscaledCount } from "../autoscale/requested-counts.ts";
 import type { SeedRecord } from "../copies/set-records.ts";
 import { checkGuests } from "../guests/guest-checks.ts";
 import { isHalted } from "../rollout/rollout-rules.ts";
@@ -47,6 +49,8 @@ export interface Edit {
   readonly restores?: string | undefined;
   /** For a new service: the data with which it starts. */
   readonly seed?: SeedRecord | undefined;
+  /** The command asks for the number of instances in `app`. Otherwise an autoscaled service keeps its own. */
+  readonly setsCount?: boolean | undefined;
   /** The indexes to give up when scaling down. */
   readonly dropped?: readonly number[] | undefined;
 }
@@ -88,7 +92,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     request.edits.flatMap(({ app }) => app ?? []),
   );
   const edits = [...request.edits, ...bystanders(state, request)].map((requested) => {
-    const edit = withInheritedMounts(state, requested, options);
+    const edit = withAutoscaledCount(state, withInheritedMounts(state, requested, options));
     const service = state.services.get(edit.id);
     return { ...edit, app: edit.app && withServicePorts(assignPorts(edit.app, service && currentVersion(service).app)) };
   });
@@ -113,6 +117,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
       ...missingDependencies(state, overlay),
       ...imageVolumeWarnings(state, changes),
       ...constraintWarnings(state, changes),
+      ...manualScalingWarnings(changes),
       ...orphanVolumeWarnings(state, changes, request.owner?.principal),
       ...keptVolumeWarnings(
         state,
@@ -126,6 +131,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });
   }
   for (const change of changes) checkRunnable(state, change, change.owner ?? request.owner!, options);
+  for (const change of changes) checkAutoscaled(change);
   checkGuests(state, changes, request.owner);
   if (options.force !== true) checkLocks(state, changes);
   checkCapacity(state, changes, groups, request.owner, options.isAdmin === true);
@@ -264,7 +270,7 @@ function checkCapacity(state: State, changes: readonly Proposed[], groups: Overl
   for (const change of changes) {
     const { action, owner, before, after } = change;
     if (after === undefined || action === "none") continue;
-    const instances = after.instances - (before?.instances ?? 0);
+    const instances = claimedInstances(after) - (before === undefined ? 0 : claimedInstances(before));
     const everyHost = Number(after.everyHost === true) - Number(before?.everyHost === true);
     const bytes = onlyGivesUp(change) ? 0 : storedBytes(after);
     growth.add((owner ?? creator!).principal, { objects: before === undefined ? 1 : 0, instances, bytes, everyHost });

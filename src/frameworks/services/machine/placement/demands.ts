@@ -105,6 +105,11 @@ export function* tryReplacements(state: State, trial: Trial, id: string, drained
   return count === 1 ? "fits" : yield* trial.place(demand, count - 1);
 }
 
+/** Places `count` further instances of a run version, for a service that would then have `wanted`. */
+export function tryFurther(state: State, trial: Trial, service: Service, runVersion: string, count: number, wanted: number): Steps<Outcome> {
+  return trial.place(demandOf(state, { ...subjectOf(service, service.versions.get(runVersion)!.app, runVersion), wanted }), count);
+}
+
 function subjectOf(service: Service, app: App, runVersion: string): Subject {
   return { app, principal: service.record.owner.principal, service, runVersion, wanted: service.record.indexes.length };
 }

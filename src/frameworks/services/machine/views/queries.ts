@@ -27,6 +27,7 @@ import type {
   VolumeView,
   Waiting,
 } from "../../views.ts";
+import { autoscaleNotices, autoscaleView, isGrowing } from "../autoscale/autoscale-views.ts";
 import { backupViews, restoreWaits } from "../backups/backup-views.ts";
 import { jobAccess } from "../changes/job-access.ts";
 import { copyWaits, indexViews } from "../copies/index-views.ts";
@@ -111,12 +112,14 @@ export class Queries {
         ...noticesOf(service),
         ...volumeNotices(this.#state, service),
         ...uploadNotices(this.#state, service),
+        ...autoscaleNotices(this.#state, service),
       ],
       ...((service.volumes.size > 0 || record.seed !== undefined) && { copies: indexViews(this.#state, service, false) }),
       ...(sharing && { sharing }),
       volumeBackups: backupViews(this.#state, service),
       routes: routeViews(this.#state, id),
       ...((app.stableAddresses === true || isFollowed(this.#state, id)) && { stableAddress: stableAddressOf(record) }),
+      ...(app.autoscale && { autoscaling: autoscaleView(service) }),
       rollout: rolloutView(service),
       releaseStep: stepView(this.#state, service),
     });
@@ -352,6 +355,7 @@ export class Queries {
 function statusOf(service: Service, { ready }: InstanceCounts, wanted: number): ServiceView["status"] {
   if (isRemoving(service)) return "removing";
   if (isDeploying(service)) return failureOf(service) === undefined ? "deploying" : "degraded";
+  if (ready < wanted && isGrowing(service)) return "deploying";
   return currentVersion(service).app.instances === 0 ? "suspended" : ready < wanted ? "degraded" : "running";
 }
 
