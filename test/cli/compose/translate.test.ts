@@ -273,3 +273,13 @@ test("the data of an image's volumes is kept, unless the file declares it dispos
   t.deepEqual(web("x-mesarch: { imageVolumes: { size: 5000 } }").imageVolumes, { size: 5_000 });
   t.false(web("x-mesarch: { imageVolumes: false }").imageVolumes);
 });
+
+test("an autoscaled service mounts a named volume as several replicas do, and is warned of the default reservation", (t) => {
+  const autoscale = "x-mesarch: { autoscale: { max: 5, cpuPercent: 70 } }";
+  const { apps, warnings } = translate(project(`volumes: ["data:/data"], ${autoscale}`, "volumes: { data: }"));
+  t.like(apps.web, { autoscale: { min: 1, max: 5, cpuPercent: 70 } });
+  t.is(apps.web.volumesFrom, web('volumes: ["data:/data"], deploy: { replicas: 2 }', "volumes: { data: }").volumesFrom);
+  t.truthy(apps.web.volumesFrom);
+  t.regex(JSON.stringify(warnings), /reserved cpus, which are only 0.1 by default/);
+  t.deepEqual(translate(project(`deploy: { resources: { reservations: { cpus: 1 } } }, ${autoscale}`)).warnings, []);
+});

@@ -19,10 +19,12 @@ export function start(agents: readonly object[] = [SMALL]) {
   };
   const services = { queries: cluster.machine.queries, apply: async (all, options) => cluster.command((state) => apply(state, all, options)) };
   const names = { checkFree: () => {}, warningsOf: () => [] };
-  const call = clientOf({ services, names, cluster: { read: () => readSnapshot(source) }, signal: new AbortController().signal });
+  const snapshots = { read: () => readSnapshot(source) };
+  const call = clientOf({ services, names, cluster: snapshots, signal: new AbortController().signal });
   return {
     cluster,
     call,
+    snapshots,
     deploy(fields: object, options?: object) {
       cluster.apply(fields, options);
       cluster.run(20_000);
