@@ -9,6 +9,13 @@ export function formatNumber(value: number): string {
   return numbers.format(value);
 }
 
+const significant = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3 });
+
+/** A measured value of any magnitude: "0.00417", "12.5", "1,234". */
+export function formatSignificant(value: number): string {
+  return value < 100 ? significant.format(value) : numbers.format(Math.round(value));
+}
+
 /** "1 task", "1,200 tasks". */
 export function formatCount(count: number, noun: string): string {
   return `${formatNumber(count)} ${noun}${count === 1 ? "" : "s"}`;

@@ -8,6 +8,7 @@ import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
 import { startServices } from "../../support/web-service.ts";
 import { Chromium } from "../chromium.ts";
 import { browserTenants, follow, HOSTILE, statusOf } from "../tenants.ts";
+import { usageDay } from "../usage-day.ts";
 
 const inBrowser = test.serial.skipIf(Chromium.missing);
 const WEB = { id: "/shop/web", cmd: `sleep 600 # ${HOSTILE}`, cpus: 0.1, mem: 32, labels: { note: HOSTILE }, env: { KEY: "first-secret" } };
@@ -87,6 +88,52 @@ inBrowser("a service's page links to its routes, and says why one does not work"
   await tab.shows("no ingress serves HTTP");
   t.is(await tab.page.getByRole("link", { name: "shop.example" }).getAttribute("href"), "http://shop.example/cart");
   t.deepEqual(await tab.accessibilityViolations(), []);
+});
+
+inBrowser("a day of usage has summaries, gaps, a shared cursor and numbered rollouts, in each period", async (t) => {
+  await settled();
+  const tab = await site.open(t, "bob", "services/shop/web");
+  const { page } = tab;
+  const { version } = await web();
+  const endMs = Date.parse(version) + 60_000;
+  const rollouts = [
+    { at: endMs - 9 * 3_600_000, version: HOSTILE },
+    { at: Date.parse(version), version },
+  ];
+  await page.route("**/v1/usage/*", (route) => route.fulfill({ json: usageDay(endMs, rollouts) }));
+  await follow(tab, "Usage");
+  const chart = (name) => page.getByRole("group", { name, exact: true });
+  await chart("Memory").getByText("64 MiB reserved").waitFor();
+  await chart("Errors").getByText("peak 6/s").waitFor();
+  const rows = page.getByRole("table", { name: "rollouts" }).locator("tbody tr");
+  t.regex(await rows.first().innerText(), /^2\s.*routes.*shop\.example/s);
+  t.true((await rows.last().innerText()).includes(HOSTILE));
+
+  const pointAt = async (interval) => {
+    const area = chart("CPU").locator(".u-over");
+    await area.hover({ position: { x: ((await area.boundingBox()).width * interval) / 288, y: 20 } });
+  };
+  await pointAt(180);
+  await chart("Errors").locator("strong").getByText("6/s").waitFor();
+  t.is(await page.locator(".u-cursor-x:not(.u-off)").count(), 5);
+  await pointAt(85);
+  await chart("Requests").getByText("Not measured").waitFor();
+  t.deepEqual([await tab.accessibilityViolations(), await tab.clippedParts()], [[], []]);
+
+  await page.getByLabel("Period").selectOption("Last hour");
+  await chart("Errors").getByText("peak 0.1/s").waitFor();
+  t.regex((await rows.allInnerTexts()).join("|"), /^2\s[^|]*$/);
+});
+
+inBrowser("a framework that keeps no usage is named as the cause, and the charts appear after its upgrade", async (t) => {
+  const tab = await site.open(t, "bob", "services/shop/web");
+  const { page } = tab;
+  await page.route("**/v1/usage/*", (route) => route.fulfill({ status: 404, json: { code: "not_found", message: "there is no endpoint" } }));
+  await follow(tab, "Usage");
+  await tab.shows("The services framework keeps no usage history");
+  t.deepEqual(await tab.accessibilityViolations(), []);
+  await page.route("**/v1/usage/*", (route) => route.fulfill({ json: usageDay(Date.now(), []) }));
+  await page.getByRole("img", { name: "CPU over time" }).locator("canvas").waitFor();
 });
 
 inBrowser("the drain dialog names the services that need the agent", async (t) => {

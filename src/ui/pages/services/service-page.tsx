@@ -17,6 +17,7 @@ import { ServiceEvents } from "./service-events.tsx";
 import { ServiceLogs } from "./service-logs.tsx";
 import { Problems } from "./service-problems.tsx";
 import { ServiceRoutes } from "./service-routes.tsx";
+import { ServiceUsage } from "./service-usage.tsx";
 import { ServiceVolumes } from "./service-volumes.tsx";
 import { Versions } from "./versions.tsx";
 import "./services.css";
@@ -25,6 +26,7 @@ type Props = { readonly service: ServiceReport };
 
 const TABS = {
   instances: "Instances",
+  usage: "Usage",
   logs: "Logs",
   events: "Events",
   versions: "Versions",
@@ -96,6 +98,7 @@ function Details({ service }: Props): JSX.Element {
       {status === "deploying" && desired > 0 && <Rollout service={service} />}
       <Tabs tabs={TABS} />
       {tab === "instances" && <Instances service={service} />}
+      {tab === "usage" && <ServiceUsage service={service} />}
       {tab === "logs" && <ServiceLogs service={service} />}
       {tab === "events" && <ServiceEvents id={service.id} />}
       {tab === "versions" && <Versions service={service} />}

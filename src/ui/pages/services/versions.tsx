@@ -6,17 +6,22 @@ import { Card } from "../../components/page.tsx";
 import { Empty } from "../../components/states.tsx";
 import type { Column } from "../../components/table.tsx";
 import { pathSegment, readFramework } from "../../data/framework-api.ts";
-import { useLive } from "../../data/use-live.ts";
+import { type Live, useLive } from "../../data/use-live.ts";
 import { formatCount, formatTime } from "../../format.ts";
 import { RollBack } from "./service-actions.tsx";
 
 const VALUE_LENGTH = 120;
 
-export function Versions({ service }: { readonly service: ServiceReport }): JSX.Element {
-  const { id, version: current } = service;
+/** Loads the stored versions, from the newest. */
+export function useVersions({ id, version }: ServiceReport): Live<VersionSummary[]> {
   const load = (signal: AbortSignal): Promise<VersionSummary[]> =>
     readFramework("services", `pages/versions/${pathSegment(id)}`, signal);
-  const live = useLive(load, [id, current], { everyMs: 30_000, keep: true });
+  return useLive(load, [id, version], { everyMs: 30_000, keep: true });
+}
+
+export function Versions({ service }: { readonly service: ServiceReport }): JSX.Element {
+  const current = service.version;
+  const live = useVersions(service);
   const columns: readonly Column<VersionSummary>[] = [
     {
       header: "Version",
@@ -52,7 +57,7 @@ export function Versions({ service }: { readonly service: ServiceReport }): JSX.
   );
 }
 
-function Changes({ changes, omittedChanges }: VersionSummary): JSX.Element {
+export function Changes({ changes, omittedChanges }: VersionSummary): JSX.Element {
   if (changes === undefined) return <span class="muted">The oldest stored version</span>;
   if (changes.length === 0)
     return <span class="muted">A restart, or a change of hidden values</span>;

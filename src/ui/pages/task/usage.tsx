@@ -1,14 +1,13 @@
 /** Charts of a task's resource usage. No history is stored anywhere, so they begin when the page is opened. */
 import type { JSX } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useMemo, useRef } from "preact/hooks";
 import type { UsageSample } from "../../../core/model/task-relay.ts";
 import { Card } from "../../components/page.tsx";
-import { Empty, Failure, Loaded } from "../../components/states.tsx";
-import { loadChunk } from "../../data/chunks.ts";
+import { Empty, Loaded } from "../../components/states.tsx";
+import { TimeChart } from "../../components/time-chart.tsx";
 import { type Live, useLive } from "../../data/use-live.ts";
 import { formatSize } from "../../format.ts";
 import { taskJson } from "./task-api.ts";
-import type { Chart } from "./usage-chart.ts";
 import { SAMPLE_MS, type UsagePoint, withSample } from "./usage-history.ts";
 
 type Points = readonly UsagePoint[];
@@ -20,6 +19,9 @@ interface Resource {
   readonly boundTitle: string;
   readonly isBytes: boolean;
 }
+
+/** The time axis spans at least this, so that the first samples do not stretch across the chart. */
+const MIN_SPAN_MS = 60_000;
 
 const RESOURCES: readonly Resource[] = [
   { title: "CPU", used: "cpusUsed", bound: "cpus", boundTitle: "requested", isBytes: false },
@@ -87,24 +89,14 @@ function ResourceCard({
 }): JSX.Element {
   const { title, used, bound, boundTitle, isBytes } = resource;
   const format = isBytes ? formatSize : (cpus: number): string => String(Number(cpus.toFixed(3)));
-  const library = useLive(() => loadChunk("usage-chart", () => import("./usage-chart.ts")), [], {
-    everyMs: Infinity,
-  });
-  const element = useRef<HTMLDivElement>(null);
-  const chart = useRef<Chart | undefined>(undefined);
-  useEffect(() => {
-    chart.current = library.data?.createChart(element.current!, { format, isBytes });
-    return () => chart.current?.destroy();
-  }, [library.data]);
-  useEffect(() => {
+  const data = useMemo(() => {
     const series = (field: keyof UsagePoint): (number | null)[] =>
       points.map((point) => point[field] ?? null);
-    chart.current?.show(
-      points.map(({ atMs }) => atMs),
-      series(used),
-      series(bound),
-    );
-  }, [library.data, points]);
+    const timesMs = points.map(({ atMs }) => atMs);
+    const endMs = timesMs.at(-1)!;
+    const rangeMs = [Math.min(timesMs[0]!, endMs - MIN_SPAN_MS), endMs] as const;
+    return { timesMs, rangeMs, used: series(used), bound: series(bound) };
+  }, [points]);
   const { [used]: current, [bound]: limit } = points.at(-1)!;
   const summary = (
     <span>
@@ -114,10 +106,12 @@ function ResourceCard({
   );
   return (
     <Card title={title} aside={summary}>
-      {library.data === undefined && library.error !== undefined && (
-        <Failure error={library.error} retry={library.refresh} />
-      )}
-      <div ref={element} class="usage-chart" role="img" aria-label={`${title} usage over time`} />
+      <TimeChart
+        label={`${title} usage over time`}
+        data={data}
+        format={format}
+        unit={isBytes ? "bytes" : undefined}
+      />
     </Card>
   );
 }
