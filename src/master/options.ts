@@ -53,6 +53,8 @@ export interface MasterOptions {
   readonly doubts?: (() => readonly string[]) | undefined;
   /** Returns the state of this master's scheduled backups. */
   readonly backup?: (() => BackupStatus) | undefined;
+  /** Set in a cluster that `mesarch setup` has created, where the host of each etcd member has one master. */
+  readonly hasMasterPerEtcdMember?: boolean | undefined;
   readonly machine: MasterSettings;
 }
 

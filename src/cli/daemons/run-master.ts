@@ -67,7 +67,8 @@ export async function runMaster(
   const ended = new AbortController();
   using upkeep = anySignal([signal, ended.signal]);
   const backups = masterBackups(config, telemetry, upkeep.signal);
-  const reports = { open, doubts: warnings, jwtWarning: jwtWarning(config), backup: () => backups.status() };
+  const hasMasterPerEtcdMember = config.etcdCaKey !== undefined && config.etcdMembersFile !== undefined;
+  const reports = { open, hasMasterPerEtcdMember, doubts: warnings, jwtWarning: jwtWarning(config), backup: () => backups.status() };
   const http = configured.http && { ...configured.http, waitsForPort: isInstalled("master", configFile) };
   const options = { ...configured, ...(http && { http }), audit, master: { ...configured.master, ...reports } };
   const onStoreError = (error: StoreUnavailable): void => log.debug("etcd", { error });

@@ -100,6 +100,8 @@ export interface StoreSize {
   readonly quotaBytes: number;
   /** What operators should know of the store's members. */
   readonly doubts?: readonly string[];
+  /** Those of `doubts` that are about the expiry of a certificate. */
+  readonly expiries?: readonly string[];
 }
 
 export interface RegistryPort {

@@ -13,6 +13,8 @@ const remedies = {
   backup: "Correct the cause on that master's host. It retries within ten minutes. See docs/backup-and-restore.md.",
   noAgents: "Check that the agents are running, and that they can reach the masters' gRPC ports.",
   agentCertificates: "Renew these certificates. mesarch agent list -o wide shows which agents are affected.",
+  masterCertificate: "Renew this certificate on the host of the master that has answered.",
+  missingMaster: "Start that master. If its host is lost for good, run mesarch host remove NAME: see docs/replace-hosts.md.",
   noLeader: "Tasks keep running. Check the other warnings, etcd and the masters' logs.",
   oldMaster: "Upgrade that master: see docs/upgrade.md.",
   etcdMember: 'Run mesarch host members on a master, and mesarch host remove NAME if a host is lost for good. See "etcd" in docs/troubleshooting.md.',
@@ -26,7 +28,7 @@ const remedies = {
 export type WarningKind = keyof typeof remedies;
 
 export function warning(kind: WarningKind, message: string): Warning {
-  return { message, remedy: remedies[kind] };
+  return { message, remedy: remedies[kind], kind };
 }
 
 /** The master process adds its own warnings and the members of etcd. */

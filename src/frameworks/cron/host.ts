@@ -4,6 +4,7 @@ import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
 import { handleRequest } from "./api/api.ts";
 import { Cron, cronInfo } from "./cron.ts";
+import { reportFailures } from "./failure-reports.ts";
 import { reportImages } from "./image-reports.ts";
 import type { Settings } from "./machine/settings.ts";
 import { measureJobs } from "./metrics.ts";
@@ -25,6 +26,7 @@ function cronFramework(settings: Partial<Settings>, readAccess: ReadAccess, serv
     async start(term, { log, count, url, cluster }) {
       const cron = await Cron.start(term, { log, count, settings, readAccess });
       void reportImages(services, () => cron.uploadedImages(), term.signal);
+      void reportFailures(services, cron, term);
       return {
         done: cron.done,
         counts: () => cron.counts(),

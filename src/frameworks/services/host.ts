@@ -9,6 +9,7 @@ import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
 import { readOutputEnd } from "../common/output-end.ts";
 import { startIssuer } from "./acme/issuer.ts";
+import { startAlerts } from "./alerts/start.ts";
 import { handleRequest } from "./api/api.ts";
 import { groupTables } from "./api/group-tables.ts";
 import { policiesForAgent } from "./api/network-policies.ts";
@@ -125,6 +126,7 @@ function servicesFramework(
       const context = {
         services,
         channels,
+        jobReports: startAlerts(term, { services, channels, operator, log, clock: systemClock }),
         names,
         uploads: images.lead(url, services, signal),
         cluster,

@@ -208,6 +208,10 @@ export class EtcdClient {
     return this.#doubts;
   }
 
+  get expiries(): readonly string[] {
+    return expiryWarnings(this.#validities, Date.now());
+  }
+
   /** As last renewed. */
   get tls(): EtcdTls | undefined {
     return this.#tls;

@@ -104,7 +104,7 @@ export function etcdRegistry(client: EtcdClient, keys: KeySpace): RegistryPort {
     async size(signal) {
       const status = await client.repeat("size", askStatus, reading(signal));
       const quotaBytes = status.quotaBytes || (await quota.read(client.endpoint().address, QUOTA_TIMEOUT_MS));
-      return { usedBytes: Math.max(...[status, ...client.sizes].map((size) => countedBytes(size, quotaBytes))), quotaBytes, doubts: client.doubts };
+      return { usedBytes: Math.max(...[status, ...client.sizes].map((size) => countedBytes(size, quotaBytes))), quotaBytes, doubts: client.doubts, expiries: client.expiries };
     },
   };
 }

@@ -13,7 +13,7 @@ import type { StoreSize } from "../../core/interfaces/registry.ts";
 import { MAKE_ROOM } from "../../core/interfaces/store-errors.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { BackupStatus } from "../../wire/gen/mesarch/v1/backup.ts";
-import type { MasterView, OperatorRequest, OperatorResponse } from "../../wire/gen/mesarch/v1/operator.ts";
+import type { MasterView, MissingMasters, OperatorRequest, OperatorResponse } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { EtcdMember, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
 import type { PeerHeartbeat } from "../../wire/gen/mesarch/v1/peers.ts";
 import type { Reach } from "../../wire/gen/mesarch/v1/registry.ts";
@@ -23,6 +23,7 @@ import type { LeaderLoop } from "../leading/leader-loop.ts";
 import type { MasterOptions } from "../options.ts";
 import type { Others } from "../election/reach.ts";
 import type { KnownCandidate, Watchtower } from "../election/watchtower.ts";
+import { describeMissing, MasterRoll } from "./master-roll.ts";
 import { StandbyLag } from "./standby-lag.ts";
 
 /** An alarm is shown to operators for this long after it was last raised. */
@@ -54,6 +55,7 @@ export class MasterReport {
   readonly #peers = new Map<string, PeerHeartbeat>();
   readonly #alarms = new Map<string, { message: string; at: number }>();
   readonly #lag = new StandbyLag();
+  readonly #roll = new MasterRoll();
   #handedOverAt = -Infinity;
   /** Epoch and key of the leader heard last, and the revisions that it named first and last. */
   #leader = { epoch: "", key: "", first: 0, last: 0 };
@@ -66,6 +68,7 @@ export class MasterReport {
   /** Of a queued master. */
   peer(beat: PeerHeartbeat): void {
     this.#peers.set(beat.master, beat);
+    this.#roll.heard(beat.master, beat.address, this.#options.clock.now());
     const loop = this.#options.leadership();
     if (loop !== undefined) this.#lag.sample(loop.committer.revision, this.#options.clock.now());
     if (beat.leading !== undefined) {
@@ -211,7 +214,8 @@ export class MasterReport {
     status.uiUrl = this.#options.options.uiUrl;
     const backups = this.#backups();
     if (backups.length > 0) status.backups = { masters: backups };
-    const own = this.#warnings();
+    status.missingMasters = this.#missingMasters();
+    const own = [...this.#warnings(), ...warningsOf("missingMaster", status.missingMasters.masters.map(describeMissing))];
     // The same may be known in several ways.
     status.warnings = [...new Set([...status.warnings, ...own.map(({ message }) => message)])];
     if (status.overview !== undefined) {
@@ -236,8 +240,8 @@ export class MasterReport {
     const now = clock.now();
     const warnings = [
       ...warningsOf("oldMaster", watchtower.doubts),
-      ...warningsOf("etcdMember", this.#size.doubts),
-      ...warningsOf("other", options.doubts?.()),
+      ...(this.#size.doubts ?? []).map((doubt) => warning(this.#size.expiries?.includes(doubt) === true ? "masterCertificate" : "etcdMember", doubt)),
+      ...warningsOf("masterCertificate", options.doubts?.()),
     ];
     const loop = leadership();
     if (loop?.readOnly === true) warnings.push(warning("storeFull", `read-only: etcd is out of space: ${MAKE_ROOM}`));
@@ -251,6 +255,13 @@ export class MasterReport {
       if (problem !== undefined) warnings.push(warning("backup", `the backups of master ${master} are failing: ${problem}`));
     for (const alarm of this.#alarms.values()) if (now - alarm.at < ALARM_SHOWN_MS) warnings.push(warning("other", alarm.message));
     return warnings;
+  }
+
+  #missingMasters(): MissingMasters {
+    const { options, watchtower, clock, etcdMembers } = this.#options;
+    const queued = watchtower.candidates.map(({ record }) => ({ name: record.master, address: record.address }));
+    const endpoints = options.hasMasterPerEtcdMember === true ? etcdMembers?.().map(({ endpoint }) => endpoint) : undefined;
+    return this.#roll.missing(options, queued, endpoints, clock.now());
   }
 
   #backups(): BackupStatus[] {

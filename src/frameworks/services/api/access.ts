@@ -3,6 +3,7 @@ import type { OutputStream } from "../../../core/model/last-output.ts";
 import { MesarchError, type OwnedTarget, type Owner, type User } from "../../../sdk/index.ts";
 import { takeTurn } from "../../common/turns.ts";
 import type { SnapshotCache } from "../../common/waiting/snapshot.ts";
+import type { JobReports } from "../alerts/start.ts";
 import { type App, isStateful } from "../definitions/app.ts";
 import type { BackupChoice } from "../definitions/backup.ts";
 import { differences } from "../definitions/difference.ts";
@@ -27,6 +28,7 @@ export interface ApiContext {
   /** Without it, waiting instances have only the task tracker's reason. */
   readonly cluster?: SnapshotCache;
   readonly channels?: StoredChannels;
+  readonly jobReports?: JobReports;
   readonly uploads?: Uploads | undefined;
   /** Without it, no tag is resolved before a launch. */
   readonly tags?: TagResolver;

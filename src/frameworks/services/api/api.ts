@@ -11,6 +11,7 @@ import { copyRoutes } from "./copies.ts";
 import { dispatchForDeployer } from "./deployers.ts";
 import { deploymentRoutes } from "./deployments.ts";
 import { eventStream } from "./events.ts";
+import { failingJobRoutes } from "./failing-jobs.ts";
 import { groupRoutes } from "./groups.ts";
 import { imageRoutes } from "./images.ts";
 import { jobAccess, networkAccess } from "./job-access.ts";
@@ -39,6 +40,7 @@ const routes: Routes<ApiContext> = {
   ...nativeRoutes,
   ...channelRoutes,
   ...copyRoutes,
+  ...failingJobRoutes,
   ...healthRoutes,
   ...imageRoutes,
   ...oneOffRoutes,

@@ -53,6 +53,10 @@ export class Roster {
     return this.#agents.get(agentId);
   }
 
+  agents(): Iterable<ListedAgent> {
+    return this.#agents.values();
+  }
+
   /** Finds an agent by its id or its host name. */
   find(name: string): ListedAgent | undefined {
     return this.#agents.get(name) ?? this.#agents.values().find(({ hostname }) => hostname === name);

@@ -460,13 +460,32 @@ export interface Status {
     | NetworkStatus
     | undefined;
   /** Absent in the response of a master that does not know scheduled backups. */
-  backups?: BackupStatuses | undefined;
+  backups?:
+    | BackupStatuses
+    | undefined;
+  /** Absent in the responses of releases up to 0.3.0. */
+  missingMasters?: MissingMasters | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
 export interface Status_TasksEntry {
   key: string;
   value: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface MissingMasters {
+  masters: MissingMaster[];
+  /** Each etcd member has a master, so the answering master also knows of those that it has never heard. */
+  isComplete: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface MissingMaster {
+  /** Its address, if the answering master has never heard it. */
+  name: string;
+  /** With `is_complete` its host, and otherwise host:port. */
+  address: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3726,6 +3745,7 @@ function createBaseStatus(): Status {
     agentsSilent: undefined,
     network: undefined,
     backups: undefined,
+    missingMasters: undefined,
   };
 }
 
@@ -3808,6 +3828,9 @@ export const Status: MessageFns<Status> = {
     }
     if (message.backups !== undefined) {
       BackupStatuses.encode(message.backups, writer.uint32(1202).fork()).join();
+    }
+    if (message.missingMasters !== undefined) {
+      MissingMasters.encode(message.missingMasters, writer.uint32(1282).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3955,6 +3978,11 @@ export const Status: MessageFns<Status> = {
             message.backups = BackupStatuses.decode(reader, reader.uint32());
             continue;
           }
+          case 160: {
+            if (tag !== 1282) break;
+            message.missingMasters = MissingMasters.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -4014,6 +4042,9 @@ export const Status: MessageFns<Status> = {
     message.backups = (object.backups !== undefined && object.backups !== null)
       ? BackupStatuses.fromPartial(object.backups)
       : undefined;
+    message.missingMasters = (object.missingMasters !== undefined && object.missingMasters !== null)
+      ? MissingMasters.fromPartial(object.missingMasters)
+      : undefined;
     return message;
   },
 };
@@ -4069,6 +4100,116 @@ export const Status_TasksEntry: MessageFns<Status_TasksEntry> = {
     const message = createBaseStatus_TasksEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? 0;
+    return message;
+  },
+};
+
+function createBaseMissingMasters(): MissingMasters {
+  return { masters: [], isComplete: false };
+}
+
+export const MissingMasters: MessageFns<MissingMasters> = {
+  encode(message: MissingMasters, writer: Writer = new Writer()): Writer {
+    for (const v of message.masters) {
+      MissingMaster.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.isComplete !== false) {
+      writer.uint32(16).bool(message.isComplete);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): MissingMasters {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseMissingMasters();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.masters = appended(message.masters, MissingMaster.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.isComplete = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<MissingMasters>): MissingMasters {
+    return MissingMasters.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MissingMasters>): MissingMasters {
+    const message = createBaseMissingMasters();
+    message.masters = object.masters?.map((e) => MissingMaster.fromPartial(e)) || [];
+    message.isComplete = object.isComplete ?? false;
+    return message;
+  },
+};
+
+function createBaseMissingMaster(): MissingMaster {
+  return { name: "", address: "" };
+}
+
+export const MissingMaster: MessageFns<MissingMaster> = {
+  encode(message: MissingMaster, writer: Writer = new Writer()): Writer {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.address !== "") {
+      writer.uint32(18).string(message.address);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): MissingMaster {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseMissingMaster();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.address = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<MissingMaster>): MissingMaster {
+    return MissingMaster.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MissingMaster>): MissingMaster {
+    const message = createBaseMissingMaster();
+    message.name = object.name ?? "";
+    message.address = object.address ?? "";
     return message;
   },
 };

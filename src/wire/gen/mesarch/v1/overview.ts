@@ -44,6 +44,8 @@ export interface Overview_UsedEntry {
 export interface Warning {
   message: string;
   remedy: string;
+  /** A code for programs, such as missingMaster. Absent in the responses of releases up to 0.3.0. */
+  kind?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -303,7 +305,7 @@ export const Overview_UsedEntry: MessageFns<Overview_UsedEntry> = {
 };
 
 function createBaseWarning(): Warning {
-  return { message: "", remedy: "" };
+  return { message: "", remedy: "", kind: undefined };
 }
 
 export const Warning: MessageFns<Warning> = {
@@ -313,6 +315,9 @@ export const Warning: MessageFns<Warning> = {
     }
     if (message.remedy !== "") {
       writer.uint32(18).string(message.remedy);
+    }
+    if (message.kind !== undefined) {
+      writer.uint32(26).string(message.kind);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -336,6 +341,11 @@ export const Warning: MessageFns<Warning> = {
             message.remedy = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) break;
+            message.kind = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -353,6 +363,7 @@ export const Warning: MessageFns<Warning> = {
     const message = createBaseWarning();
     message.message = object.message ?? "";
     message.remedy = object.remedy ?? "";
+    message.kind = object.kind ?? undefined;
     return message;
   },
 };

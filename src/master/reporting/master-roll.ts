@@ -1,0 +1,60 @@
+/** Decides which masters are missing. The registry has no list of masters: a master's candidate key ends with its process. */
+import { hostOf } from "../../core/model/host-port.ts";
+import type { MissingMaster, MissingMasters } from "../../wire/gen/mesarch/v1/operator.ts";
+
+interface Master {
+  readonly name: string;
+  readonly address: string;
+}
+
+/** A restart takes less. */
+const MISSING_AFTER_MS = 10_000;
+/** No command removes a master that has no etcd member of its own. */
+const REMEMBERED_MS = 24 * 3_600_000;
+const MAX_REMEMBERED = 32;
+
+export class MasterRoll {
+  /** By name. */
+  readonly #heard = new Map<string, { address: string; heardAt: number }>();
+
+  /** Call it for each heartbeat of another master. Times are monotonic milliseconds. */
+  heard(name: string, address: string, now: number): void {
+    const known = this.#heard.get(name);
+    if (known !== undefined) {
+      known.address = address;
+      known.heardAt = now;
+      return;
+    }
+    // A new name takes the place of the master that has been missing longest.
+    const [oldest] = [...this.#heard].sort(([, a], [, b]) => a.heardAt - b.heardAt);
+    if (oldest !== undefined && (now - oldest[1].heardAt >= MISSING_AFTER_MS || this.#heard.size >= MAX_REMEMBERED)) this.#heard.delete(oldest[0]);
+    this.#heard.set(name, { address, heardAt: now });
+  }
+
+  /**
+   * @param queued the masters that have a candidate key.
+   * @param etcdEndpoints given only if the host of each etcd member should have a master.
+   */
+  missing(own: Master, queued: readonly Master[], etcdEndpoints: readonly string[] | undefined, now: number): MissingMasters {
+    const heard = Array.from(this.#heard, ([name, { address, heardAt }]) => ({ name, address, silentMs: now - heardAt }));
+    const present = [own, ...heard.filter(({ silentMs }) => silentMs < MISSING_AFTER_MS), ...queued.filter(({ name }) => !this.#heard.has(name))];
+    const presentHosts = new Set(present.map(({ address }) => hostOf(address)));
+    const memberHosts = new Set(etcdEndpoints?.map(hostOfEndpoint));
+    // A master that advertises another address than its etcd member cannot be matched with it.
+    if (presentHosts.isSubsetOf(memberHosts)) {
+      const nameOf = (host: string): string => heard.find(({ address }) => hostOf(address) === host)?.name ?? host;
+      return { masters: Array.from(memberHosts.difference(presentHosts), (host) => ({ name: nameOf(host), address: host })), isComplete: true };
+    }
+    const isReplaced = ({ address }: Master): boolean => present.some((each) => each.address === address);
+    const absent = heard.filter((master) => master.silentMs >= MISSING_AFTER_MS && master.silentMs < REMEMBERED_MS && !isReplaced(master));
+    return { masters: absent.map(({ name, address }) => ({ name, address })), isComplete: false };
+  }
+}
+
+export function describeMissing({ name, address }: MissingMaster): string {
+  return `${name === address ? "the master" : `master ${name}`} at ${address} is missing: it is not running, or cannot be reached`;
+}
+
+function hostOfEndpoint(endpoint: string): string {
+  return hostOf(endpoint.split("://").at(-1)!);
+}

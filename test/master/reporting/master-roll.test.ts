@@ -1,0 +1,35 @@
+import test from "ava";
+import { MasterRoll } from "../../../src/master/reporting/master-roll.ts";
+
+const [a, b, c] = ["a", "b", "c"].map((name, i) => ({ name, address: `10.0.0.${i + 1}:6050` }));
+const members = [1, 2, 3].map((i) => `https://10.0.0.${i}:2379`);
+
+function rollOf(heardAt) {
+  const roll = new MasterRoll();
+  for (const [{ name, address }, time] of heardAt) roll.heard(name, address, time);
+  return roll;
+}
+
+test("a master is missing after 10 s without a heartbeat, until its etcd member is removed", (t) => {
+  const roll = rollOf([
+    [b, 0],
+    [c, 0],
+    [b, 9_000],
+  ]);
+  t.deepEqual(roll.missing(a, [a, b], members, 9_000), { masters: [], isComplete: true });
+  t.deepEqual(roll.missing(a, [a, b, c], members, 10_000).masters, [{ name: "c", address: "10.0.0.3" }]);
+  t.deepEqual(roll.missing(a, [a, b], members.slice(0, 2), 10_000).masters, []);
+});
+
+test("a master that has just started knows the missing one from the members of etcd", (t) => {
+  t.deepEqual(rollOf([]).missing(a, [a, b], members, 0).masters, [{ name: "10.0.0.3", address: "10.0.0.3" }]);
+  t.deepEqual(rollOf([]).missing(a, [a], undefined, 0), { masters: [], isComplete: false });
+});
+
+test("without a master for each member, a master is missing for a day, or until another one replaces it", (t) => {
+  const roll = rollOf([[c, 0]]);
+  t.deepEqual(roll.missing(a, [a], undefined, 60_000), { masters: [c], isComplete: false });
+  t.deepEqual(roll.missing(a, [a], undefined, 86_400_000).masters, []);
+  roll.heard(b.name, b.address, 60_000);
+  t.deepEqual(roll.missing(a, [a, b], undefined, 60_000).masters, []);
+});
