@@ -47,18 +47,39 @@ test.serial.skipIf(Isolation.missing)("5.8 a host is unlisted while its link is 
   t.deepEqual(await taskIds(instances), ids);
 });
 
+/** Gives each host a database that cannot move, and adds a job that has failed. */
+async function deployDatabasesAndJob(hosts) {
+  const container = { volumes: [{ containerPath: "data", mode: "RW", persistent: { size: 16 } }] };
+  for (const { name } of hosts) {
+    const definition = { cmd: "sleep 3600", cpus: 0.1, mem: 32, portDefinitions: [], container, constraints: [["hostname", "CLUSTER", name]] };
+    await eventually(`the database on ${name}`, () => cluster.admin.callServices("PUT", `/v2/apps/db-${name}?force=true`, definition));
+  }
+  await hosts[0].sh("mesarch cron add broken --schedule '0 0 1 1 *' -- false; mesarch cron run broken");
+}
+
 test.serial.skipIf(Isolation.missing)(
-  "5.8 each host loses power in turn, and its instances are replaced while its agent is registered",
+  "5.8, 27.2 each host loses power in turn: its instances are replaced, and a webhook gets one notification and one recovery",
   async (t) => {
+    const [first, second, third] = cluster.hosts;
+    await deployDatabasesAndJob([first, second]);
     await cluster.deploy("web");
-    const [first] = cluster.hosts;
     await cluster.moveLeader(first);
     await cluster.moveEtcdLeader(first);
     for (const framework of FRAMEWORKS) await cluster.moveFramework(framework, first);
 
+    const webhook = cluster.outside.load(import.meta.resolve("../support/three-hosts/webhook.ts"));
+    await first.sh(`mesarch notify add ops --webhook ${await webhook.start(cluster.outside.address)}`);
+    const notification = (title) => eventually(title, async () => (await webhook.received()).find((each) => each.title === title));
+    const subjectsOf = ({ items }) => items.map(({ kind, subject }) => `${kind} ${subject}`);
+    await notification("Job broken is failing");
+
     for (const victim of cluster.hosts) {
+      // The first host has the leader and both frameworks, and the second has no leader. The third is not watched, which saves time.
+      if (victim === second) await cluster.moveLeader(third);
+      if (victim === third) await first.sh("mesarch notify remove ops");
       const survivors = (await cluster.spreadTo(victim, "web")).filter((each) => !isOn(victim, each));
       const survivorIds = await taskIds(survivors);
+      const cutAt = Date.now();
       const { instances, rounds, times } = await cutPower(cluster, victim, "web", CLIENT_INTERVAL_MS);
       t.log(`${victim.name}, in ms: ${JSON.stringify(times)}`);
 
@@ -74,9 +95,23 @@ test.serial.skipIf(Isolation.missing)(
       t.is(new Set(await taskIds(instances)).size, 3);
       await eventually("cron on another host", async () => ![undefined, victim.address].includes(await cluster.admin.active("cron")));
 
+      const lost = [`host ${victim.name}`, `master ${victim.name}`, `service /db-${victim.name}`];
+      if (victim !== third) {
+        const problem = await notification(`Host ${victim.name} is lost`);
+        t.log(`the notification came after ${problem.receivedAt - cutAt} ms: ${JSON.stringify(problem)}`);
+        t.deepEqual(subjectsOf(problem), lost);
+        const { warnings } = await eventually("the status", cluster.admin.status);
+        t.regex(warnings.join("\n"), new RegExp(`master ${victim.name} at ${victim.address} is missing`));
+      }
+
       await cluster.powerOn(victim);
       const listed = await cluster.untilListed("web", "three instances", ({ length }) => length === 3);
       t.deepEqual(listed, instances, "the host's return changes nothing");
+      if (victim !== third) t.deepEqual(subjectsOf(await notification(`Host ${victim.name} is back`)), lost);
     }
+    t.deepEqual(
+      (await webhook.received()).map(({ title }) => title),
+      ["Job broken is failing", ...[first, second].flatMap(({ name }) => [`Host ${name} is lost`, `Host ${name} is back`])],
+    );
   },
 );

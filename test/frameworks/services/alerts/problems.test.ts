@@ -93,7 +93,7 @@ test("a service is unknown until a new term has confirmed its instances", (t) =>
 });
 
 test("old copies and backups and expiring certificates are problems, but first ones that are on their way are not", (t) => {
-  const cluster = deployed();
+  const cluster = deployed({ container: { volumes: [{ containerPath: "data", mode: "RW", persistent: { size: 16 } }] } });
   const withVolumes = (copy, backup, code) => (view) => ({
     ...view,
     app: { ...view.app, durability: { copies: 1 } },
