@@ -217,6 +217,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "api/http/dead-peers",
       "sdk/discovery/remembered-masters",
       "frameworks/services/images",
+      "frameworks/services/usage/history-file",
       "ingress",
       "cli",
       "testing",

@@ -2,6 +2,7 @@
 import { type FollowerOptions, followRoutingTable } from "../frameworks/routing/follower.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import { delay } from "../util/async/abort.ts";
+import { systemClock } from "../util/async/clock.ts";
 import { ownAddresses } from "../util/net/own-address.ts";
 import type { HostWatcher } from "./host-facts.ts";
 import type { Ingress } from "./ingress.ts";
@@ -9,6 +10,7 @@ import { observeIngress } from "./metrics.ts";
 import { servePasswords } from "./passwords/server.ts";
 import { probe } from "./probe.ts";
 import { NOT_READY, Readiness } from "./readiness.ts";
+import { reportTraffic } from "./traffic-reporter.ts";
 
 const MAINTAIN_MS = 500;
 const SAVE_MS = 1_000;
@@ -33,6 +35,7 @@ export async function serveIngress(
   const onMaintainError = throttled((error) => log.warn("HAProxy cannot be controlled", { error }));
   const onSaveError = throttled((error) => log.warn("the routing table cannot be saved", { error }));
   const onHostError = throttled((error) => log.warn("the state of this host cannot be saved", { error }));
+  const onReportError = (error: unknown): void => log.debug("cannot report the traffic of services", { error });
   await using _passwords = await servePasswords(ingress.directory, () => ingress.table).catch(
     (error: unknown) => void log.warn("hashed passwords cannot be checked until the ingress is restarted", { error }),
   );
@@ -52,6 +55,7 @@ export async function serveIngress(
     repeat(SAVE_MS, signal, () => ingress.save().catch(onSaveError)),
     repeat(HOST_CHECK_MS, signal, () => host.refresh(signal).catch(onHostError)),
     updateReadiness(ingress, host, signal, onMaintainError),
+    reportTraffic({ ingress, client, clock: systemClock, onError: onReportError }, signal),
   ]);
   await ingress.save().catch(onSaveError);
 }

@@ -218,6 +218,13 @@ export class Ingress {
     return this.#traffic.services;
   }
 
+  /** Like `traffic`, but resolves with undefined instead of earlier totals if HAProxy cannot be read. */
+  async currentTraffic(): Promise<Traffic["services"] | undefined> {
+    const before = this.#traffic.services;
+    const after = await this.traffic();
+    return after === before ? undefined : after;
+  }
+
   #logKept(before: KeptSummary | undefined): void {
     const { log } = this.#options;
     const { kept } = this.status();

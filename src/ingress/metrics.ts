@@ -1,4 +1,4 @@
-/** Reports the ingress's metrics. HAProxy is queried only when they are collected. */
+/** Reports the ingress's metrics. */
 import { systemClock } from "../util/async/clock.ts";
 import { inTurns } from "../util/async/in-turns.ts";
 import type { Gauge, Instruments, Report } from "../telemetry/metrics/instruments.ts";

@@ -20,8 +20,8 @@ export function webService(id: string, more: object = {}) {
 /** Resolves when its API is listening. It ends with the cluster. */
 export async function startServices(cluster: ProcessCluster, ...flags: string[]) {
   const [apiPort, dnsPort] = await freePorts(2);
-  const images = `--image-dir=${cluster.directory}/images-${apiPort}`;
-  const process = cluster.cli("service", "serve", "--ip=127.0.0.1", `--api-port=${apiPort}`, `--dns-port=${dnsPort}`, images, ...flags);
+  const files = [`--image-dir=${cluster.directory}/images-${apiPort}`, `--usage-file=${cluster.directory}/usage-${apiPort}`];
+  const process = cluster.cli("service", "serve", "--ip=127.0.0.1", `--api-port=${apiPort}`, `--dns-port=${dnsPort}`, ...files, ...flags);
   const { url } = await process.logged("the API is listening");
   return { process, url: url as string, dnsPort: dnsPort! };
 }

@@ -38,6 +38,7 @@ import { openFetchers, openSandboxes } from "./open-sandboxes.ts";
 import { executorAuthorities, openDialer, openGrpcServer, openHttpServers } from "./open-servers.ts";
 import { openNestedContainers, openTaskHost } from "./open-task-host.ts";
 import { openVolumes } from "./open-volumes.ts";
+import { startUsageReports } from "./start-usage-reports.ts";
 import { taskOperations } from "./task-operations.ts";
 import { openClusterNetwork } from "./open-cluster-network.ts";
 
@@ -183,6 +184,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   activity.recoverySeconds = process.uptime();
   scope.run((signal) => authorities.keepCurrent(signal));
   network.isolation.start(agent.state);
+  startUsageReports(assembly, agent.state, host.containers);
   startFirewallWatch();
   portGuard?.start();
   nested?.begin();

@@ -10,7 +10,7 @@ import type { Define } from "../commands.ts";
 import { connectionOptions } from "../config/client-options.ts";
 import { duration, integer } from "../config/declare.ts";
 import { checkFramework } from "../config/framework-options.ts";
-import { defaultImageDir, servicesOptions } from "../config/services-options.ts";
+import { defaultStatePath, servicesOptions } from "../config/services-options.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { isInteractive } from "../confirm.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
@@ -42,6 +42,7 @@ import { followRollout } from "../services/rollout.ts";
 import { defineRouteCommands, noteInvalidCertificates, noteRoutes } from "../services/routes.ts";
 import { defineRun } from "../services/run.ts";
 import { noteSharing } from "../services/sharing.ts";
+import { defineUsageCommand } from "../services/usage.ts";
 import { changesText, services, statusText } from "../services/views.ts";
 import { defineRecoveryCommands } from "../services/volume-recovery.ts";
 import { confirmRemoval, defineVolumeCommands, removalNotes } from "../services/volumes.ts";
@@ -136,6 +137,7 @@ export const define: Define = (command, io) => {
   );
 
   defineEventsCommand(command, io);
+  defineUsageCommand(command, io);
 
   const logs = command.command("logs <id>").description("print the output of a service's instances");
   clientCommand(logs, connectionOptions, logOptions)
@@ -326,8 +328,9 @@ function defineServe(command: Command, io: Io): void {
         import("../daemons/run-framework.ts"),
         import("../../frameworks/services/host.ts"),
       ]);
-      const { imageDir = defaultImageDir(compiled.values.identity, io.env), imageLimit } = compiled.values;
-      const settings = { port, domains, volumeRetentionMs, images: { directory: imageDir, bytesPerOwner: imageLimit } };
+      const statePath = (name: string): string | undefined => defaultStatePath(name, compiled.values.identity, io.env);
+      const { imageDir = statePath("uploaded-images"), imageLimit, usageFile = statePath("usage-history") } = compiled.values;
+      const settings = { port, domains, volumeRetentionMs, usageFile, images: { directory: imageDir, bytesPerOwner: imageLimit } };
       await runFramework("services", compiled.values, signals, (options) => hostServices(options, settings));
     });
 }

@@ -92,7 +92,7 @@ export class DevCluster {
     this.#agents = range(options.agents, (i) => this.#supervise(`agent-${i}`, this.#agentArgs(i)));
     const stateFlags: Record<string, string[]> = {
       [INGRESS]: [`--state-dir=${join(directory, INGRESS)}`],
-      services: [`--image-dir=${join(directory, "uploaded-images")}`],
+      services: [`--image-dir=${join(directory, "uploaded-images")}`, `--usage-file=${join(directory, "usage-history")}`],
     };
     this.#frameworks = network.frameworks.map(({ name, args }) => this.#supervise(name, [...args, ...(stateFlags[name] ?? [])]));
     const logs = [...this.#masters, ...this.#agents, ...this.#frameworks, ...etcd.members].map(({ logFile }) => logFile);

@@ -57,7 +57,10 @@ export interface AgentEndpoint {
 }
 
 /** An endpoint that only the framework's own instances may call. Each handles it itself. Its requests are not audited, and get no turns. */
-export type PeerEndpoint = Pick<AgentEndpoint, "path" | "handle">;
+export interface PeerEndpoint extends Pick<AgentEndpoint, "path" | "handle"> {
+  /** The principal of another daemon that may call it too. */
+  readonly otherCaller?: string;
+}
 
 export interface Framework {
   /** It subscribes under this name, and clients find it by that. */

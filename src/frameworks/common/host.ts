@@ -75,7 +75,8 @@ export async function hostFramework(framework: Framework, options: HostOptions):
   const peerEndpoint = (path: string): PeerEndpoint | undefined => endpointFor(path, framework.peerEndpoints);
   const handlePeer = (request: ApiRequest): Promise<ApiResponse> | undefined => {
     const endpoint = peerEndpoint(request.path);
-    if (endpoint === undefined || (request.user.principal === options.principal && request.user.project === undefined))
+    const { principal, project } = request.user;
+    if (endpoint === undefined || ([options.principal, endpoint.otherCaller].includes(principal) && project === undefined))
       return endpoint?.handle(request);
     throw new MesarchError("refused", "only the framework's own instances may call this endpoint");
   };

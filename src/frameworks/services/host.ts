@@ -28,6 +28,7 @@ import { measureServices } from "./metrics.ts";
 import { runHeartbeats } from "./notifications/heartbeat.ts";
 import { StoredChannels } from "./notifications/stored-channels.ts";
 import { Services, servicesInfo } from "./services.ts";
+import { UsageStore } from "./usage/usage-store.ts";
 
 export interface ServicesHostOptions {
   /** The port of the DNS server; 0 switches it off. */
@@ -35,6 +36,7 @@ export interface ServicesHostOptions {
   readonly domains: readonly string[];
   readonly volumeRetentionMs: number;
   readonly images: Pick<ImageStoreOptions, "directory" | "bytesPerOwner">;
+  readonly usageFile: string | undefined;
 }
 
 interface CurrentTerm {
@@ -71,19 +73,28 @@ export async function hostServices(options: HostOptions, settings: ServicesHostO
     setSources: (sources) => clients.set(sources),
     onError: (error) => options.reporting.log.warn("cannot update the list of the cluster's hosts; the last one stays in effect", { error }),
   });
+  const peers = new ApiClient({ name: servicesInfo.name, operator, identity, timeoutMs: 2 * POLL_MS });
   await using images = await ImageStore.open({
     ...settings.images,
     host: options.advertiseHost,
     principal: options.principal,
     log: options.reporting.log,
     clock: systemClock,
-    peers: new ApiClient({ name: servicesInfo.name, operator, identity, timeoutMs: 2 * POLL_MS }),
+    peers,
+  });
+  await using usage = new UsageStore({
+    file: settings.usageFile,
+    peers,
+    findAgentPrincipal: (agentId) => findAgentPrincipal(operator, agentId),
+    clock: systemClock,
+    log: options.reporting.log,
   });
   const onListening = (url: string): void => {
     images.standBy(url);
+    usage.standBy(url);
     options.onListening?.(url);
   };
-  const framework = servicesFramework(discovery, current, operator, images, settings);
+  const framework = servicesFramework(discovery, current, operator, images, usage, settings);
   const announcement = port === 0 ? undefined : { [DNS_SERVER_LABEL]: [hostPort(options.advertiseHost, port), ...domains].join(" ") };
   await hostFramework({ ...framework, labels: { ...framework.labels, ...announcement } }, { ...options, onListening });
 }
@@ -93,16 +104,18 @@ function servicesFramework(
   current: CurrentTerm,
   operator: OperatorClient,
   images: ImageStore,
+  usageStore: UsageStore,
   { port: dnsPort, domains, volumeRetentionMs }: ServicesHostOptions,
 ): Framework {
   return {
     ...servicesInfo,
     agentEndpoints: [
       images.agentEndpoint,
+      usageStore.agentEndpoint,
       { path: GROUP_TABLES_PATH, handle: (request) => groupTables(current.services, request) },
       { path: NETWORK_POLICIES_PATH, handle: (request) => policiesForAgent(current.services, request) },
     ],
-    peerEndpoints: images.peerEndpoints,
+    peerEndpoints: [...images.peerEndpoints, ...usageStore.peerEndpoints],
     acceptsDeployers: true,
     async start(term, { log, count, principal, url, cluster }) {
       const { signal, session } = term;
@@ -113,6 +126,7 @@ function servicesFramework(
       const clusterId = async (): Promise<string> => (await operator.status({ allowStale: true, signal })).clusterId;
       const channels = await StoredChannels.load(term, { log, clock: systemClock, clusterId });
       const services = await Services.start(term, { log, count, principal, findTask, settings });
+      const usage = usageStore.lead(url, services, signal);
       const names = new ServiceNames(services);
       if (!signal.aborted) discovery.names = names;
       if (!signal.aborted) current.services = services;
@@ -129,6 +143,7 @@ function servicesFramework(
         jobReports: startAlerts(term, { services, channels, operator, log, clock: systemClock }),
         names,
         uploads: images.lead(url, services, signal),
+        usage,
         cluster,
         tags: new TagResolver(operator, systemClock),
         url,
@@ -152,6 +167,12 @@ function servicesFramework(
 async function isNetworkIsolated(operator: OperatorClient): Promise<boolean> {
   const status = await operator.status({ timeoutMs: LOOKUP_TIMEOUT_MS }).catch(() => undefined);
   return status?.network?.settings?.isIsolated === true;
+}
+
+async function findAgentPrincipal(operator: OperatorClient, id: string): Promise<string | undefined> {
+  const { value: [agent] = [] } = await operator.searchAgents({ id }, { timeoutMs: LOOKUP_TIMEOUT_MS }).next();
+  if (agent === undefined) throw new MesarchError("not_found", `there is no agent ${id}`);
+  return agent.record?.principal || undefined;
 }
 
 /** For an authenticated caller, the masters find only a framework whose name `--trusted-frameworks` binds to its principal. */

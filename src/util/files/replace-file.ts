@@ -16,7 +16,11 @@ const ABANDONED_AFTER_MS = 3_600_000;
 let temporaryCount = 0;
 
 /** Rejects with a system error. The file is then unchanged, unless only the final directory sync failed. */
-export async function replaceFile(path: string, content: string | Uint8Array, { mode, isDurable = false }: ReplaceOptions = {}): Promise<void> {
+export async function replaceFile(
+  path: string,
+  content: string | Uint8Array | AsyncIterable<string>,
+  { mode, isDurable = false }: ReplaceOptions = {},
+): Promise<void> {
   const temporary = temporaryPath(path);
   try {
     await writeFile(temporary, content, { mode, flush: isDurable });

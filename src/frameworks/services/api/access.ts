@@ -16,6 +16,7 @@ import type { Uploads } from "../images/uploads.ts";
 import { launchRequestOf } from "../launch/task-info.ts";
 import type { StoredChannels } from "../notifications/stored-channels.ts";
 import type { ApplyOptions, Services } from "../services.ts";
+import type { Recorder } from "../usage/recorder.ts";
 import type { ChangeOptions, ChangeResult, ServiceChange } from "../views.ts";
 import { admitChanges, confineDefinitions, type NamedTarget, requireProject } from "./deploy-scope.ts";
 import { servicesWithin, withoutHiddenNames } from "./hidden-names.ts";
@@ -30,6 +31,7 @@ export interface ApiContext {
   readonly channels?: StoredChannels;
   readonly jobReports?: JobReports;
   readonly uploads?: Uploads | undefined;
+  readonly usage?: Pick<Recorder, "view">;
   /** Without it, no tag is resolved before a launch. */
   readonly tags?: TagResolver;
   /** The URL of this instance, which is the active one. */

@@ -22,6 +22,7 @@ import { pageRoutes } from "./pages.ts";
 import { queueRoutes } from "./queue.ts";
 import { routingRoutes } from "./routing.ts";
 import { taskRoutes } from "./tasks.ts";
+import { usageRoutes } from "./usage.ts";
 
 /** Clients choose the form of their requests by this version. */
 const MARATHON_VERSION = "1.11.0";
@@ -46,6 +47,7 @@ const routes: Routes<ApiContext> = {
   ...oneOffRoutes,
   ...pageRoutes,
   ...routingRoutes,
+  ...usageRoutes,
   [`POST ${SERVICE_ACCESS_PATH}`]: jobAccess,
   [`POST ${NETWORK_ACCESS_PATH}`]: networkAccess,
   "GET /v2/events": eventStream,

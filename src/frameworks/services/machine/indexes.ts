@@ -11,6 +11,11 @@ export class MultiMap<K, V> {
     return this.#sets.size === 0;
   }
 
+  /** The number of keys. */
+  get size(): number {
+    return this.#sets.size;
+  }
+
   get(key: K): ReadonlySet<V> {
     return this.#sets.get(key) ?? NONE;
   }

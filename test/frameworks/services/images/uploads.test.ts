@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import test from "ava";
-import { defaultImageDir } from "../../../../src/cli/config/services-options.ts";
+import { defaultStatePath } from "../../../../src/cli/config/services-options.ts";
 import { IMAGES_PATH, MAX_PART_BYTES } from "../../../../src/core/model/uploaded-images.ts";
 import { blobOf } from "../../../../src/frameworks/services/images/blobs.ts";
 import { findRoom, MAX_BLOBS_PER_OWNER } from "../../../../src/frameworks/services/images/room.ts";
@@ -151,10 +151,10 @@ test("without a usable directory, only uploads are refused", async (t) => {
 });
 
 test("the default directory is beside the identity, or else in the user's state", (t) => {
-  t.is(defaultImageDir("/var/lib/mesarch/services/identity.pem", {}), "/var/lib/mesarch/services/uploaded-images");
-  t.is(defaultImageDir(undefined, { HOME: "/home/ann" }), "/home/ann/.local/state/mesarch/uploaded-images");
-  t.is(defaultImageDir(undefined, { HOME: "/home/ann", XDG_STATE_HOME: "/state" }), "/state/mesarch/uploaded-images");
-  t.is(defaultImageDir(undefined, {}), undefined);
+  t.is(defaultStatePath("uploaded-images", "/var/lib/mesarch/services/identity.pem", {}), "/var/lib/mesarch/services/uploaded-images");
+  t.is(defaultStatePath("uploaded-images", undefined, { HOME: "/home/ann" }), "/home/ann/.local/state/mesarch/uploaded-images");
+  t.is(defaultStatePath("uploaded-images", undefined, { HOME: "/home/ann", XDG_STATE_HOME: "/state" }), "/state/mesarch/uploaded-images");
+  t.is(defaultStatePath("uploaded-images", undefined, {}), undefined);
 });
 
 test("23.7: a definition needs its owner's images, except in a dry run", async (t) => {

@@ -1,0 +1,71 @@
+/**
+ * The reports of agents and ingresses about the usage of services.
+ *
+ * A reporter turns its own counters into averages over its last readings. The framework keeps only the latest report, so a repeated one
+ * changes nothing, the next one covers a lost one, and a new active instance has whole averages after one report.
+ */
+
+export const TASK_USAGE_PATH = "/mesarch/v1/usage-reports/tasks";
+export const TRAFFIC_PATH = "/mesarch/v1/usage-reports/traffic";
+
+export const MIN_REPORT_INTERVAL_MS = 5_000;
+export const MAX_REPORT_INTERVAL_MS = 300_000;
+/** A report averages over about this time, or over one interval if that is longer. */
+const AVERAGE_MS = 20_000;
+/** The pause after a refusal, as from a framework of release 0.3.0. */
+const REFUSED_PAUSE_MS = 60_000;
+
+export interface TaskUsageReport {
+  readonly agentId: string;
+  readonly tasks: readonly TaskUsage[];
+}
+
+export interface TaskUsage {
+  readonly taskId: string;
+  /** Undefined at the first reading of a task. */
+  readonly cpus?: number | undefined;
+  readonly memoryBytes?: number | undefined;
+}
+
+export interface TrafficReport {
+  /** These three identify the ingress, also after a restart of its daemon. */
+  readonly host: string;
+  readonly httpPort?: number | undefined;
+  readonly httpsPort?: number | undefined;
+  /** Services without traffic are left out. */
+  readonly services: readonly ServiceRates[];
+}
+
+export interface ServiceRates {
+  readonly id: string;
+  readonly requestsPerSecond: number;
+  readonly errorsPerSecond: number;
+}
+
+export interface ReportResponse {
+  /** The time until the next report. */
+  readonly intervalMs: number;
+}
+
+export interface Reading {
+  /** Monotonic milliseconds. */
+  readonly at: number;
+}
+
+/** Returns the readings from which an average that ends at `now` may start, oldest first. */
+export function recentReadings<R extends Reading>(readings: readonly R[], now: number): R[] {
+  // Readings are a little more than an interval apart.
+  const oldest = now - AVERAGE_MS - MIN_REPORT_INTERVAL_MS / 2;
+  return readings.filter(({ at }, index) => at >= oldest || index === readings.length - 1);
+}
+
+export function pauseAfterResponse(response: unknown): number {
+  const { intervalMs } = (response ?? {}) as Partial<ReportResponse>;
+  return typeof intervalMs === "number" ? Math.min(MAX_REPORT_INTERVAL_MS, Math.max(MIN_REPORT_INTERVAL_MS, intervalMs)) : REFUSED_PAUSE_MS;
+}
+
+/** `pauseMs` is the pause before the report that has failed. */
+export function pauseAfterError(error: unknown, pauseMs: number): number {
+  const { code = "" } = error as { readonly code?: string };
+  return ["refused", "unauthenticated", "not_found", "invalid"].includes(code) ? Math.max(pauseMs, REFUSED_PAUSE_MS) : pauseMs;
+}

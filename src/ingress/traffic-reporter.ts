@@ -1,0 +1,71 @@
+/** Reports each service's rates of requests and errors to the services framework. */
+import {
+  MIN_REPORT_INTERVAL_MS,
+  pauseAfterError,
+  pauseAfterResponse,
+  type Reading,
+  recentReadings,
+  type ServiceRates,
+  TRAFFIC_PATH,
+  type TrafficReport,
+} from "../core/model/usage-reports.ts";
+import type { RoutingTable } from "../frameworks/routing/table.ts";
+import type { ApiClient } from "../sdk/index.ts";
+import { delay } from "../util/async/abort.ts";
+import type { Clock } from "../util/async/clock.ts";
+import type { Ingress } from "./ingress.ts";
+import type { Column, Traffic } from "./traffic.ts";
+
+export interface TrafficReporterOptions {
+  readonly ingress: Pick<Ingress, "table" | "status" | "currentTraffic">;
+  readonly client: Pick<ApiClient, "call">;
+  readonly clock: Clock;
+  readonly onError: (error: unknown) => void;
+}
+
+interface TrafficReading extends Reading {
+  readonly routed: RoutingTable["services"];
+  readonly totals: Traffic["services"];
+}
+
+/** Resolves after the signal has fired. It sends nothing while no service has a route, or while HAProxy cannot be read. */
+export async function reportTraffic({ ingress, client, clock, onError }: TrafficReporterOptions, signal: AbortSignal): Promise<void> {
+  let readings: TrafficReading[] = [];
+  let pauseMs = MIN_REPORT_INTERVAL_MS;
+  for (; !signal.aborted; await delay(pauseMs, signal, clock).catch(() => {})) {
+    try {
+      const routed: RoutingTable["services"] = ingress.table?.services ?? new Map();
+      const totals = routed.size === 0 ? new Map() : await ingress.currentTraffic();
+      if (totals === undefined) continue;
+      const latest: TrafficReading = { at: clock.now(), routed, totals };
+      const earlier = recentReadings(readings, latest.at);
+      readings = [...earlier, latest];
+      if (routed.size === 0 || earlier.length === 0) continue;
+      const { host, httpPort, httpsPort } = ingress.status();
+      const services = Array.from(routed.keys(), (id) => ratesOf(id, earlier, latest));
+      const body: TrafficReport = {
+        host,
+        httpPort,
+        httpsPort,
+        services: services.filter((each) => each.requestsPerSecond + each.errorsPerSecond > 0),
+      };
+      pauseMs = pauseAfterResponse((await client.call({ method: "POST", path: TRAFFIC_PATH, body, signal })).body);
+    } catch (error) {
+      if (!signal.aborted) onError(error);
+      pauseMs = pauseAfterError(error, pauseMs);
+    }
+  }
+}
+
+function ratesOf(id: string, earlier: readonly TrafficReading[], latest: TrafficReading): ServiceRates {
+  const ownerAt = ({ routed }: TrafficReading): string | undefined => routed.get(id) && (routed.get(id)!.owner ?? "");
+  // The average of a new service starts with it, and has nothing of an earlier owner of its id.
+  const first = earlier.findLast((reading) => ownerAt(reading) !== ownerAt(latest)) ?? earlier[0]!;
+  const rate = (column: Column): number => {
+    const [before, after] = [first.totals.get(id)?.[column] ?? 0, latest.totals.get(id)?.[column] ?? 0];
+    // The totals of a service start from zero when it has been without routes.
+    return (after < before ? after : after - before) / ((latest.at - first.at) / 1_000);
+  };
+  // A failed HTTP request is in both counts. A failed TCP connection, and a timeout on a reused connection, are only in the second.
+  return { id, requestsPerSecond: rate("stot"), errorsPerSecond: Math.max(rate("hrsp_5xx"), rate("econ") + rate("eresp")) };
+}
