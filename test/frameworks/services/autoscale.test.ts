@@ -135,7 +135,7 @@ test("with two targets, the higher demand decides, and either one prevents a fal
   t.is(cluster.pass(400, 0.1).count, 4);
 });
 
-test("without data the count stays, a notice says why, and the delay begins when the data returns", (t) => {
+test("without data the count stays, a notice gives the reason, and the delay begins when the data returns", (t) => {
   const cluster = LoadedCluster.serving().pass(60, 5);
   cluster.demand = undefined;
   t.is(cluster.pass(400).count, 5);

@@ -1,4 +1,4 @@
-/** What the framework remembers about an autoscaled service. Only its count is stored, so a takeover begins the delay again. */
+/** The state of an autoscaled service in memory. Only its count is stored, so a takeover begins the delay again. */
 import type { Autoscale } from "../../definitions/autoscale.ts";
 import type { AutoscaleView } from "../../views.ts";
 import type { Need } from "./decision.ts";

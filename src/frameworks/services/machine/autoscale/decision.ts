@@ -21,7 +21,7 @@ import { type Autoscale, DEFAULT_SCALE_DOWN_DELAY_SECONDS, withinRange } from ".
 export interface Measurement {
   /** For each instance that is ready, warmed up and sampled: its use in percent of its `cpus`. */
   readonly cpuPercents: readonly number[];
-  /** Of the whole service. */
+  /** The total over all instances. */
   readonly requestsPerSecond: number | undefined;
   /** Every instance that could have load is ready, and every target has all of its data. */
   readonly isComplete: boolean;

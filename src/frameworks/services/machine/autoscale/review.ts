@@ -74,7 +74,7 @@ export function reviewLoad(state: State, id: string, load: ServiceLoad): Plan | 
   return { ...plan, to: decision.count };
 }
 
-/** What was learned no longer applies after a user has changed the count or the field. */
+/** The state is reset after a user has changed the count or the field. */
 function stateFor({ autoscaling: known }: Service, autoscale: Autoscale, count: number, now: number): AutoscaleState {
   if (known?.count === count && sameContent(known.autoscale, autoscale) && now - known.reviewedAt <= MAX_REVIEW_GAP_MS) return known;
   const unset = { gap: undefined, hold: undefined, recordedHold: undefined, grownFrom: undefined };
@@ -82,7 +82,7 @@ function stateFor({ autoscaling: known }: Service, autoscale: Autoscale, count: 
 }
 
 /**
- * Limits a plan to the instances that fit the agents and the quota, after those that are waiting already. If the trial cannot tell, the
+ * Limits a plan to the instances that fit the agents and the quota, after those that are waiting already. Without a result of the trial, the
  * service grows only while none is waiting.
  */
 export function* tryGrowth(state: State, trial: Trial | undefined, plan: Plan): Steps<Plan> {
