@@ -14,6 +14,7 @@ import { handleRequest } from "./api/api.ts";
 import { groupTables } from "./api/group-tables.ts";
 import { policiesForAgent } from "./api/network-policies.ts";
 import { TagResolver } from "./api/tag-resolver.ts";
+import { runAutoscaler } from "./autoscaler.ts";
 import { AllowedClients } from "./dns/allowed-clients.ts";
 import type { AnswerPage } from "./dns/answer-log.ts";
 import { resolve, type Zones } from "./dns/answers.ts";
@@ -136,6 +137,7 @@ function servicesFramework(
       });
       signal.addEventListener("abort", () => (discovery.names = undefined), { once: true });
       startIssuer(services.routing, log, signal);
+      void runAutoscaler({ machine: services.routing.machine, load: usage, cluster, log, signal });
       void runHeartbeats(term, channels, systemClock);
       const context = {
         services,
