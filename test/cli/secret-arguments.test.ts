@@ -11,6 +11,8 @@ test("secrets are removed from arguments in each spelling, and other arguments s
     ['agent --docker-config {"auths":{}}', "agent --docker-config ***"],
     ["master --zk=zk://ann:hunter2@z1:2181,z2:2181/m", "master --zk=zk://z1:2181,z2:2181/m"],
     ["master --jwt-keys https://id.example/keys?key=hunter2", "master --jwt-keys https://id.example/keys?…"],
+    ["notify add a --slack https://chat.example/hunter2 --webhook=@file", "notify add a --slack *** --webhook=@file"],
+    ["notify add a --smtp smtp://ann:hunter2@mail.example", "notify add a --smtp smtp://mail.example"],
     ["login eyJhbGc.e30.hunter2", "login ***"],
     ["run --env A=hunter2 -e B=hunter2 -eC=hunter2 --env=D=hunter2", "run --env A=*** -e B=*** -eC=*** --env=D=***"],
   ] as const) {

@@ -6,6 +6,7 @@ import { eventually } from "../support/eventually.ts";
 import { tenantCluster } from "../support/tenant-cluster.ts";
 import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
 import { startServices } from "../support/web-service.ts";
+import { webhookServer } from "../support/webhook-server.ts";
 import { Root } from "../support/prerequisites.ts";
 
 const onHost = test.serial.skipIf(Root.missing);
@@ -51,9 +52,50 @@ onHost("6.11: a service runs as its owner's user with its owner's secret, which 
   t.like(await apply("bob", { id: "bob", apps: [DATABASE] }), { code: 0 });
   await eventually("the output", async () => (await service("bob", "logs", "bob/db")).out === "0 | daemon swordfish\n");
   t.regex((await apply("eve", DATABASE)).err, /principal 'eve' has no secret named "password"/);
-  t.is((await service("eve", "secret", "list")).out, "NAME\n");
+  t.is((await service("eve", "secret", "list")).out, "NAME  CHANGED  RUNNING WITH AN OLD VALUE\n");
   const entry = /"principal":"bob".*"what":"PUT".*secrets\/password.*"code":204/;
   await eventually("the audit entry", () => entry.test(readFileSync(secured.file("services-audit"), "utf8")));
+});
+
+onHost("setting and listing secrets name the services that run with an old value", async (t) => {
+  const set = async (value) => {
+    writeFileSync(secured.file("secret"), value);
+    return (await service("bob", "secret", "set", "password", secured.file("secret"))).err;
+  };
+  t.is(await set("swordfish"), "secret password is unchanged\n");
+  t.is(await set("other"), "secret password is stored; still running with an old value: /bob/db; run: mesarch service restart /bob/db\n");
+  t.regex((await service("bob", "secret", "list")).out, /^password +\w+ ago +\/bob\/db$/m);
+  t.is(await set("swordfish"), "secret password is stored\n");
+  t.like(JSON.parse((await service("bob", "secret", "list", "-o", "json")).out).items, [{ name: "password", outdatedServices: [] }]);
+});
+
+onHost("only an admin can use notification channels, and no output or audit entry has their URL", async (t) => {
+  await using hook = await webhookServer();
+  const notify = (name, ...args) => secured.as(name, "notify", ...args);
+  writeFileSync(secured.file("url"), `${hook.url}/hooks/hunter2\n`);
+  const add = ["add", "ops", "--webhook", `@${secured.file("url")}`];
+  t.regex((await notify("ann", ...add)).err, /channel ops is added/);
+  t.regex((await notify("ann", ...add)).err, /channel ops is unchanged/);
+  const refused = [await notify("bob", ...add), await notify("bob", "test", "ops"), await notify("otto", "list"), await notify("otto", "rm", "ops")];
+  t.deepEqual(
+    refused.map(({ code }) => code),
+    [4, 4, 4, 4],
+  );
+  t.like(await notify("ann", "test"), { code: 0 });
+  t.like(hook.requests, [{ path: "/hooks/hunter2", body: { event: "test", cluster: (await secured.operator.status()).clusterId } }]);
+
+  hook.respond = (response) => response.writeHead(403).end("invalid_token");
+  const failed = await Promise.all([1, 2, 3].map(() => notify("ann", "test", "ops")));
+  t.is(failed[0].code, 1);
+  t.regex(failed[0].out, /failed: .* status 403: invalid_token/);
+  const status = await secured.as("ann", "status");
+  t.is(status.code, 5);
+  t.regex(status.out, /^Warning +notification channel ops keeps failing/m);
+  t.notRegex((await secured.as("otto", "status")).out, /notification/);
+  const shown = [failed, status, await notify("ann", "list", "-o", "json"), readFileSync(secured.file("services-audit"), "utf8")];
+  t.notRegex(JSON.stringify(shown), /hunter2/);
+  t.is((await notify("ann", "remove", "ops")).code, 0);
+  t.is((await notify("ann", "test", "ops")).code, 3);
 });
 
 onHost("6.11: another tenant sees nothing of a service, and cannot change it or define one in its group", async (t) => {

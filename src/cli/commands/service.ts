@@ -15,7 +15,6 @@ import { UsageError } from "../config/usage-error.ts";
 import { isInteractive } from "../confirm.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 import { frameworkApi } from "../framework-api.ts";
-import { readInput } from "../input-file.ts";
 import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
 import { defineAcceptRestore } from "../services/accept-restore.ts";
@@ -39,8 +38,9 @@ import { defineImagesCommand } from "../services/images.ts";
 import { chosenStreams, printServiceLogs } from "../services/logs.ts";
 import { API, call, details, outputSource, pathOf } from "../services/requests.ts";
 import { followRollout } from "../services/rollout.ts";
-import { defineRouteCommands, noteInvalidCertificates, noteRoutes } from "../services/routes.ts";
+import { defineRouteCommands, noteRoutes } from "../services/routes.ts";
 import { defineRun } from "../services/run.ts";
+import { defineSecrets } from "../services/secrets.ts";
 import { noteSharing } from "../services/sharing.ts";
 import { defineUsageCommand } from "../services/usage.ts";
 import { changesText, services, statusText } from "../services/views.ts";
@@ -50,7 +50,6 @@ import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../
 import { parseTail, tailOption } from "../task/tail.ts";
 import { noteReasons } from "../workload-health.ts";
 
-const MAX_SECRET_BYTES = 64 * 1024;
 const YES_HELP = "do not ask before removing a service that has volumes";
 const sources = { file: true };
 
@@ -280,38 +279,6 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
         rolloutOptions,
       ),
     );
-}
-
-function defineSecrets(command: Command, io: Io): void {
-  const set = command
-    .command("set <name> [file]")
-    .description("store a secret from a file or standard input; one final line break of the input is dropped");
-  clientCommand(set).action((name: string, file: string = "-") =>
-    withClient(set, io, async (client) => {
-      const given = await readInput(file, io, MAX_SECRET_BYTES);
-      const body = file === "-" ? Buffer.from(given.toString("latin1").replace(/\r?\n$/, ""), "latin1") : given;
-      await call(client, { method: "PUT", path: pathOf("secrets", name), body });
-      await client.done("set", name, `secret ${name} is stored; running instances get it when they are restarted`);
-      await noteInvalidCertificates(client, name, body);
-    }),
-  );
-  const list = command.command("list").alias("ls").description("list the names of your secrets");
-  clientCommand(list).action(() =>
-    withClient(list, io, async (client) => {
-      const names = (await call(client, { path: `${API}/secrets` })) as string[];
-      await client.list(
-        { name: "Secret", columns: [{ header: "NAME", value: ({ name }) => name }] },
-        names.map((name) => ({ name })),
-      );
-    }),
-  );
-  const remove = command.command("remove <name>").alias("rm").description("remove a secret");
-  clientCommand(remove).action((name: string) =>
-    withClient(remove, io, async (client) => {
-      await call(client, { method: "DELETE", path: pathOf("secrets", name) });
-      await client.done("remove", name, `secret ${name} is removed`);
-    }),
-  );
 }
 
 function defineServe(command: Command, io: Io): void {

@@ -276,8 +276,8 @@ export class Services {
     return this.#command((state) => commands.resetBackoff(state, id));
   }
 
-  /** Only services and jobs that `principal` owns can use the secret. */
-  putSecret(principal: string, name: string, value: Uint8Array): Promise<void> {
+  /** Only services and jobs that `principal` owns can use the secret. Resolves with whether its value has changed. */
+  putSecret(principal: string, name: string, value: Uint8Array): Promise<boolean> {
     return this.#command((state) => putSecret(state, principal, name, value), true);
   }
 

@@ -6,6 +6,7 @@ import { isProjectSecret } from "../definitions/privileges.ts";
 import { holdsPasswords } from "../machine/routing/password-files.ts";
 import type { ApiContext } from "./access.ts";
 import { liveServices, outsideProject, requireProject, scopedUser } from "./deploy-scope.ts";
+import { listSecrets, storeSecret } from "./secrets.ts";
 
 /** These ask for the permission on each service by its id. */
 const SHARED_ROUTES: ReadonlySet<string> = new Set([
@@ -22,17 +23,18 @@ const SHARED_ROUTES: ReadonlySet<string> = new Set([
 ]);
 
 const ownRoutes: Routes<ApiContext> = {
-  "GET /mesarch/v1/secrets": ({ services }, { user }) => {
-    const { id, owner } = user.project!;
-    return json(services.queries.secretNames(owner).filter((name) => isProjectSecret(id, name)));
+  "GET /mesarch/v1/secrets": (context, request) => {
+    const { id, owner } = request.user.project!;
+    const names = context.services.queries.secretNames(owner).filter((name) => isProjectSecret(id, name));
+    return listSecrets(context, request, owner, names);
   },
-  "PUT /mesarch/v1/secrets/*": async ({ services }, { user, body }, name) => {
+  "PUT /mesarch/v1/secrets/*": async (context, request, name) => {
+    const [{ services }, { user }] = [context, request];
     const { id, owner } = user.project!;
     if (!isProjectSecret(id, name)) throw outsideProject(user.project!, `store a secret whose name does not begin with ${id.slice(1)}/`);
     if (services.routing.machine.read((state) => holdsPasswords(state, owner, name)))
       throw outsideProject(user.project!, "change the passwords of a route");
-    await services.putSecret(owner, name, body);
-    return { status: 204 };
+    return storeSecret(context, request, owner, name);
   },
   // Agents give such a token no access to sandboxes, so the framework reads the end of a task's output for it.
   "GET /mesarch/v1/output/:task": async ({ services: { queries }, readOutput }, { user, query }, taskId) => {

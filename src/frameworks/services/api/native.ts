@@ -22,6 +22,7 @@ import { readBody } from "./read-body.ts";
 import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
 import { changeOptions, flag } from "./requests.ts";
 import { applyWithImages, restartWithImages } from "./resolve-images.ts";
+import { listSecrets, storeSecret } from "./secrets.ts";
 import { volumeRoutes } from "./volumes.ts";
 
 export interface ServiceDetails extends ServiceView {
@@ -92,11 +93,14 @@ export const nativeRoutes: Routes<ApiContext> = {
   },
   ...volumeRoutes,
   ...backupRoutes,
-  "GET /mesarch/v1/secrets": ({ services }, { user }) => json(services.queries.secretNames(user.principal)),
-  "PUT /mesarch/v1/secrets/*": async ({ services }, { user, body }, name) => {
-    await user.require("change", { owner: { principal: user.principal } });
-    await services.putSecret(user.principal, name, body);
-    return { status: 204 };
+  "GET /mesarch/v1/secrets": (context, request) => {
+    const { principal } = request.user;
+    return listSecrets(context, request, principal, context.services.queries.secretNames(principal));
+  },
+  "PUT /mesarch/v1/secrets/*": async (context, request, name) => {
+    const { principal } = request.user;
+    await request.user.require("change", { owner: { principal } });
+    return storeSecret(context, request, principal, name);
   },
   "DELETE /mesarch/v1/secrets/*": async ({ services }, { user }, name) => {
     await user.require("change", { owner: { principal: user.principal } });

@@ -5,6 +5,7 @@ import type { Failure } from "../views.ts";
 import type { BackupRecord } from "./backups/backup-state.ts";
 import { loadBackups } from "./backups/backup-tasks.ts";
 import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./changes/catalog.ts";
+import { loadSecretHistory, type SecretHistory } from "./changes/secret-history.ts";
 import { rememberSecret } from "./changes/secrets.ts";
 import { readVersion, type StoredVersion } from "./changes/stored-versions.ts";
 import { finishLoadingSets } from "./copies/loading.ts";
@@ -65,6 +66,7 @@ const loaders = {
     rememberSecret(state, decodeURIComponent(principal), name.join("/"), new Uint8Array(value));
     return decodeURIComponent(principal);
   },
+  "changed/": (state, value): Loaded => loadSecretHistory(state, parse<SecretHistory>(value)),
   "service/": (state, value): Loaded => {
     const record = parse<ServiceRecord>(value);
     joinDeployment(state, addService(state, record));

@@ -20,6 +20,7 @@
  *     history/<id>               HistoryRecord, encrypted for the same reason; release 0.2.0 ignores it
  *     joined/@<owner>            JoinedRecord; releases up to 0.3.0 ignore it
  *     secret/<owner>/<name>      the value, encrypted
+ *     changed/<owner>/<name>     when that secret changed, encrypted
  *     grant/<target>             GrantRecord; release 0.2.0 ignores this key and the next two
  *     acme/settings              AcmeRecord, encrypted
  *     certificate/<host>         CertificateRecord, encrypted; written before each order, and after it
@@ -411,6 +412,7 @@ export const keys = {
   failure: (id: string): string => `failure${id}`,
   history: (id: string): string => `history${id}`,
   secret: (principal: string, name: string): string => `secret/${encodeURIComponent(principal)}/${name}`,
+  secretHistory: (principal: string, name: string): string => `changed/${encodeURIComponent(principal)}/${name}`,
   joined: (principal: string): string => `joined/@${encodeURIComponent(principal)}`,
   grant: (target: string): string => `grant/${target}`,
   acme: "acme/settings",

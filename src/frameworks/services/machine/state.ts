@@ -5,6 +5,7 @@ import type { Call } from "../../common/machine-runner.ts";
 import type { Failure, HistoryEvent, ServicesEvent } from "../views.ts";
 import type { AutoscaleState } from "./autoscale/autoscale-state.ts";
 import { BackupState } from "./backups/backup-state.ts";
+import type { SecretHistory } from "./changes/secret-history.ts";
 import { CopyState } from "./copies/copy-state.ts";
 import { Roster } from "./every-host/roster.ts";
 import { GuestState } from "./guests/guest-state.ts";
@@ -106,6 +107,8 @@ export class State {
   readonly groups = new Map<string, GroupRecord>();
   /** By principal and name. */
   readonly secrets = new Map<string, Map<string, Uint8Array>>();
+  /** By key. */
+  readonly secretHistories = new Map<string, SecretHistory>();
   readonly tree = new IdTree();
   readonly usage = new Usage();
   readonly servicePorts = new Counter<number>();

@@ -6,6 +6,7 @@ import { requireCertificate } from "../routing/secret-certificates.ts";
 import { keepIfNeeded, reviewStandbys, servedCertificate } from "../routing/standbys.ts";
 import type { State } from "../state.ts";
 import { Usage } from "../usage.ts";
+import { deleteSecretHistory, recordSecretChange } from "./secret-history.ts";
 
 const MAX_SECRET_BYTES = 64 * 1024;
 
@@ -18,8 +19,8 @@ export function readSecret(state: State, { principal }: Owner, source: string): 
   });
 }
 
-/** Running instances keep the old value until they are restarted. */
-export function putSecret(state: State, principal: string, source: string, value: Uint8Array): void {
+/** Running instances keep the old value until they are restarted. Returns whether the value has changed. */
+export function putSecret(state: State, principal: string, source: string, value: Uint8Array): boolean {
   const name = secretName(source);
   const key = keys.secret(principal, name);
   if (!/^\w[\w./-]{0,199}$/.test(name) || key.length > 500) {
@@ -43,6 +44,9 @@ export function putSecret(state: State, principal: string, source: string, value
   state.put(principal, key, value, { secret: true });
   reviewStandbys(state, key);
   passwordsChanged(state, key);
+  const isChanged = old === undefined || Buffer.compare(old, value) !== 0;
+  if (isChanged) recordSecretChange(state, principal, name, value);
+  return isChanged;
 }
 
 export function removeSecret(state: State, principal: string, source: string): void {
@@ -52,6 +56,7 @@ export function removeSecret(state: State, principal: string, source: string): v
     throw new MesarchError("conflict", `the secret is the certificate of ${host}`, { remedy: "Change or remove that route first." });
   if (!forget(state, principal, name)) throw new MesarchError("not_found", `there is no secret named ${JSON.stringify(source.slice(0, 200))}`);
   state.delete(keys.secret(principal, name));
+  deleteSecretHistory(state, principal, name);
   passwordsChanged(state, keys.secret(principal, name));
 }
 

@@ -1,0 +1,81 @@
+/** `mesarch service secret`. */
+import type { Command } from "commander";
+import type { SecretView, StoredSecret } from "../../frameworks/services/api/secrets.ts";
+import { type Client, clientCommand, withClient } from "../client.ts";
+import { readInput } from "../input-file.ts";
+import type { Io } from "../io.ts";
+import { age, type Kind } from "../output/render.ts";
+import { API, call, pathOf } from "./requests.ts";
+import { noteInvalidCertificates } from "./routes.ts";
+
+const MAX_SECRET_BYTES = 64 * 1024;
+const MAX_NAMED_SERVICES = 10;
+
+const secrets: Kind<SecretView> = {
+  name: "Secret",
+  columns: [
+    { header: "NAME", value: ({ name }) => name },
+    { header: "CHANGED", value: ({ changedAt }) => (changedAt === null ? "unknown" : `${age(Date.now() - Date.parse(changedAt))} ago`) },
+    { header: "CHANGED AT", value: ({ changedAt }) => changedAt ?? undefined, wide: true },
+    { header: "RUNNING WITH AN OLD VALUE", value: ({ outdatedServices: ids }) => (ids === null ? "unknown" : describeServices(ids)) },
+  ],
+};
+
+export function defineSecrets(command: Command, io: Io): void {
+  const set = command
+    .command("set <name> [file]")
+    .description("store a secret from a file or standard input; one final line break of the input is dropped");
+  clientCommand(set).action((name: string, file: string = "-") =>
+    withClient(set, io, async (client) => {
+      const given = await readInput(file, io, MAX_SECRET_BYTES);
+      const body = file === "-" ? Buffer.from(given.toString("latin1").replace(/\r?\n$/, ""), "latin1") : given;
+      const reply = await call(client, { method: "PUT", path: `${pathOf("secrets", name)}?details=true`, body });
+      await reportStored(client, name, (reply || {}) as Partial<StoredSecret>);
+      await noteInvalidCertificates(client, name, body);
+    }),
+  );
+  const list = command.command("list").alias("ls").description("list your secrets, when they changed, and the services that run with an old value");
+  clientCommand(list).action(() => withClient(list, io, listSecrets));
+  const remove = command.command("remove <name>").alias("rm").description("remove a secret");
+  clientCommand(remove).action((name: string) =>
+    withClient(remove, io, async (client) => {
+      await call(client, { method: "DELETE", path: pathOf("secrets", name) });
+      await client.done("remove", name, `secret ${name} is removed`);
+    }),
+  );
+}
+
+/** A framework of an earlier release sends only names. */
+async function listSecrets(client: Client): Promise<void> {
+  const found = (await call(client, { path: `${API}/secrets?details=true` })) as (SecretView | string)[];
+  const views = found.map((each) => (typeof each === "string" ? { name: each, changedAt: null, outdatedServices: null } : each));
+  await client.list(secrets, views);
+  if (!isForPeople(client)) return;
+  const outdated = new Set(views.flatMap(({ outdatedServices }) => outdatedServices ?? []));
+  if (outdated.size > 0) client.note(`to give a service the current values, run: ${restartCommand([...outdated])}`);
+  if (views.some(({ changedAt }) => changedAt === null)) client.note("unknown: the value was stored by an earlier release, which recorded no time");
+}
+
+/** A framework of an earlier release sends no details. */
+async function reportStored(client: Client, name: string, { isChanged, changedAt, outdatedServices }: Partial<StoredSecret>): Promise<void> {
+  const parts = [`secret ${name} is ${isChanged === false ? "unchanged" : "stored"}`];
+  if (isChanged === undefined) parts.push("running instances get it when they are restarted");
+  if (outdatedServices?.length)
+    parts.push(`still running with an old value: ${describeServices(outdatedServices)}`, `run: ${restartCommand(outdatedServices)}`);
+  const message = parts.join("; ");
+  if (isForPeople(client)) return client.note(message);
+  await client.document({ kind: "Done", order: "set", id: name, message, isChanged, changedAt, outdatedServices });
+}
+
+function describeServices(ids: readonly string[]): string {
+  const omitted = ids.length - MAX_NAMED_SERVICES;
+  return `${ids.slice(0, MAX_NAMED_SERVICES).join(", ")}${omitted > 0 ? ` and ${omitted} more` : ""}`;
+}
+
+function restartCommand(ids: readonly string[]): string {
+  return `mesarch service restart ${ids.length === 1 ? ids[0] : "ID"}`;
+}
+
+function isForPeople({ config }: Client): boolean {
+  return config.output === "table" || config.output === "wide";
+}

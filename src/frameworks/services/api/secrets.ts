@@ -1,0 +1,46 @@
+/** Lists and stores an owner's secrets. With `details=true`, the responses have `SecretView`s. Releases up to 0.3.0 ignore that parameter. */
+import type { ApiRequest, ApiResponse, User } from "../../../sdk/index.ts";
+import { json, jsonList } from "../../common/routes.ts";
+import { inTurns } from "../../common/turns.ts";
+import { findOutdatedServices, secretChangedAt } from "../machine/changes/secret-history.ts";
+import { secretName } from "../machine/records.ts";
+import { type ApiContext, visibleServices } from "./access.ts";
+import { flag } from "./requests.ts";
+
+export interface SecretView {
+  readonly name: string;
+  /** In ISO 8601. Null if an earlier release stored the value. */
+  readonly changedAt: string | null;
+  /** The services that run an instance with an earlier value, as far as the caller may view them. Null if `changedAt` is. */
+  readonly outdatedServices: readonly string[] | null;
+}
+
+export interface StoredSecret extends SecretView {
+  /** False if it had this value already. */
+  readonly isChanged: boolean;
+}
+
+export async function listSecrets(context: ApiContext, request: ApiRequest, owner: string, names: readonly string[]): Promise<ApiResponse> {
+  return flag(request, "details") ? jsonList(await viewsOf(context, request.user, owner, names)) : json(names);
+}
+
+export async function storeSecret(context: ApiContext, request: ApiRequest, owner: string, name: string): Promise<ApiResponse> {
+  const wantsDetails = flag(request, "details");
+  const isChanged = await context.services.putSecret(owner, name, request.body);
+  if (!wantsDetails) return { status: 204 };
+  const [view] = await viewsOf(context, request.user, owner, [secretName(name)]);
+  return json({ ...view!, isChanged } satisfies StoredSecret);
+}
+
+async function viewsOf(context: ApiContext, user: User, owner: string, names: readonly string[]): Promise<SecretView[]> {
+  const { read } = context.services.routing.machine;
+  const outdated = await inTurns(read((state) => findOutdatedServices(state, owner)));
+  const ids = new Set(names.flatMap((name) => [...(outdated.get(name) ?? [])]));
+  const visible = new Set((await visibleServices(context, user, [...ids])).map(({ id }) => id));
+  return names.map((name) => {
+    const changedAt = read((state) => secretChangedAt(state, owner, name));
+    if (changedAt === undefined) return { name, changedAt: null, outdatedServices: null };
+    const outdatedServices = [...(outdated.get(name) ?? [])].filter((id) => visible.has(id)).sort();
+    return { name, changedAt: new Date(changedAt).toISOString(), outdatedServices };
+  });
+}
