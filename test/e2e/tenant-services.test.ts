@@ -53,7 +53,7 @@ onHost("6.11: a service runs as its owner's user with its owner's secret, which 
   await eventually("the output", async () => (await service("bob", "logs", "bob/db")).out === "0 | daemon swordfish\n");
   t.regex((await apply("eve", DATABASE)).err, /principal 'eve' has no secret named "password"/);
   t.is((await service("eve", "secret", "list")).out, "NAME  CHANGED  RUNNING WITH AN OLD VALUE\n");
-  const entry = /"principal":"bob".*"what":"PUT".*secrets\/password.*"code":204/;
+  const entry = /"principal":"bob".*"what":"PUT".*secrets\/password.*"code":200/;
   await eventually("the audit entry", () => entry.test(readFileSync(secured.file("services-audit"), "utf8")));
 });
 

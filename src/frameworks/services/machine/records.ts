@@ -20,7 +20,8 @@
  *     history/<id>               HistoryRecord, encrypted for the same reason; release 0.2.0 ignores it
  *     joined/@<owner>            JoinedRecord; releases up to 0.3.0 ignore it
  *     secret/<owner>/<name>      the value, encrypted
- *     changed/<owner>/<name>     when that secret changed, encrypted
+ *     changed/<owner>/<name>     SecretHistory, encrypted; releases up to 0.3.0 ignore this key and the next
+ *     channel/<name>             a notification channel, encrypted; see notifications/stored-channels.ts
  *     grant/<target>             GrantRecord; release 0.2.0 ignores this key and the next two
  *     acme/settings              AcmeRecord, encrypted
  *     certificate/<host>         CertificateRecord, encrypted; written before each order, and after it

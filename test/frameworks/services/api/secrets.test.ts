@@ -1,6 +1,8 @@
 import test from "ava";
+import { grantText } from "../../../../src/core/model/caller.ts";
 import * as commands from "../../../../src/frameworks/services/machine/commands.ts";
 import { putSecret, removeSecret } from "../../../../src/frameworks/services/machine/changes/secrets.ts";
+import { OwnerRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import { SimulatedCluster } from "../driver.ts";
 import { clientOf } from "./in-process.ts";
 
@@ -9,6 +11,8 @@ const using = (source: string) => ({ cmd: "serve", cpus: 0.1, mem: 32, secrets: 
 /** The admin's /shop/web and /other run with its secret shop/key, and bob's /bob with his own of that name. */
 function start() {
   const cluster = new SimulatedCluster(2);
+  const { tables } = cluster.scenario;
+  tables.apply({ table: "owners", id: "admin", record: OwnerRecord.fromPartial({ grant: grantText({ kind: "admin", principal: "admin" }) }) });
   const read = (run) => cluster.machine.command(cluster.now, run);
   const services = {
     get queries() {
