@@ -19,6 +19,7 @@ export const speakers: Readonly<Record<string, readonly string[]>> = {
   "src/master/etcd/expiry.ts": ["expiryWarnings"],
   "src/master/etcd/membership.ts": ["doubtsOf"],
   "src/master/reporting/master-report.ts": ["#outage"],
+  "src/master/reporting/master-roll.ts": ["describeMissing"],
   "src/master/election/watchtower.ts": ["doubts"],
 };
 /** Shorter texts are names and parts of sentences. */

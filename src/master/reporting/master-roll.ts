@@ -52,7 +52,8 @@ export class MasterRoll {
 }
 
 export function describeMissing({ name, address }: MissingMaster): string {
-  return `${name === address ? "the master" : `master ${name}`} at ${address} is missing: it is not running, or cannot be reached`;
+  const label = name === address ? `at ${address}` : `${name} at ${address}`;
+  return `the master ${label} is missing: it is not running, or cannot be reached`;
 }
 
 function hostOfEndpoint(endpoint: string): string {

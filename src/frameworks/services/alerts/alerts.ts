@@ -38,6 +38,8 @@ export class Alerts {
   readonly #deps: AlertsDeps;
   readonly #signal: AbortSignal;
   readonly #store: AlertStore;
+  /** It omits the errors that follow from the end of the term. */
+  readonly #log: AlertsDeps["log"];
   #tracker = new Tracker();
   #state: AlertState = NO_ALERTS;
   /** The ids of the notifications that may be delivered. */
@@ -52,6 +54,7 @@ export class Alerts {
     this.#deps = deps;
     this.#signal = signal;
     this.#store = new AlertStore(store);
+    this.#log = { warn: (message, fields): void => (signal.aborted ? undefined : deps.log.warn(message, fields)) };
   }
 
   get incidents(): Incidents {
@@ -62,13 +65,13 @@ export class Alerts {
   async run(): Promise<void> {
     const { clock } = this.#deps;
     this.#state = await this.#store.load().catch((error: unknown) => {
-      this.#warn("the stored notifications cannot be read; open problems are reported again", { error });
+      this.#log.warn("the stored notifications cannot be read; open problems are reported again", { error });
       return NO_ALERTS;
     });
     this.#release(this.#state);
     while (!this.#signal.aborted) {
       const busyMs = await this.#step().catch((error: unknown) => {
-        this.#warn("the check for notifications has failed", { error });
+        this.#log.warn("the check for notifications has failed", { error });
         return Infinity;
       });
       await delay(Math.min(Math.max(PAUSE_MS.factor * busyMs, PAUSE_MS.min), PAUSE_MS.max), this.#signal, clock).catch(() => {});
@@ -109,7 +112,7 @@ export class Alerts {
       let error: unknown;
       const isSaved = await this.#store.save(state, !this.#isEtcdFull).catch((cause: unknown) => void (error = cause));
       if (isSaved !== true && !this.#isUnsaved)
-        this.#warn("notifications cannot be stored, so a failover may repeat or lose some; see mesarch store list", { error });
+        this.#log.warn("notifications cannot be stored, so a failover may repeat or lose some; see mesarch store list", { error });
       this.#isUnsaved = isSaved !== true;
       this.#release(state);
     });
@@ -139,9 +142,5 @@ export class Alerts {
       }
     }
     this.#busy.delete(channel);
-  }
-
-  #warn(message: string, fields: Readonly<Record<string, unknown>>): void {
-    if (!this.#signal.aborted) this.#deps.log.warn(message, fields);
   }
 }
