@@ -52,7 +52,8 @@ function desiredOf(task: DesiredTask | DeepPartial<TaskInfo>): DesiredTask {
 }
 
 function checkSpread(spread: Spread): void {
-  const { placed, zoneOf } = objectOf("spread", spread);
+  const { placed, zoneOf, othersOn } = objectOf("spread", spread);
   if (typeof placed !== "function") throw invalidArgument("spread.placed", "a function", placed);
   if (zoneOf !== undefined && typeof zoneOf !== "function") throw invalidArgument("spread.zoneOf", "a function", zoneOf);
+  if (othersOn !== undefined && typeof othersOn !== "function") throw invalidArgument("spread.othersOn", "a function", othersOn);
 }

@@ -35,6 +35,11 @@ export interface Spread {
   readonly zoneOf?: ((agent: AgentTraits) => string) | undefined;
   /** Compares hosts first, and zones only among equally good hosts. Default false. */
   readonly hostsFirst?: boolean | undefined;
+  /**
+   * Counts other tasks on a host that these should avoid. Among hosts that are otherwise equally good, the lowest count wins. Tasks
+   * ignore it three seconds after the first offer that fits. It is called often, so it must be cheap. Default 0.
+   */
+  readonly othersOn?: ((hostname: string) => number) | undefined;
 }
 
 /** A `TrackedTask` has this form. */

@@ -53,6 +53,46 @@ test("with GROUP_BY and no number, the remaining zones take over the instances o
   t.is(layout(cluster), "033");
 });
 
+const database = (id: string, fields: object = {}) => ({ id, cmd: "serve", cpus: 0.01, mem: 1, ...VOLUME, ...fields });
+const databases = (count: number, fields?: object) => ({ id: "/", apps: Array.from({ length: count }, (_, n) => database(`/db${n}`, fields)) });
+
+for (const [title, group, agents, expected] of [
+  ["three databases that are applied together get three hosts", databases(3), 3, "111"],
+  ["six databases share three hosts evenly", databases(6), 3, "222"],
+  ["databases avoid each other across zones", databases(3), agentsIn("aab"), "111"],
+  ["databases avoid each other only as far as their constraints allow", databases(4, { constraints: [["zone", "IS", "a"]] }), agentsIn("aab"), "220"],
+  ["databases with spread: false take the first offer", databases(3, { spread: false }), 3, "300"],
+] as const) {
+  test(title, (t) => void t.is(layout(running(group, agents)), expected));
+}
+
+test("databases that are applied one after another get different hosts, also after a takeover", (t) => {
+  const cluster = new SimulatedCluster(3);
+  for (const [number, expected] of [/^100$/, /^1(10|01)$/, /^111$/].entries()) {
+    change(cluster, database(`/db${number}`));
+    t.regex(layout(cluster), expected);
+    if (number === 1) cluster.takeOver();
+  }
+});
+
+test("the replicas of a database stay apart, although one host has more volumes of others", (t) => {
+  const cluster = running(databases(3, { spread: false }), 2);
+  change(cluster, database("/replicas", { instances: 2 }));
+  t.is(layout(cluster, "/replicas"), "11");
+});
+
+test("a database passes over a host without room, and still prefers the emptier of the others", (t) => {
+  const cluster = running(databases(2, { spread: false }), 3);
+  change(cluster, database("/second", { constraints: [["hostname", "IS", "agent1"]] }));
+  change(cluster, { id: "/filler", cpus: 8, constraints: [["hostname", "IS", "agent2"]] });
+  change(cluster, database("/third"), 2 * SECOND);
+  t.deepEqual([layout(cluster, "/filler"), layout(cluster, "/third")], ["001", "010"]);
+});
+
+test("a hundred databases all start within five seconds", (t) => {
+  t.is(running(databases(100), 3).liveTasks().length, 100);
+});
+
 test("services of several roles that are deployed together are each spread", (t) => {
   const apps = Array.from({ length: 40 }, (_, index) => ({
     id: `/s${index}`,

@@ -10,7 +10,7 @@ import type { Offer } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { OfferPlan } from "../offer-plan.ts";
 import type { Spend, Spread } from "../types.ts";
 import { type KnownAgent, type LastOffer, SHORT_FILTER_MS, type Timestamp } from "./known-agents.ts";
-import { planSlots, type Site, Slots } from "./slots.ts";
+import { type Occupancy, planSlots, type Site, Slots, withOthers } from "./slots.ts";
 import { type Census, RETURN_MS, siteOf, type Spreading, WAIT_MS } from "./spreading.ts";
 
 /** These keep one plan short. Further tasks get the next plan. */
@@ -19,6 +19,8 @@ const MAX_UNUSED_HOSTS = 5_000;
 const PLAN_LIFETIME_MS = 250;
 /** Tasks that fit nowhere for this long stop recording agents, which would take memory for each kind of task and each agent. */
 const MEMORY_MS = 60_000;
+/** Tasks that avoid each other start only a few in each round of offers, so hundreds of them would otherwise wait for minutes. */
+const AVOIDANCE_MS = 3_000;
 /** Estimated microseconds. */
 const COSTS = { offer: 0.5, agent: 0.2, slot: 0.5 } as const;
 
@@ -98,16 +100,25 @@ export class OfferChoice {
     if (slots.size === 0 || isNextRound || agents.now - at >= PLAN_LIFETIME_MS) {
       census = this.#spreading.recentCensus(this.#spread, spend);
       const count = Math.min(waiting, MAX_SLOTS);
-      const sites = [site, ...this.#expectedSites(census, count, (agent) => this.#isExpected(agent, pool.role, cutoff), spend)];
+      const occupancy = this.#occupancy(census);
+      const sites = [site, ...this.#expectedSites(occupancy, count, (agent) => this.#isExpected(agent, pool.role, cutoff), spend)];
       spend(COSTS.slot * (count + sites.length));
-      this.#plan = { offers: agents.offers, at: agents.now, slots: planSlots(sites, census, count, this.#spread.hostsFirst === true) };
+      this.#plan = { offers: agents.offers, at: agents.now, slots: planSlots(sites, occupancy, count, this.#spread.hostsFirst === true) };
     }
-    return this.#plan.slots.take(site.zone, census.hosts.of(site.host));
+    return this.#plan.slots.take(site.zone, this.#occupancy(census).hosts.of(site.host));
   }
 
-  #isUnused({ zones, hosts, hasUnknownZones }: Census, { zone, host }: Site): boolean {
+  /** The other tasks are not part of the census, because each of their launches must count immediately. */
+  #occupancy(census: Census): Occupancy {
+    const { othersOn } = this.#spread;
+    const hasWaited = this.#spreading.agents.now - this.#firstFit!.at >= AVOIDANCE_MS;
+    return othersOn === undefined || hasWaited ? census : withOthers(census, othersOn);
+  }
+
+  #isUnused(census: Census, { zone, host }: Site): boolean {
+    const { zones, hosts } = this.#occupancy(census);
     const isOnlyZone = zone === "" && this.#spread.zoneOf === undefined && !this.#spreading.agents.hasZones;
-    return hosts.of(host) === 0 && (isOnlyZone || (zones.of(zone) === 0 && !hasUnknownZones));
+    return hosts.of(host) === 0 && (isOnlyZone || (zones.of(zone) === 0 && !census.hasUnknownZones));
   }
 
   /** Returns the agent's previous offer, if that was passed over while these tasks were choosing. */
@@ -134,7 +145,7 @@ export class OfferChoice {
   }
 
   /** The search of a zone ends when it has an unused host for each task, so a small plan is cheap in a large cluster. */
-  *#expectedSites({ hosts }: Census, count: number, isExpected: (agent: KnownAgent) => boolean, spend: Spend): Generator<Site> {
+  *#expectedSites({ hosts }: Occupancy, count: number, isExpected: (agent: KnownAgent) => boolean, spend: Spend): Generator<Site> {
     const { byZone } = this.#spreading.agents;
     const enough = Math.min(this.#spread.zoneOf === undefined ? count : Infinity, MAX_UNUSED_HOSTS / byZone.size);
     for (const agents of byZone.values().take(MAX_UNUSED_HOSTS)) {

@@ -33,8 +33,17 @@ export class Loads {
 }
 
 export interface Occupancy {
-  readonly zones: Loads;
-  readonly hosts: Loads;
+  readonly zones: Pick<Loads, "of">;
+  readonly hosts: Pick<Loads, "of">;
+}
+
+/** Adds other tasks to the loads of hosts. Like leaving tasks, they only break ties. */
+export function withOthers({ zones, hosts }: Occupancy, othersOn: (host: string) => number): Occupancy {
+  const of = (host: string): number => {
+    const load = hosts.of(host);
+    return load + Math.min(othersOn(host), TASK - 1 - (load % TASK));
+  };
+  return { zones, hosts: { of } };
 }
 
 export class Slots {

@@ -1,7 +1,7 @@
 /** The state that all spread tasks of a tracker share: the known agents, and the number of tasks in each zone and on each host. */
 import type { AgentTraits, Spend, Spread } from "../types.ts";
 import { KnownAgents, type Timestamp, zoneOf } from "./known-agents.ts";
-import { Loads, type Occupancy, type Site } from "./slots.ts";
+import { Loads, type Site } from "./slots.ts";
 
 /** How long a task waits for a known agent that is not offered. */
 export const WAIT_MS = 1_000;
@@ -12,7 +12,9 @@ const PAUSE_MS = { min: 50, perAgent: 0.25, max: 250 } as const;
 /** Estimated microseconds to count one task. */
 const COUNT_COST = 0.2;
 
-export interface Census extends Occupancy {
+export interface Census {
+  readonly zones: Loads;
+  readonly hosts: Loads;
   readonly countedAt: number;
   readonly hasUnknownZones: boolean;
   /** The choice that placed the latest task. The plans of other choices are out of date. */

@@ -78,7 +78,7 @@ function stateless(state: State, instance: Instance): Requirements {
   const holderAgentId = state.instances.byTaskId.get(record.holderTaskId ?? "")?.record.launch!.agentId;
   return {
     ...(instance.pinnedTo === undefined
-      ? { ...sharedPlacementOf(state, service, record.runVersion), spread: spreadOf(instance), agentId: holderAgentId }
+      ? { ...sharedPlacementOf(state, service, record.runVersion), spread: spreadOf(state, instance), agentId: holderAgentId }
       : { ...placementOf(state, service, { app, isPinned: true }), agentId: instance.pinnedTo }),
     build: (context) => {
       const task = place(state, instance, context);
@@ -121,7 +121,7 @@ function withNewVolume(state: State, instance: Instance, reservesOnly: boolean):
   };
   const headroom = scalarsOf({ disk: headroomOf([], app) });
   const resources = [...scalars, ...onRootDisk, ...headroom].map((resource) => ({ ...resource, role: "*" }));
-  return { resources, ...sharedPlacementOf(state, service, record.runVersion), spread: spreadOf(instance), build };
+  return { resources, ...sharedPlacementOf(state, service, record.runVersion), spread: spreadOf(state, instance), build };
 }
 
 function portsByKey(app: App, taken: readonly number[]): Record<string, number> {

@@ -5,7 +5,7 @@ import { type App, isStateful } from "../../definitions/app.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { isStaying } from "../instances/lifecycle.ts";
 import type { Location } from "../records.ts";
-import { backoffKey, currentVersion, type Service } from "../state.ts";
+import { backoffKey, currentVersion, type Service, type State } from "../state.ts";
 import { valueAt } from "./placement.ts";
 
 const FAILURES_OF_BROKEN_HOST = 3;
@@ -33,7 +33,7 @@ export function zoneAt(location: Location, grouping: Grouping | undefined): stri
 }
 
 /** Returns undefined if the instance takes the first offer that fits. */
-export function spreadOf(instance: Instance): Spread | undefined {
+export function spreadOf(state: State, instance: Instance): Spread | undefined {
   const { app, service } = instance;
   const { runVersion } = instance.record;
   const grouping = groupingOf(app);
@@ -44,6 +44,7 @@ export function spreadOf(instance: Instance): Spread | undefined {
     placed: () => (isStateful(app) ? placedVolumes(service, grouping) : placedInstances(service, runVersion, grouping)),
     zoneOf: field === undefined ? undefined : (agent): string => fieldOf(agent, field) ?? "",
     hostsFirst: grouping?.hostsFirst,
+    othersOn: isStateful(app) ? (host): number => otherVolumesOn(state, service, host) : undefined,
   };
   spreads.set(version, spread);
   return spread;
@@ -54,6 +55,11 @@ function failsAlone({ service, record: { index, runVersion } }: Instance): boole
   if ((service.backoffs.get(backoffKey(index, runVersion))?.failures ?? 0) < FAILURES_OF_BROKEN_HOST) return false;
   const failedAt = service.lastFailure?.at ?? 0;
   return service.instances.values().some((other) => other.record.runVersion === runVersion && other.isReady && other.readinessSince < failedAt);
+}
+
+/** The host with the fewest volumes may be one on which none can be created, so the preference ends with a failed launch. */
+function otherVolumesOn(state: State, { record, backoffs }: Service, host: string): number {
+  return backoffs.size > 0 ? 0 : state.volumes.othersOn(host, record.id);
 }
 
 function placedVolumes({ record, volumes }: Service, grouping: Grouping | undefined): PlacedTask[] {

@@ -1,7 +1,8 @@
 /** The part of the machine's state that concerns persistent volumes. */
-import { MultiMap } from "../indexes.ts";
+import { Counter, MultiMap } from "../indexes.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import type { RemovalRecord, VolumeRecord } from "../records.ts";
+import { stageOf } from "./lifecycle.ts";
 
 export interface VolumeHolder {
   /** By index, without the retired ones. */
@@ -46,4 +47,18 @@ export class VolumeState {
   readonly removalsById = new MultiMap<string, Removal>();
   /** The instances that wait for their volumes, and some that no longer do; see `waitingOn`. */
   readonly waitingByAgent = new MultiMap<string, Instance>();
+  readonly #byHost = new Counter<string>();
+  readonly #byServiceAndHost = new Counter<string>();
+
+  /** Counts or uncounts the volumes of one index. Those that are only kept after a removal do not count. */
+  count(record: VolumeRecord, sign: 1 | -1): void {
+    if (stageOf(record) === "kept") return;
+    this.#byHost.add(record.host, sign);
+    this.#byServiceAndHost.add(`${record.serviceId} ${record.host}`, sign);
+  }
+
+  /** The number of indexes of other services that have their volumes on the host. */
+  othersOn(host: string, serviceId: string): number {
+    return (this.#byHost.get(host) ?? 0) - (this.#byServiceAndHost.get(`${serviceId} ${host}`) ?? 0);
+  }
 }

@@ -73,6 +73,7 @@ function attachVolume(state: State, holder: VolumeHolder, record: VolumeRecord):
   detachVolume(state, holder, record.index);
   holder.volumes.set(record.index, record);
   state.volumes.byAgent.add(record.agentId, record);
+  state.volumes.count(record, 1);
   state.copies.add(record);
 }
 
@@ -82,6 +83,7 @@ export function detachVolume(state: State, holder: VolumeHolder, index: number):
   if (record === undefined) return;
   holder.volumes.delete(index);
   state.volumes.byAgent.delete(record.agentId, record);
+  state.volumes.count(record, -1);
   state.copies.delete(record);
   for (const { token } of [record, ...(record.set?.copies ?? [])]) {
     if (state.volumes.releases.get(token)?.record.isRetired !== true) endRelease(state, token);
