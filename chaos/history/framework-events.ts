@@ -47,7 +47,9 @@ export interface FrameworkObservations {
     readonly index?: number;
   };
   /** The first write of an instance's `stopReason`, when it was made. `listed` has the instances that then remain in discovery. */
-  readonly instanceStopping: { readonly task: string; readonly term: string; readonly listed: readonly string[] };
+  readonly instanceStopping: { readonly task: string; readonly term: string; readonly listed: readonly string[]; readonly reason?: string };
+  /** The first write of an instance that takes the place of `from` for a better spread, when it was made. */
+  readonly instanceMoving: { readonly service: string; readonly task: string; readonly from: string };
   /** A write of an instance that is or was marked as `isReplaced`, when it was made. */
   readonly instanceReplaced: { readonly task: string; readonly isReplaced: boolean };
   /** The framework has received a change of a service, which it may or may not store. */

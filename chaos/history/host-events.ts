@@ -25,6 +25,8 @@ export interface HostObservations {
   readonly servicePlacement: {
     readonly service: string;
     readonly after: string;
+    /** When the change began, if it must reach this placement without moving instances afterwards. */
+    readonly since?: number | undefined;
     readonly hosts: readonly { readonly host: string; readonly zone: string; readonly instances: number }[];
   };
 }

@@ -90,6 +90,7 @@ const observations: Readonly<Record<ObservationName, true>> = {
   frameworkUnfenced: true,
   instanceStopping: true,
   instanceReplaced: true,
+  instanceMoving: true,
   serviceChange: true,
   serviceChangeStored: true,
   serviceDeployed: true,

@@ -15,6 +15,8 @@ export interface InstanceTimeline {
   readonly stop: EventOf<"instanceStopping"> | undefined;
   /** The framework's writes of whether it is replaced. */
   readonly marks: readonly EventOf<"instanceReplaced">[];
+  /** The task whose place it was launched to take, for a better spread. */
+  readonly movesFrom: string | undefined;
   /** When the framework first sent a kill; Infinity if it never did. */
   readonly killedAt: number;
   /** Its process runs. */
@@ -45,6 +47,7 @@ export function instancesOf(evidence: Evidence, service: string): InstanceTimeli
       launchedAt,
       stop: evidence.of("instanceStopping").find(({ value }) => value.task === task),
       marks: evidence.of("instanceReplaced").filter(({ value }) => value.task === task),
+      movesFrom: evidence.of("instanceMoving").find(({ value }) => value.task === task)?.value.from,
       killedAt,
       running: Periods.between(process?.t ?? Infinity, process?.value.endedAt ?? Infinity),
       live: Periods.between(launchedAt, killedAt).without(lost),

@@ -126,6 +126,20 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
     firstSeed: 21,
   },
   {
+    name: "a move stops the old instance before the new one is ready",
+    file: `${MACHINE}/placement/moves.ts`,
+    find: "else if (to.isAvailable &&",
+    replace: "else if (to.record.launch !== undefined &&",
+    breaks: ["I55"],
+  },
+  {
+    name: "instances do not move to a host that has returned",
+    file: `${MACHINE}/placement/destinations.ts`,
+    find: 'if (availability === "available")',
+    replace: 'if (availability === "available" && !this.#outages.has(agentId))',
+    breaks: ["I56"],
+  },
+  {
     name: "scaling down ignores the spread",
     file: `${MACHINE}/changes/scaling.ts`,
     find: "app.spread === false",

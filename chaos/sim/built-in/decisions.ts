@@ -9,6 +9,7 @@ const utf8 = new TextDecoder();
 export class DecisionRecorder {
   readonly #stopping = new Set<string>();
   readonly #replaced = new Set<string>();
+  readonly #moving = new Set<string>();
 
   record(framework: Instances, term: Term, writes: readonly PipelineChange[], queries: Queries): void {
     // The writes of a superseded term are fenced.
@@ -16,14 +17,18 @@ export class DecisionRecorder {
     if (newest.generation !== term.generation || newest.number !== term.number) return;
     for (const { key, value } of writes) {
       if (!key.startsWith("instance/") || !(value instanceof Uint8Array)) continue;
-      const { taskId: task, serviceId, stopReason, isReplaced = false } = JSON.parse(utf8.decode(value)) as InstanceRecord;
+      const { taskId: task, serviceId, stopReason, movesFrom, isReplaced = false } = JSON.parse(utf8.decode(value)) as InstanceRecord;
+      if (movesFrom !== undefined && !this.#moving.has(task)) {
+        this.#moving.add(task);
+        framework.observe("instanceMoving", { service: serviceId, task, from: movesFrom });
+      }
       if (isReplaced) this.#replaced.add(task);
       if (this.#replaced.has(task)) framework.observe("instanceReplaced", { task, isReplaced });
       // A task that only reserves is never an instance.
       if (stopReason === undefined || stopReason === "reserving" || this.#stopping.has(task)) continue;
       this.#stopping.add(task);
       const listed = queries.readyInstances(serviceId)?.map(({ taskId }) => taskId) ?? [];
-      framework.observe("instanceStopping", { task, term: `${term.generation}-${term.number}`, listed });
+      framework.observe("instanceStopping", { task, term: `${term.generation}-${term.number}`, listed, reason: stopReason });
     }
   }
 }

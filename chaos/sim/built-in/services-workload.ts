@@ -17,7 +17,7 @@ import { BROKEN, type SimService } from "./service-definitions.ts";
 import { type BuiltInWorkload, writeKeys } from "./workload.ts";
 
 /** Scaled down, so that a small cluster and a short run reach these limits. */
-const SETTINGS = { replacementsPerSecond: 2, copyReplacementMs: 25_000 };
+const SETTINGS = { replacementsPerSecond: 2, copyReplacementMs: 25_000, rebalanceDelayMs: 3_000 };
 const LOOKUP_MS = 5;
 
 export class ServicesWorkload implements BuiltInWorkload {

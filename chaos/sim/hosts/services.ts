@@ -1,5 +1,6 @@
 /** The services of plans with host episodes, and what is recorded about their discovery and placement. */
 import type { Services } from "../../../src/frameworks/services/services.ts";
+import { type HostCounts, unevenPlaces } from "../../checkers/hosts/spread.ts";
 import type { SimService } from "../built-in/service-definitions.ts";
 import type { ServicesWorkload } from "../built-in/services-workload.ts";
 import type { SimCluster } from "../cluster.ts";
@@ -27,6 +28,8 @@ const SAMPLE_MS = 100;
 /** The services are deployed by then, and no fault has begun. */
 const DEPLOYED_MS = 14_000;
 const ROLLOUT_TIMEOUT_MS = 60_000;
+/** It covers the wait for a host that has flapped, and the backoff after moves that the faults have spoiled. */
+const REBALANCE_TIMEOUT_MS = 420_000;
 
 const CHANGES: Readonly<Record<string, (services: Services) => Promise<unknown>>> = {
   "a restart": (services) => services.restart(SPREAD),
@@ -64,18 +67,22 @@ export class HostServices {
     });
   }
 
-  /** Changes a service in the healed cluster, and records where its instances run after each change. */
+  /** Waits for the spread to return in the healed cluster. Then it changes a service, and records where its instances run after each change. */
   async finish(): Promise<void> {
     const { time } = this.#cluster;
     const { framework } = this.#workload;
     this.#stopSampling();
     framework.observe("hostEpisodes", { on: false });
+    const end = time.now + REBALANCE_TIMEOUT_MS;
+    while (time.now < end && (unevenPlaces(this.#placement()).length > 0 || this.#workload.unmet().length > 0)) await time.runUntil(time.now + 1_000);
+    this.#recordPlacement("the return of its hosts");
     for (const [name, change] of Object.entries(CHANGES)) {
+      const since = time.now;
       framework.newest.request(change);
       const deadline = time.now + ROLLOUT_TIMEOUT_MS;
       do await time.runUntil(time.now + 1_000);
       while (time.now < deadline && this.#workload.unmet().length > 0);
-      this.#recordPlacement(name);
+      this.#recordPlacement(name, since);
     }
   }
 
@@ -92,12 +99,15 @@ export class HostServices {
     }
   }
 
-  #recordPlacement(after: string): void {
+  #recordPlacement(after: string, since?: number): void {
+    this.#workload.framework.observe("servicePlacement", { service: SPREAD, after, since, hosts: this.#placement() });
+  }
+
+  #placement(): HostCounts {
     const { agents, plan } = this.#cluster;
-    const hosts = agents.map(({ name, host }, index) => {
+    return agents.map(({ name, host }, index) => {
       const instances = [...host.running.keys()].filter((task) => task.startsWith(`${SPREAD.slice(1)}.`)).length;
       return { host: name, zone: zoneOf(plan, index)!, instances };
     });
-    this.#workload.framework.observe("servicePlacement", { service: SPREAD, after, hosts });
   }
 }

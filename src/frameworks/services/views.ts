@@ -220,6 +220,7 @@ export interface Notice {
     | "no_primary"
     | "autoscale_limited"
     | "autoscale_no_data"
+    | "one_host"
     | "surplus";
   readonly message: string;
   readonly indexes: readonly number[];
@@ -310,8 +311,9 @@ export interface InstanceView {
 /**
  * `reserving`: its task only creates the volumes of its index, so that peers can be given its address, and then exits.
  * `holder`: the instance whose volumes it shares is stopping.
+ * `rebalanced`: an instance on a less crowded host has taken its place.
  */
-export type StopReason = "reserving" | "updated" | "scaled" | "removed" | "drained" | "duplicate" | "unhealthy" | "requested" | "holder";
+export type StopReason = "reserving" | "updated" | "scaled" | "removed" | "drained" | "duplicate" | "unhealthy" | "requested" | "holder" | "rebalanced";
 
 export interface InstancePort {
   readonly name: string | undefined;

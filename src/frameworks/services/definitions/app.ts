@@ -62,6 +62,8 @@ export interface App {
   readonly minReadySeconds?: number | undefined;
   /** Instances prefer different zones and hosts unless this is set. The default is not stored, so older definitions stay equal. */
   readonly spread?: false | undefined;
+  /** Running instances are moved for a better spread unless this is set. The default is not stored. */
+  readonly rebalance?: false | undefined;
   /** Absent: the priority of the role. */
   readonly priority?: Priority | undefined;
   /** One instance runs on each agent that meets the constraints. `instances` is then 1, or 0 while the service is suspended. */

@@ -22,7 +22,7 @@ type FieldRules = { readonly [Field in keyof App]?: (value: NonNullable<App[Fiel
 
 const HARMLESS_FIELDS: ReadonlySet<string> = new Set<keyof App>([
   ...(["id", "instances", "cmd", "args", "tty", "env", "files", "cpus", "mem", "disk", "resourceLimits", "constraints", "spread"] as const),
-  ...(["healthChecks", "readinessChecks", "primaryCheck", "imageHealthCheck", "imageVolumes", "imageDigest", "everyHost"] as const),
+  ...(["healthChecks", "readinessChecks", "primaryCheck", "imageHealthCheck", "imageVolumes", "imageDigest", "everyHost", "rebalance"] as const),
   ...(["upgradeStrategy", "backoffSeconds", "backoffFactor", "maxLaunchDelaySeconds", "killSelection", "unreachableStrategy"] as const),
   ...(["taskKillGracePeriodSeconds", "startOrder", "refillsVolumes", "minReadySeconds", "awaitOnlyStartOf", "restartPolicy", "autoscale"] as const),
   ...(["marathonVariables", "stableAddresses", "releaseStep", "progressDeadlineSeconds", "autoRollback", "outbound"] as const),

@@ -99,6 +99,7 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     minReadySeconds: fields.get("minReadySeconds")?.number(SECONDS),
     priority: readPriority(fields.nonEmpty("priority")),
     spread: fields.get("spread")?.boolean() === false ? false : undefined,
+    rebalance: fields.get("rebalance")?.boolean() === false ? false : undefined,
     everyHost,
     autoscale: readAutoscale(fields.get("autoscale")),
     volumesFrom: readVolumesFrom(fields.nonEmpty("volumesFrom"), id),

@@ -15,6 +15,7 @@ import { addInstance, reviewInstance } from "./instances/instances.ts";
 import { loadOrphan } from "./instances/orphans.ts";
 import { parseTaskId, predatesRestore } from "./instances/task-ids.ts";
 import { type JoinedRecord, loadJoined } from "./network/joined-groups.ts";
+import { resumeMove } from "./placement/moves.ts";
 import type {
   AcmeRecord,
   CertificateRecord,
@@ -195,6 +196,7 @@ export function finishLoading(state: State): void {
     if (isDeploying(service)) completeRules(service);
     awaitDependencies(state, service);
     adoptStep(state, service);
+    resumeMove(state, service);
     transferVolumes(state, service);
   }
   for (const removal of state.volumes.removals.values()) resumeSwitch(state, removal);

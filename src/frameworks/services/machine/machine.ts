@@ -28,6 +28,7 @@ import {
   rescindInverseOffer,
   reviewAgent,
 } from "./placement/draining.ts";
+import { rebalance, reviewDestination, scheduleSearch } from "./placement/rebalance.ts";
 import { converge } from "./rollout/converge.ts";
 import { pruneCertificates } from "./routing/acme-orders.ts";
 import { reviewStandbys } from "./routing/standbys.ts";
@@ -69,6 +70,7 @@ const deadlineHandlers: Readonly<Record<DeadlineKey extends `${infer Kind}:${str
   probe: probeWhileWaiting,
   replacements: replaceBatch,
   selection: selectHosts,
+  rebalance,
   oneOff: expireOneOff,
   seal: requestSeal,
   standby: reviewStandbys,
@@ -122,6 +124,7 @@ export class ServicesMachine {
     if (event.type === "offers") for (const offer of event.offers) fillOfferedHost(state, offer);
     if (event.type === "offers") for (const offer of event.offers) beginRetentions(state, offer);
     if (event.type === "agents") receiveAgents(state, event);
+    if (event.type === "agents") for (const { agentId } of event.agents) reviewDestination(state, agentId);
     if (event.type === "update") noteRenewal(state, event.status);
     followSetHosts(state, event);
     if (event.type === "inverseOffers") for (const offer of event.offers) receiveInverseOffer(state, offer);
@@ -162,6 +165,7 @@ export class ServicesMachine {
       scheduleReview(state, service);
       markDisplaced(state, service);
       converge(state, service);
+      scheduleSearch(state, service);
       budget -= 1 + service.instances.size;
     }
     answerInverseOffers(state);

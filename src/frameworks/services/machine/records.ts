@@ -207,6 +207,10 @@ export interface InstanceRecord {
   readonly primaryRank?: number | undefined;
   /** Its agent is being drained. */
   readonly isDisplaced?: boolean | undefined;
+  /** It may be moved for a better spread. Releases up to 0.3.0 do not set this, so an upgrade moves none of their instances. */
+  readonly isMovable?: true | undefined;
+  /** The task whose place it takes for a better spread, until that move has succeeded; see placement/moves.ts. */
+  readonly movesFrom?: string | undefined;
   /** Its index gets another instance, because its host went silent. Also set when a lost instance returns; see surplus.ts. */
   readonly isReplaced?: boolean | undefined;
   /** Undefined unless its agent has reported where it answers. */

@@ -31,6 +31,8 @@ export interface Settings {
   readonly replacementsPerSecond: number;
   /** An instance and its replacement both run until the silent host has been back for this long. */
   readonly hostStableMs: number;
+  /** An agent that is new, or back from an outage, attracts running instances after this long. */
+  readonly rebalanceDelayMs: number;
   /** Instances leave an agent this long before its maintenance window. */
   readonly maintenanceLeadMs: number;
   /** How long the volumes of a removed service are kept. */
@@ -60,6 +62,7 @@ export const defaultSettings: Omit<Settings, "idPrefix" | "principal"> = {
   silenceMs: 10_000,
   replacementsPerSecond: 20,
   hostStableMs: 30_000,
+  rebalanceDelayMs: 60_000,
   maintenanceLeadMs: 300_000,
   volumeRetentionMs: 86_400_000,
   copyReplacementMs: 600_000,

@@ -15,6 +15,7 @@ import { OrphanState } from "./instances/orphan-state.ts";
 import { NetworkState } from "./network/network-state.ts";
 import type { PlacementTerms } from "./placement/placement.ts";
 import { PlacementState } from "./placement/placement-state.ts";
+import type { Move, MoveBackoff } from "./placement/rebalance-state.ts";
 import { type EndedRecord, type GroupRecord, type InstanceRecord, keys, type ServiceRecord, type VersionRecord } from "./records.ts";
 import { type Progress, RolloutState } from "./rollout/rollout-state.ts";
 import { RoutingState } from "./routing/routing-state.ts";
@@ -43,6 +44,9 @@ export interface Service extends VolumeHolder {
   readyCount: number;
   /** At the last convergence, a ready instance did not await its port; see listing.ts. */
   hasListener?: boolean;
+  /** See placement/moves.ts. */
+  move?: Move | undefined;
+  moveBackoff?: MoveBackoff | undefined;
   /** See routing/primary.ts. */
   primary?: Instance | undefined;
   lastFailure: Failure | undefined;
@@ -86,7 +90,7 @@ export interface Backoff {
 }
 
 export type DeadlineKey =
-  `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphan" | "orphanLookup" | "replacements" | "selection" | "oneOff" | "seal" | "standby"}:${string}`;
+  `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphan" | "orphanLookup" | "replacements" | "selection" | "rebalance" | "oneOff" | "seal" | "standby"}:${string}`;
 
 const utf8 = new TextEncoder();
 

@@ -53,7 +53,7 @@ export class Roster {
     return this.#agents.get(agentId);
   }
 
-  agents(): Iterable<ListedAgent> {
+  agents(): MapIterator<ListedAgent> {
     return this.#agents.values();
   }
 

@@ -20,7 +20,7 @@ import { isolationOf } from "../network/members.ts";
 import { countLocation, locationOf, placementOf, sharedPlacementOf } from "../placement/placement.ts";
 import { volumeRules } from "../placement/rules.ts";
 import { spreadOf } from "../placement/spread.ts";
-import type { VolumeRecord } from "../records.ts";
+import type { InstanceRecord, VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
 import { chooseDisks } from "../volumes/disks.ts";
 import { isHeld, volumeStateOf } from "../volumes/losses.ts";
@@ -44,22 +44,41 @@ export function launchInstance(
   reservesOnly: boolean,
   pinnedTo?: string,
 ): Instance {
+  const instance = createInstance(state, service, index, runVersion);
+  instance.pinnedTo = pinnedTo;
+  requestOffer(state, instance, reservesOnly);
+  return instance;
+}
+
+/** The caller requests an offer for it. */
+export function createInstance(
+  state: State,
+  service: Service,
+  index: number,
+  runVersion: string,
+  fields: Pick<InstanceRecord, "movesFrom"> = {},
+): Instance {
   const { id: serviceId } = service.record;
   const current = currentVersion(service);
   const taskId = newTaskId(state, serviceId);
   const version = current.runVersion === runVersion ? current.version : runVersion;
   const holder = runningHolder(state, service.versions.get(runVersion)!.app, service.record.owner.principal);
-  const instance = addInstance(state, service, {
+  return addInstance(state, service, {
     taskId,
     serviceId,
     index,
     version,
     runVersion,
+    isMovable: true,
+    ...fields,
     ...(holder && { holderTaskId: holder.record.taskId }),
   });
-  instance.pinnedTo = pinnedTo;
-  requestOffer(state, instance, reservesOnly);
-  return instance;
+}
+
+/** A move makes no claim, so it never preempts a task. */
+export function requestMove(state: State, instance: Instance, placement: Placement): void {
+  const { service, record, app } = instance;
+  requestTask(state, service, record.taskId, app, { ...stateless(state, instance), placement, claim: () => undefined });
 }
 
 export function requestOffer(state: State, instance: Instance, reservesOnly: boolean): void {

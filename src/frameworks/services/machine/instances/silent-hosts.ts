@@ -1,6 +1,7 @@
 /** Applies the masters' reports of silent hosts to the instances on them. listing.ts, replacements.ts and surplus.ts act on the result. */
 import type { Offer, SchedulerEvent } from "../../../../sdk/index.ts";
 import { wakeSetsOn } from "../copies/sets.ts";
+import { reviewDestination } from "../placement/rebalance.ts";
 import { keys, type SilenceRecord } from "../records.ts";
 import type { State } from "../state.ts";
 import { reviewInstance } from "./instances.ts";
@@ -21,6 +22,7 @@ export function reviewHosts(state: State): void {
     state.instances.changedHosts.delete(agentId);
     storeSilence(state, agentId);
     wakeSetsOn(state, agentId);
+    reviewDestination(state, agentId);
     const instances = state.instances.byAgent.get(agentId);
     budget -= 1 + instances.size;
     for (const instance of instances) reviewInstance(state, instance);

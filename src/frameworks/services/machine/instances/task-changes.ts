@@ -13,6 +13,7 @@ import { applyCopyChange } from "../copies/copy-reports.ts";
 import { applyWriterStatus, reviewRefusal } from "../copies/writers.ts";
 import { noteEndWithHolder } from "../guests/guest-instances.ts";
 import { millisecondsOf } from "../placement/placement.ts";
+import { isArriving } from "../placement/rebalance-rules.ts";
 import { applyStepChange } from "../rollout/release-steps.ts";
 import { backendsChanged } from "../routing/claims.ts";
 import { backoffKey, currentVersion, runsOnEveryHost, type State, updateInstance } from "../state.ts";
@@ -153,7 +154,7 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   const cause = record.stopReason === "unhealthy" ? healthFailureOf(instance) : error instanceof Error ? error.message : status?.message;
   instance.status = { state: taskState, message: cause?.slice(0, MAX_MESSAGE_LENGTH) };
   instance.silence = undefined;
-  if (noteEndWithHolder(state, instance, status)) return forgetInstance(state, instance);
+  if (isArriving(instance) || noteEndWithHolder(state, instance, status)) return forgetInstance(state, instance);
   if (!EVICTIONS.has(status?.reason) && acceptExit(state, instance, status)) return forgetInstance(state, instance);
   const hasFailed =
     record.stopReason === "reserving" ? !isCreated(service.volumes.get(record.index)) : (record.stopReason ?? "unhealthy") === "unhealthy";

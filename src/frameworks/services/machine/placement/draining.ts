@@ -8,6 +8,7 @@ import { runsOnEveryHost, type Service, type State, updateInstance } from "../st
 import { countReady, DrainCapacity } from "./drain-capacity.ts";
 import type { Announcement, DrainMode } from "./inverse-offers.ts";
 import { millisecondsOf, uncountLocations } from "./placement.ts";
+import { reviewDestination } from "./rebalance.ts";
 
 /** The master repeats an inverse offer after a response or a failover. A drain counts as over if none has arrived after this long. */
 const RENEWAL_MS = 5_000;
@@ -144,6 +145,7 @@ function setVacated(state: State, agentId: string, isVacated: boolean): void {
   else if (state.placement.vacatedAgents.delete(agentId)) state.tracker.revive();
   else return;
   wakeSetsOn(state, agentId);
+  reviewDestination(state, agentId);
   for (const { service } of state.instances.byAgent.get(agentId)) state.dirty.add(service);
 }
 

@@ -2,6 +2,7 @@
 import { ConstraintChecker } from "../../../common/constraints.ts";
 import { Roles } from "../../../common/roles.ts";
 import { InverseOffers } from "./inverse-offers.ts";
+import { RebalanceState } from "./rebalance-state.ts";
 
 export class PlacementState {
   /** The region of the masters. */
@@ -10,4 +11,5 @@ export class PlacementState {
   readonly roles: Roles = new Roles();
   readonly inverseOffers = new InverseOffers();
   readonly vacatedAgents = new Set<string>();
+  readonly rebalancing: RebalanceState = new RebalanceState();
 }

@@ -91,9 +91,9 @@ export function countSpreads(
   return spreads;
 }
 
-export function addLocation(spreads: Map<string, Counter<string>>, location: Location): void {
+export function addLocation(spreads: Map<string, Counter<string>>, location: Location, count: number = 1): void {
   for (const [field, counter] of spreads) {
     const value = valueAt(location, field);
-    if (value !== undefined) counter.add(value, 1);
+    if (value !== undefined) counter.add(value, count);
   }
 }

@@ -23,6 +23,7 @@ import { dropOneOffs } from "../instances/one-offs.ts";
 import { replaceOrphans } from "../instances/orphan-replacement.ts";
 import { queueReplacements, silentInstances } from "../instances/replacements.ts";
 import { resolveSurplus } from "../instances/surplus.ts";
+import { reviewMove } from "../placement/moves.ts";
 import type { EndedRecord } from "../records.ts";
 import { isSettling } from "../routing/restores.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";
@@ -52,6 +53,7 @@ export function converge(state: State, service: Service): void {
   replaceOrphans(state, service);
   reviewCoverage(state, service);
   reviewEnded(state, service);
+  reviewMove(state, service);
   if (isRemoving(service)) return remove(state, service);
   // After a takeover, nothing is decided on partial knowledge. The master answers a reconciliation immediately.
   if (service.instances.values().some(({ phase }) => phase === "unconfirmed")) return;
@@ -187,7 +189,8 @@ function memberOf(instance: Instance): InstanceMember {
     index,
     runVersion,
     isLaunched: lifecycle !== "waiting",
-    isReady: isDisplaced ? instance.isReady : instance.isAvailable,
+    // `reviewMove` decides when the new instance of a move counts.
+    isReady: isDisplaced ? instance.isReady : instance.isAvailable && instance !== instance.service.move?.to,
     mayRecover: !isDisplaced && instance.phase === "running" && (instance.wasReady || instance.service.record.proven.includes(runVersion)),
     isOutOfContact: isOutOfContact(instance),
     isStopping: lifecycle === "stopping",

@@ -87,7 +87,9 @@ export function isHalted({ record }: Service): boolean {
   return record.deployment?.isHalted === true;
 }
 
-function rulesOf({ service, record }: Instance): RolloutRules {
+function rulesOf(instance: Instance): RolloutRules {
+  const { service, record } = instance;
+  if (service.move?.to === instance) return service.move.rules;
   return record.runVersion === currentVersion(service).runVersion ? activeRules(service) : {};
 }
 

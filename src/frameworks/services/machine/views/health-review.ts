@@ -2,6 +2,7 @@
 import { withHealth } from "../../health.ts";
 import type { ServiceView } from "../../views.ts";
 import { openSeries } from "../instances/stability.ts";
+import { scheduleSearch } from "../placement/rebalance.ts";
 import type { Service, State } from "../state.ts";
 import { recordEvent, REVIEW_DELAY_MS, storeHistory } from "./history.ts";
 import type { Queries } from "./queries.ts";
@@ -45,5 +46,6 @@ function recordHealth(state: State, service: Service, view: ServiceView): void {
   if (isBrief || isNewStep) return state.reviews.setEarlier(view.id, state.now + REPEAT_MS);
   if (health.state === history.health || health.state === "deploying" || health.state === "removing") return;
   history.health = health.state;
+  scheduleSearch(state, service);
   recordEvent(state, service, { kind: "health", state: health.state, message: health.reason });
 }

@@ -2,6 +2,7 @@
 import type { Notice } from "../../views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { hasRetriesLeft, isListed } from "../instances/listing.ts";
+import { isArriving } from "../placement/rebalance-rules.ts";
 import { isHalted, isHeldForLoopback, isYetToListen, LISTEN_TIMEOUT_MS } from "../rollout/rollout-rules.ts";
 import { currentVersion, isDeploying, type Service } from "../state.ts";
 import { needsGrowth } from "../volumes/reservation-plan.ts";
@@ -14,7 +15,7 @@ export function noticesOf(service: Service): Notice[] {
   const { id, deployment } = service.record;
   const { app: current, runVersion } = currentVersion(service);
   const hasRoutes = (current.routes?.length ?? 0) > 0;
-  const running = [...service.instances.values()].filter(({ phase, record }) => phase === "running" && record.stopReason === undefined);
+  const running = [...service.instances.values()].filter((each) => each.phase === "running" && each.record.stopReason === undefined && !isArriving(each));
   const holdsRollout = (instance: Instance): boolean => isDeploying(service) && isHeldForLoopback(instance);
   const isPending = ({ isReady, isAvailable }: Instance): boolean => isDeploying(service) && isReady && !isAvailable;
   const notices: Notice[] = checkNotices(running);

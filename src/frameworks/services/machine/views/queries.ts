@@ -38,7 +38,9 @@ import { appearsUnreachable } from "../instances/listing.ts";
 import { unstableIndexes } from "../instances/stability.ts";
 import { type Finding, tryChange, tryReplacements, tryStep, tryWaiting } from "../placement/demands.ts";
 import { drainImpact, orphanImpacts, servicesOn } from "../placement/drain-impact.ts";
+import { isArriving } from "../placement/rebalance-rules.ts";
 import { availabilityRule } from "../placement/rules.ts";
+import { spreadNotices } from "../placement/spread-notices.ts";
 import { keys, type RemovalRecord } from "../records.ts";
 import { blockerOf, dependenciesOf, deploymentView } from "../rollout/deployments.ts";
 import { failureOf, needsStep, rolloutView, servingVersion, stepView } from "../rollout/rollout-view.ts";
@@ -113,6 +115,7 @@ export class Queries {
         ...volumeNotices(this.#state, service),
         ...uploadNotices(this.#state, service),
         ...autoscaleNotices(this.#state, service),
+        ...spreadNotices(this.#state, service),
       ],
       ...((service.volumes.size > 0 || record.seed !== undefined) && { copies: indexViews(this.#state, service, false) }),
       ...(sharing && { sharing }),
@@ -168,9 +171,11 @@ export class Queries {
     return stored.filter(({ isScaling }, position) => position === 0 || isScaling !== true).map(({ version }) => version);
   }
 
-  /** Ordered by index, and then oldest first. */
+  /** Ordered by index, and then oldest first. The new instance of a move appears only when it is launched. */
   instances(id: string): InstanceView[] {
-    return Array.from(this.#state.services.get(id)?.instances.values() ?? [], instanceView).sort((a, b) => a.index - b.index);
+    const all = [...(this.#state.services.get(id)?.instances.values() ?? [])];
+    const shown = all.filter((instance) => instance.phase !== "waiting" || !isArriving(instance));
+    return shown.map(instanceView).sort((a, b) => a.index - b.index);
   }
 
   /** Those that have exited with 0 and stay ended. */
@@ -404,6 +409,7 @@ function waitingOf(state: State, service: Service): Waiting[] {
   }
   const byMessage = new Map<string, Waiting & { indexes: number[] }>();
   for (const instance of service.instances.values()) {
+    if (isArriving(instance)) continue;
     const { phase, record } = instance;
     const problem = volumeProblem(state, instance);
     if (problem !== undefined) waiting.push({ code: "volume", message: problem, indexes: [record.index] });

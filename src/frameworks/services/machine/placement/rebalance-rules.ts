@@ -1,0 +1,49 @@
+/** Decides which services and instances may be moved for a better spread, and when. */
+import { type App, isStateful } from "../../definitions/app.ts";
+import type { Instance } from "../instances/instance-state.ts";
+import { lifecycleOf } from "../instances/lifecycle.ts";
+import { exclusivityOf } from "../instances/replacements.ts";
+import { isHalted } from "../rollout/rollout-rules.ts";
+import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
+
+/** The property of a definition that keeps all of its instances where they are. */
+export type ServiceTie = "placement" | "volumes" | "field" | "primary" | "hostPath" | "ends" | "capacity" | "exclusive";
+export type InstanceTie = "release" | "imageVolume";
+
+export function tieOfService(service: Service): ServiceTie | undefined {
+  const { app } = currentVersion(service);
+  const { maxSurge, maximumOverCapacity } = app.upgradeStrategy;
+  if (app.spread === false || app.everyHost === true || app.volumesFrom !== undefined) return "placement";
+  if (isStateful(app) || service.volumes.size > 0) return "volumes";
+  if (app.rebalance === false) return "field";
+  if (app.primaryCheck !== undefined) return "primary";
+  if (writesToHost(app)) return "hostPath";
+  // Such a command does a piece of work, which a move would start again.
+  if (app.restartPolicy !== undefined && app.ports.length + app.healthChecks.length + (app.routes?.length ?? 0) === 0) return "ends";
+  if ((maxSurge ?? maximumOverCapacity) === 0) return "capacity";
+  return exclusivityOf(service) === undefined ? undefined : "exclusive";
+}
+
+export function tieOfInstance({ service, record }: Instance): InstanceTie | undefined {
+  if (record.isMovable !== true) return "release";
+  return (record.image?.volumes.length ?? 0) > 0 && currentVersion(service).app.imageVolumes !== false ? "imageVolume" : undefined;
+}
+
+function writesToHost({ container }: App): boolean {
+  return container?.volumes.some((volume) => "hostPath" in volume && volume.mode === "RW" && volume.hostPath.startsWith("/")) === true;
+}
+
+/** Whether the service is healthy, and each index has exactly one instance that serves. The instances of a move count as that one. */
+export function isAtRest(state: State, service: Service): boolean {
+  const { record, instances, move, history } = service;
+  if (isDeploying(service) || isHalted(service) || history.health !== "healthy" || state.orphans.byService.has(record.id)) return false;
+  if (instances.size !== record.indexes.length + (move === undefined ? 0 : 1)) return false;
+  const { runVersion } = currentVersion(service);
+  const serves = (instance: Instance): boolean => instance.record.runVersion === runVersion && lifecycleOf(instance) === "serving";
+  return instances.values().every((instance) => instance === move?.from || instance === move?.to || serves(instance));
+}
+
+/** Whether the instance was started for a move that has not succeeded. Its problems are not those of its service. */
+export function isArriving({ record }: Instance): boolean {
+  return record.movesFrom !== undefined;
+}
