@@ -157,11 +157,15 @@ async function webHost(): Promise<IsolatedHost> {
   return [h2, h3].find(({ name }) => instances.some(({ host }) => host === name))!;
 }
 
-test("no request fails while a host is drained", async (t) => {
+test("no request fails while a host is drained, or while an instance moves back to it", async (t) => {
   const { name } = await webHost();
   t.deepEqual(failed(await during(t, () => h1.sh(`mesarch agent drain ${name} --deadline 10min`))), []);
   t.false((await untilServing()).some(({ host }) => host === name));
-  await h1.sh(`mesarch agent activate ${name}`);
+  const activate = async (): Promise<void> => {
+    await h1.sh(`mesarch agent activate ${name}`);
+    await eventually("an instance on each host", async () => new Set((await untilServing()).map(({ host }) => host)).size === 3);
+  };
+  t.deepEqual(failed(await during(t, activate)), []);
 });
 
 test("when the host with an instance and all leaders loses power, only earlier requests fail, and none when it returns", async (t) => {

@@ -32,8 +32,8 @@ services:
     image: server:1
     networks: [front]
     deploy: { replicas: 3 }
-    x-mesarch: { routes: [{ host: shop.example, port: 8000 }] }
-  app: { image: "server:1", networks: [front, back], deploy: { replicas: 2 } }
+    x-mesarch: { rebalance: false, routes: [{ host: shop.example, port: 8000 }] }
+  app: { image: "server:1", networks: [front, back], deploy: { replicas: 2 }, x-mesarch: { rebalance: false } }
   db: { image: "server:1", networks: [back], x-mesarch: { ${dbSettings} } }
 networks: { front: {}, back: {} }`;
 
@@ -41,7 +41,7 @@ networks: { front: {}, back: {} }`;
 const ADS = `
 name: ads
 services:
-  web: { image: "server:1", networks: [back], deploy: { replicas: 3 } }
+  web: { image: "server:1", networks: [back], deploy: { replicas: 3 }, x-mesarch: { rebalance: false } }
 networks: { back: { name: shop_back } }`;
 
 const OPEN = Object.fromEntries(SERVICES.map((name) => [name, SERVICES]));

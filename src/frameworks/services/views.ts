@@ -313,7 +313,17 @@ export interface InstanceView {
  * `holder`: the instance whose volumes it shares is stopping.
  * `rebalanced`: an instance on a less crowded host has taken its place.
  */
-export type StopReason = "reserving" | "updated" | "scaled" | "removed" | "drained" | "duplicate" | "unhealthy" | "requested" | "holder" | "rebalanced";
+export type StopReason =
+  | "reserving"
+  | "updated"
+  | "scaled"
+  | "removed"
+  | "drained"
+  | "duplicate"
+  | "unhealthy"
+  | "requested"
+  | "holder"
+  | "rebalanced";
 
 export interface InstancePort {
   readonly name: string | undefined;

@@ -65,6 +65,11 @@ class Web extends Hosts {
     return this.record("instanceStopping", { task: `web.${name}`, term: "1-1", listed }).lists(...others);
   }
 
+  /** The framework launches a successor for a better spread. */
+  moves(from, name, agent) {
+    return this.record("instanceMoving", { service: "/web", task: `web.${name}`, from: `web.${from}` }).instance(name, agent, 0);
+  }
+
   replaces(name, isReplaced = true) {
     return this.record("instanceReplaced", { task: `web.${name}`, isReplaced });
   }
@@ -228,6 +233,29 @@ test("I55: an instance may be stopped only if enough others are ready when that 
   rejects(silent().stops("a", "b"), /with 1 of 2 instances/);
 });
 
+test("I54: a move may add one instance, unless its service is exclusive", (t) => {
+  const { accepts, rejects } = assertions(t, "I54");
+  const moving = (options = {}) => new Web(options).moves("a", "c", "s3").lists("a", "b", "c");
+  accepts(moving());
+  accepts(moving().loses("s2").lists("a", "c").after(10_000).replaces("b").instance("d", "s3", 1));
+  rejects(new Web().instance("c", "s3", 0), /web.c was launched/);
+  rejects(moving({ isExclusive: true }), /is exclusive/);
+  rejects(moving().moves("a", "d", "s3"), /had an extra instance/);
+});
+
+test("I55: a move may stop either of its instances while the other one serves", (t) => {
+  const { accepts, rejects } = assertions(t, "I55");
+  const moving = () => new Web().moves("a", "c", "s3").lists("a", "b", "c");
+  const finishes = (history, ...listed) =>
+    history
+      .record("instanceStopping", { task: "web.a", term: "1-1", listed: listed.map((name) => `web.${name}`), reason: "rebalanced" })
+      .lists(...listed);
+  accepts(finishes(moving(), "b", "c").killed("web.a"));
+  rejects(finishes(moving(), "b"), /before its successor was in discovery/);
+  accepts(moving().loses("s2").lists("a", "c").stops("c", "a").killed("web.c"));
+  rejects(moving().loses("s1").lists("b", "c").stops("c", "b"), /stopping web.c left/);
+});
+
 test("I56: instances must be even among zones, and among the hosts of a zone", (t) => {
   const { accepts, rejects } = assertions(t, "I56");
   const placed = (...counts) => {
@@ -237,6 +265,8 @@ test("I56: instances must be even among zones, and among the hosts of a zone", (
   accepts(placed(1, 1, 1, 0));
   rejects(placed(1, 1, 0, 0), /the zones have 2, 0/);
   rejects(placed(2, 0, 1, 0), /the hosts of z1 have 2, 0/);
+  const moved = new Hosts().record("instanceMoving", { service: "/web", task: "web.b", from: "web.a" });
+  rejects(moved.record("servicePlacement", { service: "/web", after: "a restart", since: 0, hosts: [] }), /had to be moved/);
 });
 
 test("I44: only an instance that may be replaced early is left out of the maximum", (t) => {

@@ -61,10 +61,12 @@ test("instances move to new hosts after a minute, one at a time and without a lo
   cluster.run(2 * MINUTE);
   t.deepEqual([layout(cluster), cluster.tasks.size, noticeOf(cluster)], ["222", 10, undefined]);
   t.deepEqual(seen, { fewestListed: 6, mostTasks: 7, health: new Set(["healthy"]) });
-  t.deepEqual(moveEvents(cluster).map(({ message, count }) => `${count} ${message}`).sort(), [
-    "2 moved from agent0 to agent1, to spread the instances",
-    "2 moved from agent0 to agent2, to spread the instances",
-  ]);
+  t.deepEqual(
+    moveEvents(cluster)
+      .map(({ message, count }) => `${count} ${message}`)
+      .sort(),
+    ["2 moved from agent0 to agent1, to spread the instances", "2 moved from agent0 to agent2, to spread the instances"],
+  );
   t.is(cluster.service().restarts, 0);
 });
 
@@ -237,7 +239,10 @@ for (const [name, command, expected] of [
     cluster.command(command);
     cluster.run(MINUTE);
     t.deepEqual([arriving.status.state, layout(cluster)], [TaskState.TASK_KILLED, expected]);
-    t.is(cluster.command((state) => state.placement.rebalancing.moving.size), 0);
+    t.is(
+      cluster.command((state) => state.placement.rebalancing.moving.size),
+      0,
+    );
   });
 }
 
@@ -258,7 +263,11 @@ test("many services move a few at a time, and the framework then sleeps", (t) =>
   const apps = Array.from({ length: 20 }, (_, number) => ({ id: `/s${number}`, cmd: "serve", cpus: 0.01, mem: 1, instances: 2 }));
   const cluster = crowded({ id: "/", apps });
   let most = 0;
-  cluster.onStep = () => void (most = Math.max(most, cluster.machine.command(cluster.now, (state) => state.placement.rebalancing.moving.size)));
+  cluster.onStep = () =>
+    void (most = Math.max(
+      most,
+      cluster.machine.command(cluster.now, (state) => state.placement.rebalancing.moving.size),
+    ));
   cluster.run(9 * MINUTE);
   t.deepEqual([layout(cluster), cluster.tasks.size, most], ["2020", 60, MAX_MOVES]);
   t.is(cluster.machine.take(cluster.now).wakeAt, undefined);

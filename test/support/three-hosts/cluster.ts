@@ -38,7 +38,9 @@ export class ThreeHosts extends HostCluster {
   /** Deploys three instances of a web server, and returns them when they are listed. */
   async deploy(id: string, more: object = {}): Promise<string[]> {
     const healthChecks = [{ path: "/", intervalSeconds: 2, timeoutSeconds: 60 }];
-    const definition = { id, args: ["/run/bin/node", "-e", WEB_SERVER], instances: 3, cpus: 0.1, mem: 128, healthChecks, ...more };
+    // A move to a host that has returned would replace an instance in the middle of the next power cut.
+    const fields = { instances: 3, cpus: 0.1, mem: 128, healthChecks, rebalance: false };
+    const definition = { id, args: ["/run/bin/node", "-e", WEB_SERVER], ...fields, ...more };
     await eventually(`the definition of ${id}`, () => this.admin.callServices("PUT", `/v2/apps/${id}?force=true`, definition));
     return this.#untilDeployed(id);
   }

@@ -90,9 +90,9 @@ function sweepNext(state: State, sweep: Iterator<Service>): number {
   return COSTS.service + COSTS.instance * instances.size;
 }
 
-/** Returns undefined if no instance may move before the service changes. */
+/** Returns undefined if no instance may move before the service changes, or an agent becomes a destination. */
 function searchAt(state: State, service: Service): number | undefined {
-  if (service.instances.size < 2 || service.move !== undefined) return undefined;
+  if (service.instances.size < 2 || service.move !== undefined || state.placement.rebalancing.destinations.byZone.size === 0) return undefined;
   if (tieOfService(service) !== undefined || !isAtRest(state, service)) return undefined;
   const readySince = service.instances.values().reduce((latest, { readinessSince }) => Math.max(latest, readinessSince), 0);
   return Math.max(readySince + QUIET_MS, service.moveBackoff?.until ?? 0);

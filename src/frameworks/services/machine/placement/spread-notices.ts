@@ -53,7 +53,8 @@ function hasOtherHost({ roster, placement, instances }: State, service: Service,
   let budget = BUDGET;
   for (const agent of roster.agents().take(MAX_AGENTS)) {
     const { agentId, hostname, state } = agent;
-    if (hostname === location.host || state !== "active" || placement.vacatedAgents.has(agentId) || instances.silentHosts.get(agentId) !== undefined) continue;
+    if (hostname === location.host || state !== "active" || placement.vacatedAgents.has(agentId) || instances.silentHosts.get(agentId) !== undefined)
+      continue;
     if (firstObstacle(rules, agent, (cost) => void (budget -= cost)) === undefined) return true;
     if (budget <= 0) break;
   }

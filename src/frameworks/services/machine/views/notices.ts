@@ -15,7 +15,9 @@ export function noticesOf(service: Service): Notice[] {
   const { id, deployment } = service.record;
   const { app: current, runVersion } = currentVersion(service);
   const hasRoutes = (current.routes?.length ?? 0) > 0;
-  const running = [...service.instances.values()].filter((each) => each.phase === "running" && each.record.stopReason === undefined && !isArriving(each));
+  const running = [...service.instances.values()].filter(
+    (each) => each.phase === "running" && each.record.stopReason === undefined && !isArriving(each),
+  );
   const holdsRollout = (instance: Instance): boolean => isDeploying(service) && isHeldForLoopback(instance);
   const isPending = ({ isReady, isAvailable }: Instance): boolean => isDeploying(service) && isReady && !isAvailable;
   const notices: Notice[] = checkNotices(running);
