@@ -90,7 +90,8 @@ export function* tryGrowth(state: State, trial: Trial | undefined, plan: Plan): 
   if (service === undefined) return plan;
   // Until a new version has had a ready instance, the one before it takes the load.
   const runVersion = service.record.proven[0]!;
-  const waiting = [...service.instances.values()].filter(({ phase, record }) => phase === "waiting" && record.runVersion === runVersion).length;
+  const wanted = [...service.instances.values()].filter((instance) => instance !== service.move?.to);
+  const waiting = wanted.filter(({ phase, record }) => phase === "waiting" && record.runVersion === runVersion).length;
   const outcome = trial === undefined ? "unknown" : yield* tryFurther(state, trial, service, runVersion, waiting + plan.to - plan.from, plan.to);
   if (outcome === "fits") return plan;
   if (outcome === "unknown" || outcome.isPartial) return waiting === 0 ? plan : { ...plan, to: plan.from, hold: STILL_WAITING };

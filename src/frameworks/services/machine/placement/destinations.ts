@@ -61,7 +61,7 @@ export class Destinations {
     if (host.availability !== "lost") this.#countOutage(agentId, now);
   }
 
-  /** Admits one agent whose wait is over. Returns false if there is none. */
+  /** Admits one agent that has waited long enough, and returns whether it found one. */
   admitNext(now: number, find: (agentId: string) => AgentReport | undefined): boolean {
     const agentId = this.#pending.takeDue(now);
     if (agentId === undefined) return false;
