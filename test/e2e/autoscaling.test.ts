@@ -7,7 +7,8 @@ import { INGRESS_PRINCIPAL } from "../../src/frameworks/routing/table.ts";
 import { stopHaproxy } from "../../src/ingress/directory.ts";
 import { ApiClient } from "../../src/sdk/index.ts";
 import { eventually } from "../support/eventually.ts";
-import { Haproxy, Root } from "../support/prerequisites.ts";
+import { missingProgram } from "../support/host-programs.ts";
+import { Root } from "../support/prerequisites.ts";
 import { tenantCluster } from "../support/tenant-cluster.ts";
 import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
 import { startServices, webService } from "../support/web-service.ts";
@@ -29,16 +30,16 @@ const service = (id: string, autoscale: object) =>
 const WEB = service("web", { max: 4, requestsPerSecond: 5 });
 const WORKER = service("worker", { max: 2, cpuPercent: 40, warmupSeconds: 5 });
 
-test.skipIf(Root.missing ?? Haproxy.missing)("the count follows requests and CPU, through a failover and a failed rollout", async (t) => {
+test.skipIf(Root.missing ?? missingProgram("haproxy"))("the count follows requests and CPU, through a failover and a failed rollout", async (t) => {
   await using secured = await tenantCluster({ masters: 2 });
   const { cluster, operator, file, admin, as } = secured;
   writeFileSync(file("token"), await admin("token", "create", "framework", "services", "--role=%"));
   await secured.login("viewer", INGRESS_PRINCIPAL);
   const identity = `--identity=${file("services")}`;
   const active = await startServices(cluster, `--token=${file("token")}`, identity);
-  const [port] = await freePorts(1);
+  const [port, healthPort] = await freePorts(2);
   const ingressFlags = ["--ip=127.0.0.1", "--advertise-host=127.0.0.1", `--http-port=${port}`, "--https-port=0", `--state-dir=${file("ingress")}`];
-  const ingress = cluster.cli("ingress", ...ingressFlags, `--identity=${file(INGRESS_PRINCIPAL)}`);
+  const ingress = cluster.cli("ingress", ...ingressFlags, `--health-port=${healthPort}`, `--identity=${file(INGRESS_PRINCIPAL)}`);
   await using cleanup = new AsyncDisposableStack();
   cleanup.defer(() => cluster.kill(ingress).then(() => stopHaproxy(file("ingress"), 0)));
 
