@@ -45,7 +45,7 @@ import { RunWatch } from "./monitor/run-watch.ts";
 import { MONITOR_ENVIRONMENT, spawnMonitor } from "./monitor/spawn-monitor.ts";
 import { SPARE_PREFIX, SpareDirectories } from "./monitor/spare-directories.ts";
 import { Spawner } from "./monitor/spawner.ts";
-import { usageBySession } from "./statistics/usage.ts";
+import { processesBySession, usageOfAll } from "./statistics/usage.ts";
 import { planCommand } from "./plan-command.ts";
 
 export interface ProcessContainersOptions {
@@ -241,13 +241,17 @@ export class ProcessContainers implements Containers, InnerCommands {
   async usage(runIds: readonly string[]): Promise<ReadonlyMap<string, RunUsage>> {
     const groups = this.#options.controlGroups;
     // What is in the group of another run is told apart by its session.
-    let sessions: ReadonlyMap<number, RunUsage> | undefined;
+    let sessions: ReadonlyMap<number | undefined, readonly number[]> | undefined;
+    const ofSession = async (session: number): Promise<RunUsage | undefined> => {
+      if (!hasProcfs) return {};
+      const pids = (sessions ??= await processesBySession()).get(session);
+      return pids && usageOfAll(pids);
+    };
     const found = new Map<string, RunUsage>();
     for (const runId of runIds) {
       const state = await this.inspect(runId);
       if (state.kind !== "running") continue;
-      const ofSession = (): RunUsage | undefined => (hasProcfs ? (sessions ??= usageBySession()).get(state.pid) : {});
-      const usage = groups?.has(runId) === true ? groups.usage(runId) : ofSession();
+      const usage = groups?.has(runId) === true ? groups.usage(runId) : await ofSession(state.pid);
       const disk = this.#disk?.bytesOf(runId);
       if (usage !== undefined) found.set(runId, { ...usage, ...(disk !== undefined && { diskUsedBytes: BigInt(disk) }) });
     }

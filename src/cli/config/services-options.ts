@@ -9,7 +9,9 @@ export const servicesOptions = {
   volumeRetention: duration({ doc: "How long the volumes of a removed service are kept; 0s destroys them with it", default: "24h", min: 0 }),
   imageDir: path({ doc: "Directory for uploaded images; default: uploaded-images beside the identity file, or else in ~/.local/state/mesarch" }),
   imageLimit: bytes({ doc: "Space that the uploaded images of one owner may take; 0 disables uploads", default: "20GiB", min: 0 }),
-  usageFile: path({ doc: "File for the usage history of services; default: usage-history beside the identity file, or else in ~/.local/state/mesarch" }),
+  usageFile: path({
+    doc: "File for the usage history of services; default: usage-history beside the identity file, or else in ~/.local/state/mesarch",
+  }),
   apiPort: integer({ doc: "Port of the HTTP API; 0: any free port", default: 8080, min: 0, max: 65_535, group }),
   dnsPort: integer({ doc: "UDP and TCP port of the DNS server; 0 disables it", default: 8053, min: 0, max: 65_535, group }),
   dnsDomains: list({

@@ -1,20 +1,26 @@
 /** Reads the resource usage of processes from /proc, for hosts without control groups or without their accounting. */
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
+import { readdir } from "node:fs/promises";
 import type { RunUsage } from "../../../core/interfaces/containers.ts";
+import { systemClock } from "../../../util/async/clock.ts";
+import { inTurns } from "../../../util/async/in-turns.ts";
 import { descendants, TICKS_PER_SECOND } from "../host/process-identity.ts";
 
 interface ProcessUse {
-  readonly session: number;
   readonly userTicks: number;
   readonly systemTicks: number;
   readonly threads: number;
   readonly residentBytes: number;
 }
 
-/** Sums the usage by session. Each run has its own session. */
-export function usageBySession(): Map<number, RunUsage> {
-  const processes = readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? (useOf(Number(name)) ?? []) : []));
-  return new Map([...Map.groupBy(processes, ({ session }) => session)].map(([session, own]) => [session, sumOf(own)]));
+const TURN_MS = 5;
+
+/** Lists the processes by session. Each run has its own session. A host can have thousands of processes, so it reads them in turns. */
+export async function processesBySession(): Promise<Map<number | undefined, number[]>> {
+  const sessions = new Map<number, number | undefined>();
+  const pids = (await readdir("/proc")).flatMap((name) => (/^\d+$/.test(name) ? Number(name) : []));
+  await inTurns(systemClock, TURN_MS, pids, (pid) => sessions.set(pid, statOf(pid)?.[3]));
+  return Map.groupBy(pids, (pid) => sessions.get(pid));
 }
 
 export function usageOfAll(pids: readonly number[]): RunUsage {
@@ -40,20 +46,29 @@ function schedulerStats(pid: number): string | undefined {
   }
 }
 
-/** Returns undefined if the process does not exist. */
-function useOf(pid: number): ProcessUse | undefined {
+/** Returns the fields that follow the name, or undefined if the process does not exist. */
+function statOf(pid: number): number[] | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
     // The name, field 2, may hold spaces and parentheses; the fields after it do not.
-    const fields = stat
+    return stat
       .slice(stat.lastIndexOf(")") + 2)
       .split(" ")
       .map(Number);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns undefined if the process does not exist. */
+function useOf(pid: number): ProcessUse | undefined {
+  const fields = statOf(pid);
+  if (fields === undefined) return undefined;
+  try {
     // The times include those of children that have exited.
     const [user = 0, system = 0, childrenUser = 0, childrenSystem = 0] = fields.slice(11, 15);
     const resident = /^VmRSS:\s*(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, "latin1"))?.[1] ?? 0;
     return {
-      session: fields[3]!,
       userTicks: user + childrenUser,
       systemTicks: system + childrenSystem,
       threads: fields[17]!,

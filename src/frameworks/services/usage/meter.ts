@@ -66,7 +66,7 @@ export class Meter {
     return { cpus, requestsPerSecond: totalRate(state, this.currentTraffic(state), serviceId, "requestsPerSecond") };
   }
 
-  /** Returns the rates of each live ingress. Undefined if there is none, or if one has not reported recently. */
+  /** Returns the rates of each live ingress, or undefined if no ingress is live or one has not reported recently. */
   currentTraffic(state: State): RatesById[] | undefined {
     const reports = Array.from(liveIngressKeys(state), (key) => this.#traffic.get(key));
     const isComplete = areIngressesKnown(state) && reports.length > 0 && reports.every((report) => (report?.expiresAt ?? 0) > state.now);
