@@ -16,6 +16,9 @@ export function connectionFailure(url: URL, error: unknown): MesarchError {
   if (error instanceof ProxyError) return failure(error.message, "Check the proxy variables of the services framework.");
   if (certificateError(details) !== undefined)
     return failure(`${url.host} ${certificateError(details)}`, "If a private CA issued its certificate, add the channel again with --ca FILE.");
+  if (details.includes("wrong version number"))
+    return failure(`${url.host} does not use TLS`, "Check the URL's scheme and port. A mail server with STARTTLS needs smtp://.");
+  if (details.includes("(HPE_")) return failure(`${url.host} does not respond with HTTP`, "Check the URL's scheme and port.");
   const reason = describeConnectionError(details) ?? `failed: ${quote(url, details)}`;
   return failure(`${url.host} ${reason}`, "Check the address, and that the hosts of the services framework can reach it.");
 }

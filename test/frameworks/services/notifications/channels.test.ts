@@ -212,8 +212,9 @@ test("a mail server without STARTTLS gets no password, and mail only by smtp+pla
   const { add, failure, channels } = await start(t);
   const channel = { kind: "mail", to: "ops@a.test" };
   t.regex((await failure({ ...channel, url: `smtp://ann:${TOKEN}@${server.host}` })).message, /does not offer STARTTLS/);
+  t.regex((await failure({ ...channel, url: `smtps://ann:${TOKEN}@${server.host}` })).remedy, /STARTTLS needs smtp:/);
   t.deepEqual(
-    server.commands.filter(({ line }) => !/^(EHLO|STARTTLS)/.test(line)),
+    server.commands.filter(({ line }) => /^(AUTH|MAIL)/.test(line)),
     [],
   );
   await add("relay", { ...channel, url: `smtp+plain://${server.host}` });
