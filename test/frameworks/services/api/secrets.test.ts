@@ -66,3 +66,13 @@ test("a value that an earlier release has stored has no time, and removed secret
   cluster.command((state) => removeSecret(state, "admin", "shop/key"));
   t.false([...cluster.store.keys()].some((key) => key.includes("shop/key")));
 });
+
+test("new credentials for an image registry make no running instance outdated", async (t) => {
+  const { cluster, set } = start();
+  cluster.command((state) => putSecret(state, "admin", "shop/key", Buffer.from('{"auths":{}}')));
+  const container = { type: "MESOS", docker: { image: "web", pullConfig: { secret: "s" } } };
+  cluster.apply({ ...using("shop/key"), env: {}, container }, { owner: { principal: "admin" } });
+  cluster.run(5_000);
+  t.is(cluster.liveTasks().length, 1);
+  t.like(await set("second"), { isChanged: true, outdatedServices: [] });
+});

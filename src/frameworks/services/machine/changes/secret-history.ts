@@ -71,7 +71,7 @@ export function* findOutdatedServices(state: State, principal: string): Steps<Ma
 
 /** A running instance no longer needs the credentials with which its image was pulled. */
 function secretsInUse({ secrets, container }: App): string[] {
-  return Object.entries(secrets).flatMap(([key, { source }]) => (key === container?.image?.pullConfig?.secret ? [] : [secretName(source)]));
+  return Object.entries(secrets).flatMap(([key, { source }]) => (key === container?.docker?.pullConfig?.secret ? [] : [secretName(source)]));
 }
 
 function digestOf(value: Uint8Array): string {
