@@ -75,7 +75,11 @@ test.skipIf(Root.missing ?? missingProgram("haproxy"))("the count follows reques
   t.regex((await decisionsOf("web"))[0], /^scaled up from 1 to \d: [\d.]+ requests\/s per instance \(target 5\)$/);
   t.regex((await decisionsOf("worker"))[0], /^scaled up from 1 to 2: CPU \d+% of 0.1 cpus \(target 40%\)$/);
 
-  await cluster.kill(await cluster.leader(), active.process);
+  const { leader } = await operator.status();
+  await cluster.kill(
+    cluster.masters.find(({ name }) => name === leader),
+    active.process,
+  );
   t.true((await until("web", "a measurement in the new term", ({ autoscaling }) => autoscaling.needed > 1)).desired >= grown);
   t.regex((await apply([WEB, WORKER])).out, /^\/web: unchanged\n\/worker: unchanged\n$/);
   t.regex(await admin("service", "list"), /^\/worker +\w+ +2\/2 \(1-2\)/m);
