@@ -228,6 +228,9 @@ inBrowser("a secret is set, and a service that uses it shows its logs and events
   await follow(tab, "/talk #1");
   t.is(await page.locator("dd pre").innerText(), cmd);
   await follow(tab, "‹ /talk");
+  await follow(tab, "Usage");
+  await page.getByRole("group", { name: "Memory" }).getByText("64 MiB reserved").waitFor();
+  t.deepEqual(await page.locator(".metric h3").allInnerTexts(), ["CPU", "Memory", "Instances"]);
   await follow(tab, "Events");
   for (const [action, event] of [
     ["Suspend", "scaled from 2 to 0"],
@@ -239,6 +242,34 @@ inBrowser("a secret is set, and a service that uses it shows its logs and events
   }
   t.deepEqual([await tab.accessibilityViolations(), await tab.clippedParts()], [[], []]);
   await asBob("services", "DELETE", "services/talk?force=true");
+});
+
+inBrowser("an autoscaled service shows its range and target, and is scaled and resumed only within the range", async (t) => {
+  const app = { id: "/elastic", cmd: "exec sleep 600", cpus: 0.1, mem: 32, autoscale: { min: 1, max: 3, cpuPercent: 70 } };
+  await asBob("services", "PUT", "services", app);
+  const tab = await site.open(t, "bob", "services");
+  const { page } = tab;
+  await tab.shows("autoscaled, 1 to 3");
+  await follow(tab, "/elastic");
+  const stat = (name) => page.getByRole("group", { name, exact: true });
+  await stat("Ready").getByText("1 of 1").waitFor();
+  t.regex(await stat("Autoscaling").innerText(), /1 to 3\s+CPU .*, target 70%/);
+  await page.getByRole("button", { name: "Scale" }).click();
+  await tab.shows("It is autoscaled between 1 and 3 instances");
+  const field = page.getByRole("dialog").getByLabel("Instances");
+  t.deepEqual([await field.getAttribute("min"), await field.getAttribute("max")], ["1", "3"]);
+  await field.fill("3");
+  await page.getByRole("dialog").getByRole("button", { name: "Scale" }).click();
+  await stat("Ready").getByText("3 of 3").waitFor();
+  t.deepEqual([await tab.accessibilityViolations(), await tab.clippedParts()], [[], []]);
+
+  await tab.confirm("Suspend");
+  await tab.shows("Paused while the service is suspended");
+  await asBob("services", "PUT", "services?force=true", { ...app, instances: 0, autoscale: { ...app.autoscale, max: 2 } });
+  await stat("Autoscaling").getByText("1 to 2").waitFor();
+  await tab.confirm("Resume");
+  await stat("Ready").getByText("2 of 2").waitFor();
+  await asBob("services", "DELETE", "services/elastic?force=true");
 });
 
 inBrowser("a viewer sees no secrets and cannot act, an operator can only stop, and another tenant sees nothing", async (t) => {
@@ -275,7 +306,7 @@ inBrowser("a service's page survives the serving master and the active instance,
   const standby = await startServices(site.cluster, `--identity=${site.file("services")}`);
   const { leader } = await site.operator.status();
   const serving = site.cluster.masters.findIndex(({ name }) => name === leader);
-  const tab = await site.open(t, "bob", "services/shop/web", serving);
+  const tab = await site.open(t, "bob", "services/shop/web?tab=usage", serving);
   const { page } = tab;
   // The page may connect only to the addresses that its master knew when it was loaded.
   await eventually("the standby's address", async () => (await page.reload())!.headers()["content-security-policy"].includes(standby.url));
@@ -286,9 +317,12 @@ inBrowser("a service's page survives the serving master and the active instance,
   await site.cluster.kill(services.process, site.cluster.masters[serving]);
   await asBob("services", "PUT", "scale/shop/web?instances=3");
   await page.getByRole("group", { name: "Ready" }).getByText("3 of 3").waitFor();
+  const instances = page.getByRole("group", { name: "Instances", exact: true });
+  await instances.getByText("peak 3").waitFor();
   await site.cluster.kill(standby.process);
   await tab.shows("The services framework is not running");
   await tab.shows("This page shows its last known state.");
   await tab.shows("3 of 3");
+  t.true(await instances.locator("canvas").isVisible());
   t.true(await page.evaluate("window.isSamePage"));
 });

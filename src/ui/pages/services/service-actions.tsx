@@ -28,8 +28,18 @@ function ReplacesRollout({ service }: { readonly service: ServiceReport }): JSX.
   );
 }
 
+/** The framework refuses other numbers for an autoscaled service, except 0. */
+function withinRange({ app: { autoscale } }: ServiceReport, instances: number): number {
+  return autoscale === undefined
+    ? instances
+    : Math.min(autoscale.max, Math.max(autoscale.min, instances));
+}
+
 export function Scale({ service }: { readonly service: ServiceReport }): JSX.Element {
   const { id, app, may, status } = service;
+  const { autoscale } = app;
+  const min = autoscale?.min ?? 0;
+  const max = may.change ? autoscale?.max : app.instances;
   const run = async (fields: FormData): Promise<string> => {
     await change("PUT", "scale", id, fields);
     return `Scaling ${id} to ${formatCount(Number(fields.get("instances")), "instance")}.`;
@@ -38,7 +48,13 @@ export function Scale({ service }: { readonly service: ServiceReport }): JSX.Ele
     <Action
       label="Scale"
       title={`Scale ${id}?`}
-      permitted={may.stop && status !== "removing" && !app.everyHost && !service.isStep}
+      permitted={
+        may.stop &&
+        status !== "removing" &&
+        !app.everyHost &&
+        !service.isStep &&
+        min <= (max ?? min)
+      }
       primary
       run={run}
     >
@@ -48,15 +64,24 @@ export function Scale({ service }: { readonly service: ServiceReport }): JSX.Ele
           type="number"
           name="instances"
           required
-          min={0}
-          max={may.change ? undefined : app.instances}
-          defaultValue={app.instances}
+          min={min}
+          max={max}
+          defaultValue={withinRange(service, app.instances)}
         />
       </label>
       <p>
         It has {formatCount(app.instances, "instance")} now.{" "}
-        {may.change ? "Zero suspends it." : "Only its owner and admins may add instances."}
+        {may.change
+          ? min === 0 && "Zero suspends it."
+          : "Only its owner and admins may add instances."}
       </p>
+      {autoscale && (
+        <p>
+          It is autoscaled between {autoscale.min} and {autoscale.max} instances, so its load can
+          change this number again. To keep more instances, raise <code>autoscale.min</code> in its
+          definition.
+        </p>
+      )}
       <ReplacesRollout service={service} />
     </Action>
   );
@@ -121,7 +146,8 @@ export function Restart({ service }: { readonly service: ServiceReport }): JSX.E
 }
 
 export function SuspendOrResume({ service }: { readonly service: ServiceReport }): JSX.Element {
-  const { id, app, may, status, resumesWith = 1 } = service;
+  const { id, app, may, status } = service;
+  const resumesWith = withinRange(service, service.resumesWith ?? 1);
   const scaleTo =
     (instances: number, toast: string) =>
     async (fields: FormData): Promise<string> => {

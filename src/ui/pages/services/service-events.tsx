@@ -16,6 +16,7 @@ type Row = HistoryEvent & { readonly key: string };
 
 const TONES: Readonly<Partial<Record<HistoryEvent["kind"], Tone>>> = {
   rollout: "info",
+  scale: "accent",
   restart: "bad",
   check: "warn",
 };

@@ -35,9 +35,10 @@ const COLUMNS: readonly Column<ServiceSummary>[] = [
     id: "instances",
     header: "Ready",
     align: "right",
-    cell: ({ counts, instances }) => (
+    cell: ({ counts, instances, autoscale }) => (
       <>
         {formatNumber(counts.ready)} of {formatNumber(instances)}
+        {autoscale && <small>{`autoscaled, ${autoscale.min} to ${autoscale.max}`}</small>}
         {counts.unhealthy > 0 && <small>{formatNumber(counts.unhealthy)} unhealthy</small>}
       </>
     ),

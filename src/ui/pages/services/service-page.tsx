@@ -11,6 +11,7 @@ import { pathSegment, readFramework } from "../../data/framework-api.ts";
 import { useLive } from "../../data/use-live.ts";
 import { formatAmount, formatCount, formatNumber } from "../../format.ts";
 import { pageUrl } from "../../links.ts";
+import { AutoscalingStat } from "./autoscaling.tsx";
 import { Instances } from "./instances.tsx";
 import { Restart, RollBack, Scale, SuspendOrResume } from "./service-actions.tsx";
 import { ServiceEvents } from "./service-events.tsx";
@@ -79,6 +80,7 @@ function Details({ service }: Props): JSX.Element {
           {service.ended !== undefined && `, ${formatNumber(service.ended)} ended with status 0`}
           {app.everyHost && ", one on every host"}
         </Stat>
+        <AutoscalingStat service={service} />
         <Stat label="Restarts" value={formatNumber(service.restarts ?? 0)}>
           {lastFailure && (
             <span>
@@ -138,10 +140,18 @@ function Rollout({ service }: Props): JSX.Element {
       )}
     </span>
   );
+  // Autoscaling adds instances without a deployment.
+  const isGrowing = app.autoscale !== undefined && service.deploymentId === undefined;
   return (
     <Card
-      title={rollout?.state === "rolling_back" ? "Rollback in progress" : "Rollout in progress"}
-      aside={started}
+      title={
+        isGrowing
+          ? "Scaling up"
+          : rollout?.state === "rolling_back"
+            ? "Rollback in progress"
+            : "Rollout in progress"
+      }
+      aside={!isGrowing && started}
     >
       <p>
         <strong>
