@@ -50,7 +50,7 @@ export function createChart(element: HTMLElement, { format, unit, onCursor }: Ch
     {
       ...size(),
       ms: 1,
-      padding: [LABEL_HEIGHT + 2, 20, 0, 0],
+      padding: [LABEL_HEIGHT + 2, 28, 0, 0],
       legend: { show: false },
       cursor: {
         show: onCursor !== undefined,

@@ -111,7 +111,7 @@ inBrowser("a day of usage has summaries, gaps, a shared cursor and numbered roll
 
   const pointAt = async (interval) => {
     const area = chart("CPU").locator(".u-over");
-    await area.hover({ position: { x: ((await area.boundingBox()).width * interval) / 288, y: 20 } });
+    await area.hover({ position: { x: ((await area.boundingBox()).width * (interval + 0.5)) / 288, y: 20 } });
   };
   await pointAt(180);
   await chart("Errors").locator("strong").getByText("6/s").waitFor();
@@ -318,7 +318,7 @@ inBrowser("a service's page survives the serving master and the active instance,
   await asBob("services", "PUT", "scale/shop/web?instances=3");
   await page.getByRole("group", { name: "Ready" }).getByText("3 of 3").waitFor();
   const instances = page.getByRole("group", { name: "Instances", exact: true });
-  await instances.getByText("peak 3").waitFor();
+  await instances.locator("strong").getByText("3", { exact: true }).waitFor();
   await site.cluster.kill(standby.process);
   await tab.shows("The services framework is not running");
   await tab.shows("This page shows its last known state.");

@@ -13,21 +13,8 @@ export function AutoscalingStat({
   const { autoscale, instances } = service.app;
   if (autoscale === undefined) return null;
   const load = service.autoscaling;
-  const target = (
-    title: string,
-    name: "cpuPercent" | "requestsPerSecond",
-    unit: string,
-  ): JSX.Element | false => {
-    const [wanted, measured] = [autoscale[name], load?.[name]];
-    return (
-      wanted !== undefined && (
-        <span>
-          {title} {measured === undefined ? "unknown" : formatSignificant(measured) + unit}, target{" "}
-          {formatNumber(wanted) + unit}
-        </span>
-      )
-    );
-  };
+  const figure = (value: number | undefined, unit: string): string =>
+    value === undefined ? "unknown" : formatSignificant(value) + unit;
   return (
     <Stat
       label="Autoscaling"
@@ -39,8 +26,17 @@ export function AutoscalingStat({
         "Paused while the service is suspended"
       ) : (
         <>
-          {target("CPU", "cpuPercent", "%")}
-          {target("Requests", "requestsPerSecond", "/s")}
+          {autoscale.cpuPercent !== undefined && (
+            <span>
+              CPU {figure(load.cpuPercent, "%")}, target {autoscale.cpuPercent}%
+            </span>
+          )}
+          {autoscale.requestsPerSecond !== undefined && (
+            <span>
+              Requests {figure(load.requestsPerSecond, "/s each")}, target{" "}
+              {formatNumber(autoscale.requestsPerSecond)}/s
+            </span>
+          )}
           {load.scalesDownAt !== undefined && (
             <span>
               Scales down: <Time ms={load.scalesDownAt} />

@@ -57,11 +57,11 @@ function History({
   const [spanMs, setSpanMs] = useState(SPANS[0].spanMs);
   const period = useMemo(() => periodOf(view, spanMs), [view, spanMs]);
   const versions = useVersions(service).data ?? NO_VERSIONS;
-  if (period === undefined) {
+  if (period === undefined || period.timesMs.length < 2) {
     return (
       <Card flush>
-        <Empty icon="clock" title="Nothing has been measured yet">
-          The charts begin within a minute after an instance has started.
+        <Empty icon="clock" title="The first measurements are being collected">
+          The charts usually appear within a minute.
         </Empty>
       </Card>
     );

@@ -120,18 +120,15 @@ function MetricChart({ metric, period, cursor, onCursor }: MetricChartProps): JS
   const { timesMs, rangeMs, rollouts, [name]: used } = period;
   const { summary, data } = useMemo(() => {
     const figures = summarize(used);
-    const fits = reserved?.some(
-      (amount) => amount && amount <= (figures?.peak ?? 0) * MAX_RESERVED_FACTOR,
+    const fits = reserved?.every(
+      (amount) => (amount ?? 0) <= (figures?.peak ?? 0) * MAX_RESERVED_FACTOR,
     );
+    const bound = fits ? reserved! : used.map(() => null);
+    // At the start of its interval, a value could seem to precede the rollout that caused it.
+    const middlesMs = timesMs.map((ms) => ms + period.stepMs / 2);
     return {
       summary: figures,
-      data: {
-        timesMs,
-        rangeMs,
-        used,
-        marks: rollouts,
-        bound: fits ? reserved! : used.map(() => null),
-      },
+      data: { timesMs: middlesMs, rangeMs, used, bound, marks: rollouts },
     };
   }, [metric, period]);
   if (summary === undefined)
