@@ -43,7 +43,7 @@ test("gaps do not lower an average, and an unfinished interval counts only until
   t.is(countOf(period, period.requestsPerSecond, DAY), 2 * 60 + 4 * 60);
 });
 
-test("the reservation follows the versions, and is unknown where they do not tell", (t) => {
+test("the reservation follows the versions, and is unknown before the oldest one or an omitted change", (t) => {
   const period = periodOf(viewOf([1, 1, 2, null, 2, 3]), DAY);
   const doubled = versionAt(4, [{ field: "mem", from: 64, to: 128 }]);
   t.deepEqual(reservedSeries(period, "mem", 128, [doubled, versionAt(2, []), versionAt(1)]), [null, 64, 128, null, 256, 384]);

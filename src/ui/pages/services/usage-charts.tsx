@@ -17,7 +17,7 @@ import {
 interface Metric extends Omit<ChartOptions, "onCursor"> {
   readonly name: SeriesName;
   readonly title: string;
-  /** What the instances have reserved. */
+  /** The total reservation of the instances. */
   readonly reserved?: UsageSeries;
   /** Begins the summary. */
   readonly total?: string;

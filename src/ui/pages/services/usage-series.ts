@@ -67,7 +67,7 @@ export function countOf({ timesMs, stepMs }: UsagePeriod, rates: UsageSeries, no
 
 /**
  * Returns what all instances had reserved in each interval, in the unit of `field`. The amount for one instance is traced back from
- * `current` through the changes of `versions`, which are ordered from the newest. The result is null where they do not tell.
+ * `current` through the changes of `versions`, which are ordered from the newest. The result is null where that fails.
  */
 export function reservedSeries(period: UsagePeriod, field: "cpus" | "mem", current: number, versions: readonly VersionSummary[]): UsageSeries {
   const amounts: { readonly since: number; readonly amount: number }[] = [];
