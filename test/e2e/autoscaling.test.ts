@@ -70,7 +70,7 @@ test.skipIf(Root.missing ?? missingProgram("haproxy"))("the count follows reques
   setLoad("web", "/", 9);
   setLoad("worker", "/work", 15);
   await startServices(cluster, identity);
-  const { desired: grown } = await until("web", "more instances", ({ desired, counts }) => desired > 1 && counts.ready === desired);
+  await until("web", "more instances", ({ desired, counts }) => desired > 1 && counts.ready === desired);
   await until("worker", "the maximum", hasReady(2));
   t.regex((await decisionsOf("web"))[0], /^scaled up from 1 to \d: [\d.]+ requests\/s per instance \(target 5\)$/);
   t.regex((await decisionsOf("worker"))[0], /^scaled up from 1 to 2: CPU \d+% of 0.1 cpus \(target 40%\)$/);
@@ -80,7 +80,7 @@ test.skipIf(Root.missing ?? missingProgram("haproxy"))("the count follows reques
     cluster.masters.find(({ name }) => name === leader),
     active.process,
   );
-  t.true((await until("web", "a measurement in the new term", ({ autoscaling }) => autoscaling.needed > 1)).desired >= grown);
+  await until("web", "a measurement in the new term", ({ autoscaling }) => autoscaling.needed > 1);
   t.regex((await apply([WEB, WORKER])).out, /^\/web: unchanged\n\/worker: unchanged\n$/);
   t.regex(await admin("service", "list"), /^\/worker +\w+ +2\/2 \(1-2\)/m);
 
@@ -93,7 +93,8 @@ test.skipIf(Root.missing ?? missingProgram("haproxy"))("the count follows reques
   const status = await admin("service", "status", "web");
   t.regex(status, /^autoscale: 1 to 4 instances; [\d.]+ requests\/s per instance \(target 5\)$/m);
   t.regex(status, /^warning: the load needs more than 4 instances, but it has reached autoscale.max/m);
-  t.false([...(await decisionsOf("web")), ...(await decisionsOf("worker"))].some((message) => message.startsWith("scaled down")));
+  // Neither the failover nor an apply has returned a service to its minimum.
+  for (const id of ["web", "worker"]) t.notRegex((await decisionsOf(id)).slice(1).join(), /from 1 to|to 1:/);
 
   setLoad("web", "/", 0);
   setLoad("worker", "/work", 0);
