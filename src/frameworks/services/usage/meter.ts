@@ -76,8 +76,7 @@ export class Meter {
   /** `traffic` is the result of `currentTraffic`. */
   sampleOf(state: State, service: Service, traffic: readonly RatesById[] | undefined): Sample {
     const { id } = service.record;
-    const started = [...service.instances.values()].filter((instance) => isRunning(instance) || isOutOfContact(instance));
-    const running = started.filter(isRunning);
+    const running = [...service.instances.values()].filter(isRunning);
     const dueBefore = state.now - validFor(agentInterval(state));
     const total = (field: "cpus" | "memoryBytes"): number | undefined => {
       let [sum, measured, missing] = [0, 0, 0];
@@ -86,7 +85,7 @@ export class Meter {
         if (value !== undefined) [sum, measured] = [sum + value, measured + 1];
         else if ((instance.record.startedAt ?? 0) < dueBefore) missing += 1;
       }
-      const isUnknown = (measured === 0 && started.length > 0) || missing > MAX_MISSING_SHARE * running.length;
+      const isUnknown = (measured === 0 && service.instances.size > 0) || missing > MAX_MISSING_SHARE * running.length;
       return isUnknown ? undefined : sum;
     };
     return {
@@ -104,12 +103,8 @@ export class Meter {
   }
 }
 
-function isOutOfContact({ silence, unreachableSince }: Instance): boolean {
-  return silence !== undefined || unreachableSince !== undefined;
-}
-
-function isRunning(instance: Instance): boolean {
-  return instance.record.startedAt !== undefined && !isOutOfContact(instance);
+function isRunning({ record, silence, unreachableSince }: Instance): boolean {
+  return record.startedAt !== undefined && silence === undefined && unreachableSince === undefined;
 }
 
 function totalRate(

@@ -68,6 +68,15 @@ test("an agent that stops reporting makes the total unknown instead of lower", a
   t.deepEqual(["cpus", "instances"].map(latest), [null, 0]);
 });
 
+test("usage is unknown while all instances wait, and zero without instances", async (t) => {
+  const { cluster, pass, latest } = start(t, { cpus: 1_000 });
+  await pass(10_000);
+  t.deepEqual(["cpus", "instances"].map(latest), [null, 0]);
+  cluster.command((state) => commands.scale(state, "/web", 0, { force: true }));
+  await pass(20_000);
+  t.deepEqual(["cpus", "instances"].map(latest), [0, 0]);
+});
+
 test("requests are unknown while a live ingress is silent, and known again when it is gone", async (t) => {
   const { recorder, pass, poll, reportTraffic, latest } = start(t, ROUTED);
   const rate = () => recorder.loadOf("/web").requestsPerSecond;
