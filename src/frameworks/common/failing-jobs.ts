@@ -1,4 +1,4 @@
-/** The report with which cron tells the services framework of its failing jobs, for notifications. */
+/** Cron sends this report of its failing jobs to the services framework, for notifications. */
 import { hash } from "node:crypto";
 
 /** Cron gets a `JobReportRequest` here, and posts `{ jobs: FailingJob[] }` if the digest differs. */

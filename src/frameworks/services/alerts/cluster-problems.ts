@@ -97,12 +97,12 @@ function findMasters(findings: Findings, { status: { missingMasters }, masters, 
   }
   const running = new Set(masters.flatMap(({ address }) => [keyOf("master", address), keyOf("master", hostOf(address))]));
   for (const { key, kind } of incidents.values()) {
-    // A leader without the complete list may never have heard of the master.
+    // A leader without the complete list may not know the master.
     if (kind === "master" && !running.has(key)) findings[missingMasters?.isComplete === true ? "removed" : "unknown"].add(key);
   }
 }
 
-/** A master reports only its own certificates, and the backups of the masters that it hears. */
+/** A master reports only its own certificates, and the backups of the masters that send it heartbeats. */
 function findUpkeep(findings: Findings, status: Status, incidents: Incidents): void {
   const decided = new Set<string>();
   const decide = (kind: "backup" | "certificate", subject: string, title: string, message: string | undefined): void => {

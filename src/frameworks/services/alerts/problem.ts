@@ -1,4 +1,4 @@
-/** What one check of the cluster has found. */
+/** The findings of one check of the cluster. */
 import { printable } from "../../../util/base/printable.ts";
 import type { NotificationItem } from "../notifications/notification.ts";
 

@@ -16,7 +16,7 @@ export class Rig {
   readonly clock = new ManualClock(0, Date.UTC(2030, 0, 1));
   readonly store: MemoryStore;
   readonly warnings: string[] = [];
-  /** What each channel has received. */
+  /** The notifications that each channel has received. */
   readonly inboxes = new Map([["ops", []]]);
   readonly deadChannels = new Set();
   problems = [];
