@@ -76,6 +76,27 @@ test.serial("a version that keeps failing ends apply with exit code 1, and the o
   t.is((await service("rollback", "shop/web")).code, 0);
 });
 
+test.serial("logs --since merges replaced and running instances by time, and --follow continues with a replacement", async (t) => {
+  const talker = (text) => file({ id: "talker", cmd: `echo ${text} 1; echo ${text} 2; exec sleep 600`, cpus: 0.1, mem: 32, minReadySeconds: 0 });
+  const logs = async (...args) => (await service("logs", "talker", ...args)).out;
+  for (const text of ["old", "new"]) t.is((await service("apply", talker(text))).code, 0);
+  t.is(await logs(), "0 | new 1\n0 | new 2\n");
+  t.regex(await logs("--since=1h"), /^0 (\w{8}) \| old 1\n0 \1 \| old 2\n0 (?!\1)(\w{8}) \| new 1\n0 \2 \| new 2\n$/);
+  const [, oldTime, newTime] = /^(\S+) old 2\n(\S+) new 2\n$/.exec(await logs("--since=1h", "--tail=1", "--instance=0", "-t"))!;
+  t.true(Date.now() - 3_600_000 < Date.parse(oldTime) && oldTime < newTime && Date.parse(newTime) < Date.now());
+  t.is(await logs(`--since=${newTime}`, "--tail=1", "--instance=0"), "new 2\n");
+  const launchId = /^0 (\w{8})/.exec(await logs("--since=1h"))![1];
+  t.regex((await cluster.command("task", "logs", launchId, "-t", "--tail=1")).out, new RegExp(`^${oldTime} old 2\n$`));
+
+  const following = cluster.cli("service", "logs", "talker", "--since=1h", "--tail=1", "--instance=0", "--follow");
+  await eventually("the earlier lines", () => following.stdout.items.length === 2);
+  t.is((await service("apply", talker("last"))).code, 0);
+  await eventually("the replacement's lines", () => following.stdout.items.length === 4);
+  t.deepEqual(following.stdout.items, ["old 2", "new 2", "last 1", "last 2"]);
+  t.is((await service("remove", "talker")).code, 0);
+  t.like(await following.exited, { code: 3 });
+});
+
 test.serial("status names the missing resource, and errors name the file and the position", async (t) => {
   const waiting = await service("apply", file({ id: "large", cmd: "true", cpus: 64 }), "--wait=1s");
   t.is(waiting.code, 124);

@@ -99,6 +99,8 @@ onHost("only an admin can use notification channels, and no output or audit entr
 });
 
 onHost("6.11: another tenant sees nothing of a service, and cannot change it or define one in its group", async (t) => {
+  t.regex((await service("bob", "logs", "bob/db", "--since=1h", "-t")).out, /^0 \w{8} \| \S+Z daemon swordfish\n$/);
+  t.like(await service("eve", "logs", "bob/db", "--since=1h"), { code: 3, out: "" });
   const { tasks } = (await api("bob", "GET", "/v2/tasks")).body;
   for (const path of ["/v2/apps", "/v2/apps?embed=apps.tasks", "/v2/groups", "/v2/tasks", "/v2/queue", "/v2/deployments", "/mesarch/v1/services"]) {
     const { status, body } = await api("eve", "GET", path);

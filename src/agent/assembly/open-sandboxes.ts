@@ -1,6 +1,7 @@
 /** Opens what fills, shows and removes the sandboxes of tasks. */
 import { basename } from "node:path";
 import { SandboxPaths } from "../reporting/sandbox-paths.ts";
+import { LogTimes } from "../sandboxes/log-times.ts";
 import { SandboxCollector } from "../sandboxes/sandbox-collector.ts";
 import { SandboxOwners } from "../sandboxes/sandbox-owners.ts";
 import { FetchCache } from "../fetcher/cache.ts";
@@ -27,12 +28,29 @@ export interface Fetchers {
   readonly forRuns: (directory: string) => Fetcher;
 }
 
-export async function openSandboxes({ options, paths, scope, clock, log, agent }: Assembly, { diskLimits }: TaskHost): Promise<Sandboxes> {
+export function openLogTimes({ paths, scope, clock, log }: Assembly, { processes }: TaskHost): Promise<LogTimes> {
+  return scope.start(() =>
+    LogTimes.open({
+      directory: paths.logTimes,
+      clock,
+      sandbox: paths.sandbox,
+      runs: () => processes?.liveRuns() ?? [],
+      onProblem: (runId, error) => log.warn("cannot record the times of a task's output", { run: runId, error }),
+    }),
+  );
+}
+
+export async function openSandboxes(
+  { options, paths, scope, clock, log, agent }: Assembly,
+  { diskLimits }: TaskHost,
+  logTimes: LogTimes,
+): Promise<Sandboxes> {
   const owners = options.security && (await SandboxOwners.open(paths.owners));
   const collector = await scope.start(
     () =>
       new SandboxCollector({
         owners,
+        logTimes,
         limits: diskLimits,
         maxKept: diskLimits.chosen?.maxKept,
         directory: paths.sandboxes,

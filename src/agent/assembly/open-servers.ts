@@ -7,6 +7,7 @@ import { backgroundClock } from "../../util/async/clock.ts";
 import { OwnProcess } from "../../api/host/own-process.ts";
 import { AgentAuthorities } from "../sandboxes/agent-authorities.ts";
 import { storePort, readStoredPort } from "../checkpoint/stored-port.ts";
+import type { LogTimes } from "../sandboxes/log-times.ts";
 import { SandboxLogs } from "../sandboxes/sandbox-logs.ts";
 import { prepareSocketPath } from "../checkpoint/socket-path.ts";
 import { GrpcMasterDialer } from "../../api/grpc/agent-link.ts";
@@ -31,9 +32,9 @@ import { networkDiagnostics } from "./network-diagnostics.ts";
 import type { ClusterNetwork } from "./open-cluster-network.ts";
 
 /** Returns the port of the gRPC server. */
-export async function openGrpcServer(assembly: Assembly, access: AgentAccess, tasks: TaskOperations): Promise<number> {
+export async function openGrpcServer(assembly: Assembly, access: AgentAccess, tasks: TaskOperations, times: LogTimes): Promise<number> {
   const { options, scope, log, agent } = assembly;
-  const logs = sandboxLogs(assembly);
+  const logs = sandboxLogs(assembly, times);
   const drills = options.allowDrills ? new OwnProcess(log) : undefined;
   const security = audited(options.security?.server, options.audit);
   const copies: CopyServiceOptions = { source: () => agent.agent?.copies, authorize: (caller) => access.authorizeCopies(caller) };
@@ -48,8 +49,8 @@ export async function openGrpcServer(assembly: Assembly, access: AgentAccess, ta
   return server.port;
 }
 
-function sandboxLogs({ paths, clock, agent }: Assembly): SandboxLogs {
-  return new SandboxLogs({ sandbox: (id) => paths.sandbox(agent.runOf(id)), mayStillWrite: agent.mayStillWrite, clock });
+function sandboxLogs({ paths, clock, agent }: Assembly, times?: LogTimes): SandboxLogs {
+  return new SandboxLogs({ sandbox: (id) => paths.sandbox(agent.runOf(id)), mayStillWrite: agent.mayStillWrite, clock, times });
 }
 
 /** Opens the HTTP API and the executors' Unix socket. Returns the port of the API, or undefined if it is switched off. */

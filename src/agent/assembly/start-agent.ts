@@ -34,7 +34,7 @@ import { openPrivatePorts } from "./open-private-ports.ts";
 import { openForwarder, withForwarder } from "./open-forwarder.ts";
 import { openPortGuard } from "./open-port-guard.ts";
 import { openProvisioning } from "./open-provisioning.ts";
-import { openFetchers, openSandboxes } from "./open-sandboxes.ts";
+import { openFetchers, openLogTimes, openSandboxes } from "./open-sandboxes.ts";
 import { executorAuthorities, openDialer, openGrpcServer, openHttpServers } from "./open-servers.ts";
 import { openNestedContainers, openTaskHost } from "./open-task-host.ts";
 import { openVolumes } from "./open-volumes.ts";
@@ -112,9 +112,13 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const dialer = withServicesInstances(withForwarder(masters, forwarder, reference.clusterId), services, reference.clusterId);
   const network = await openClusterNetwork(assembly, host, firewall);
   const access = new AgentAccess({ policy: options.policy, facts: reference.report, runOf: reference.runOf });
-  const address = hostPort(options.advertiseHost, await openGrpcServer(assembly, access, taskOperations(assembly, host.processes?.streams)));
+  const logTimes = await openLogTimes(assembly, host);
+  const address = hostPort(
+    options.advertiseHost,
+    await openGrpcServer(assembly, access, taskOperations(assembly, host.processes?.streams), logTimes),
+  );
   reference.address = address;
-  const { collector, owners, mesosPaths, files } = await openSandboxes(assembly, host);
+  const { collector, owners, mesosPaths, files } = await openSandboxes(assembly, host, logTimes);
   const executorTokens = await ExecutorTokens.open(paths.executorKey, security !== undefined);
   const httpPort = await openHttpServers(assembly, access, executorTokens, network);
   const knownMasters = await MastersFile.open(paths.masters, (error) =>

@@ -17,6 +17,7 @@
  *     ├── executor-key        makes the tokens of executors, if they have some
  *     ├── http-port           where it served HTTP, if it may choose
  *     ├── owners/<run id>     whose the sandbox of a forgotten task is, where anybody is asked who it is
+ *     ├── log-times           when the logs in each sandbox grew: see agent/sandboxes/log-times.ts
  *     ├── quotas/<run id>     the project by whose quota its sandbox is held to its disk
  *     ├── disks/<run id>      the file system of its sandbox, if that has one of its own
  *     ├── fetched             files that were fetched for tasks, kept for others until the agent ends
@@ -50,6 +51,7 @@ export interface WorkPaths {
   readonly hostAccess: string;
   readonly executorKey: string;
   readonly owners: string;
+  readonly logTimes: string;
   readonly quotas: string;
   readonly disks: string;
   readonly fetched: string;
@@ -83,6 +85,7 @@ export function workPaths(root: string): WorkPaths {
     hostAccess: join(root, "host-access"),
     executorKey: join(root, "executor-key"),
     owners: join(root, "owners"),
+    logTimes: join(root, "log-times"),
     quotas: join(root, "quotas"),
     disks: join(root, "disks"),
     fetched: join(root, "fetched"),

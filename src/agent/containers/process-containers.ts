@@ -212,6 +212,11 @@ export class ProcessContainers implements Containers, InnerCommands {
     return translateErrors("list runs", async () => (await readdir(this.#options.directory)).filter(isLaunchId));
   }
 
+  /** The runs that have not ended. */
+  liveRuns(): Iterable<string> {
+    return this.#watch?.live() ?? [];
+  }
+
   async kill(runId: string, graceMs: number): Promise<void> {
     const runDirectory = this.#directoryOf(runId);
     const seconds = secondsText(graceMs);

@@ -13,6 +13,7 @@ import { isLaunchId } from "../../core/model/ids.ts";
 import type { DiskLimits } from "../../core/interfaces/disk-limits.ts";
 import type { RemovalCounts, SandboxOwner, Sandboxes } from "../../core/interfaces/sandboxes.ts";
 import { removeTree } from "../../util/files/remove-tree.ts";
+import type { LogTimes } from "./log-times.ts";
 import { link } from "./sandbox-links.ts";
 import type { SandboxOwners } from "./sandbox-owners.ts";
 
@@ -32,6 +33,7 @@ export interface SandboxCollectorOptions {
   readonly clock: Clock;
   /** Who remembers whose they are; default: nobody. */
   readonly owners?: SandboxOwners | undefined;
+  readonly logTimes?: Pick<LogTimes, "drop"> | undefined;
   /** What they may take of the disk; default: anything. */
   readonly limits?: DiskLimits | undefined;
   /** Of a sandbox that cannot be removed; told once for each, however often it is tried. */
@@ -194,10 +196,11 @@ export class SandboxCollector implements Sandboxes, AsyncDisposable {
 
   /** Once, however many want that. Never rejects. */
   async #remove(runId: string): Promise<void> {
-    const { limits, owners } = this.#options;
+    const { limits, owners, logTimes } = this.#options;
     const removed = async (): Promise<void> => {
       try {
         await owners?.drop(runId);
+        await logTimes?.drop(runId);
         await (limits === undefined ? removeTree(this.path(runId)) : limits.remove(runId));
       } catch (error) {
         this.#outcomes.failed += 1;

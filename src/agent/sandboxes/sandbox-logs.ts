@@ -1,6 +1,6 @@
 import { constants } from "node:fs";
 import { open, stat, type FileHandle } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { delay } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
@@ -9,6 +9,7 @@ import { isLaunchId } from "../../core/model/ids.ts";
 import { isOwnLog, type TaskLogs } from "../../core/interfaces/task-logs.ts";
 import type { LogChunk, ReadLogRequest } from "../../wire/gen/mesarch/v1/agent_operator.ts";
 import { backoffMs } from "../../util/base/backoff.ts";
+import type { LogTimes } from "./log-times.ts";
 
 export interface SandboxLogsOptions {
   sandbox(launchId: string): string;
@@ -17,11 +18,15 @@ export interface SandboxLogsOptions {
   readonly clock: Clock;
   /** How often a followed log is looked at, in milliseconds. Default 100. */
   readonly pollMs?: number;
+  /** If absent, chunks have no times. */
+  readonly times?: LogTimes | undefined;
 }
 
 const CHUNK_BYTES = 64 * 1024;
 /** Who asks for the last lines with an older version wants ever more, until something begins at 0. */
 const ALL_OF_IT = -(2 ** 40);
+/** A line that ends after `sinceMs` may begin this far before the output of that time. */
+const LINE_BYTES = 64 * 1024;
 const NOTHING = new Uint8Array();
 /** A log that stays silent is looked at so many times more rarely in the end. */
 const SILENT_POLLS = 8;
@@ -40,8 +45,10 @@ export class SandboxLogs implements TaskLogs {
     if (stream !== "stdout" && stream !== "stderr") {
       throw new MesarchError("invalid", `'${stream}' is not a log`, { remedy: "Ask for stdout or stderr." });
     }
-    const { clock, pollMs = 100, mayStillWrite } = this.#options;
-    const path = join(this.#options.sandbox(launchId), stream);
+    const { clock, pollMs = 100, mayStillWrite, times } = this.#options;
+    const sandbox = this.#options.sandbox(launchId);
+    const [runId, path] = [basename(sandbox), join(sandbox, stream)];
+    const skipped = request.sinceMs === undefined ? 0 : ((await times?.endBefore(runId, stream, request.sinceMs)) ?? 0) - LINE_BYTES;
     using cursor = new LogCursor(launchId, stream);
     let shift = 0;
     for (let emptyPolls = 0; ; emptyPolls += 1) {
@@ -49,7 +56,7 @@ export class SandboxLogs implements TaskLogs {
       const last = !follow || !mayStillWrite(launchId);
       let emptied = false;
       for (let again = false; ; again = true) {
-        const look = await inTurn(() => lookAt(path, cursor.position ?? request.offset, cursor.position === undefined));
+        const look = await inTurn(() => lookAt(path, cursor.position ?? request.offset, cursor.position === undefined, skipped));
         if (look === undefined && !mayStillWrite(launchId)) {
           throw new MesarchError("not_found", `this agent has no ${stream} of launch ${launchId}`);
         }
@@ -60,7 +67,13 @@ export class SandboxLogs implements TaskLogs {
         if (cursor.position === undefined && request.offset < ALL_OF_IT) shift = offset;
         cursor.position = offset + data.length;
         if (data.length === 0) break;
-        yield { data, offset: offset - shift, rotated };
+        const spans = request.withTimes === true ? await times?.spans(runId, stream, offset, cursor.position) : undefined;
+        yield {
+          data,
+          offset: offset - shift,
+          rotated,
+          ...(spans && { times: { spans: spans.map((span) => ({ ...span, end: span.end - shift })) } }),
+        };
         emptyPolls = 0;
       }
       if (!follow || (last && !emptied)) return;
@@ -97,9 +110,9 @@ interface Look extends LogChunk {
 
 /**
  * The next of what a task has written, empty at its end; undefined if there is no log. Files are closed meanwhile: a reader may
- * take its time. `first`: the position is as it was asked for.
+ * take its time. `first`: the position is as it was asked for, except that the first `skipped` bytes are left out.
  */
-async function lookAt(path: string, from: number, first: boolean): Promise<Look | undefined> {
+async function lookAt(path: string, from: number, first: boolean, skipped = 0): Promise<Look | undefined> {
   await using log = await openLog(path);
   if (log === undefined) return undefined;
   const { parts, end: begin } = await movedParts(path);
@@ -107,7 +120,7 @@ async function lookAt(path: string, from: number, first: boolean): Promise<Look 
   const [oldest] = all as [LogPart];
   const end = begin + all.at(-1)!.size;
   const emptied = !first && from > end;
-  const wanted = emptied ? begin : first ? beginOf(from, oldest.begin, end) : from;
+  const wanted = emptied ? begin : first ? Math.max(beginOf(from, oldest.begin, end), Math.min(skipped, end)) : from;
   const position = Math.max(wanted, oldest.begin);
   const rotated = emptied || position > wanted;
   const part = all.find((each) => position < each.begin + each.size);

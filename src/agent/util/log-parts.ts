@@ -71,6 +71,12 @@ export async function movedParts(path: string): Promise<{ parts: LogPart[]; end:
 const endRequests = new Set<{ readonly path: string; begin?: number }>();
 /** The content of the log that is being emptied. Meanwhile the size of its file is either the old one or 0. */
 let emptying: LogPart | undefined;
+let rotations = 0;
+
+/** Changes before any log is emptied. Until then, the result of `movedParts` in a turn stays valid. */
+export function rotationCount(): number {
+  return rotations;
+}
 
 /** Returns the position at which the log ends at the time of the call, even during a rotation. Rejects with a system error. */
 export async function currentEnd(path: string): Promise<number> {
@@ -89,6 +95,7 @@ export async function emptyLog(log: Pick<FileHandle, "truncate">, content: LogPa
     if (request.path === content.path) request.begin ??= content.begin;
   }
   emptying = content;
+  rotations += 1;
   try {
     await log.truncate(0);
     await writeBegin(content.path, content.begin + content.size);

@@ -23,9 +23,9 @@ import { refuseUnwritable } from "../daemons/written-paths.ts";
 import { Exit } from "../exit-codes.ts";
 import { frameworkApi } from "../framework-api.ts";
 import { readInput } from "../input-file.ts";
-import { daemonSignals, type Io, stopSignal, writeOn } from "../io.ts";
+import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, repeatable, showConfig } from "../options.ts";
-import { parseTail, startOf, tailOption } from "../task/tail.ts";
+import { type LogFlags, printTaskLog, selectionOf, selectionOptions, withTimestampsOption } from "../task/print-logs.ts";
 import { noteReasons } from "../workload-health.ts";
 
 const JOBS = "/mesarch/v1/jobs";
@@ -36,7 +36,7 @@ const sources = { file: true };
 const logOptions = {
   run: integer({ doc: "Number of the run, from mesarch cron history; default: the latest one with a task", min: 1 }),
   attempt: integer({ doc: "Number of the attempt; default: the latest one", min: 1 }),
-  ...tailOption,
+  ...selectionOptions,
 };
 
 export const define: Define = (command, io) => {
@@ -183,14 +183,14 @@ async function runNow(client: Client, name: string, flags: { arguments?: string;
 }
 
 function defineLogs(command: Command, io: Io): void {
-  clientCommand(command, connectionOptions, logOptions)
+  withTimestampsOption(clientCommand(command, connectionOptions, logOptions))
     .option("-f, --follow", "print new output until the task ends")
     .option("--stderr", "print standard error instead of standard output")
-    .action((name: string, { follow = false, stderr = false }: { follow?: boolean; stderr?: boolean }) =>
+    .action((name: string, flags: LogFlags) =>
       withClient(
         command,
         io,
-        async (client, { run, attempt, tail = "all" }) => {
+        async (client, { run, attempt, ...given }) => {
           const rows = rowsOf(await call(client, { path: pathOf(name) }));
           const { taskId } =
             rows.find((row) => row.taskId !== undefined && row.run === (run ?? row.run) && row.attempt === (attempt ?? row.attempt)) ?? {};
@@ -198,9 +198,7 @@ function defineLogs(command: Command, io: Io): void {
             throw new MesarchError("not_found", `job ${name} has no such run with output`, { remedy: `See mesarch cron history ${name}.` });
           }
           using stop = stopSignal(io);
-          const options = { stream: stderr ? "stderr" : "stdout", signal: stop.signal } as const;
-          const offset = await startOf(parseTail(tail)!, (from) => client.operator.logs(taskId, { ...options, offset: from }));
-          for await (const { data } of client.operator.logs(taskId, { ...options, offset, follow })) await writeOn(io.stdout, data, stop.signal);
+          await printTaskLog(client, taskId, flags.stderr === true ? "stderr" : "stdout", selectionOf(client, given, flags, stop.signal));
         },
         logOptions,
       ),

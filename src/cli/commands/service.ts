@@ -47,7 +47,7 @@ import { changesText, services, statusText } from "../services/views.ts";
 import { defineRecoveryCommands } from "../services/volume-recovery.ts";
 import { confirmRemoval, defineVolumeCommands, removalNotes } from "../services/volumes.ts";
 import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../task/exec-command.ts";
-import { parseTail, tailOption } from "../task/tail.ts";
+import { type LogFlags, selectionOf, selectionOptions, withTimestampsOption } from "../task/print-logs.ts";
 import { noteReasons } from "../workload-health.ts";
 
 const YES_HELP = "do not ask before removing a service that has volumes";
@@ -57,7 +57,7 @@ const rolloutOptions = { wait: duration({ doc: "Maximum time to wait for the rol
 const execOptions = { instance: integer({ doc: "Index of the instance; default: the lowest that is ready", min: 0, max: 999_999 }) };
 const logOptions = {
   instance: integer({ doc: "Only the instance with this index, without a prefix on each line", min: 0, max: 999_999 }),
-  ...tailOption,
+  ...selectionOptions,
 };
 
 /** A request that changes services. `source` names the file that its errors are about. */
@@ -138,19 +138,19 @@ export const define: Define = (command, io) => {
   defineEventsCommand(command, io);
   defineUsageCommand(command, io);
 
-  const logs = command.command("logs <id>").description("print the output of a service's instances");
-  clientCommand(logs, connectionOptions, logOptions)
+  const logs = command.command("logs <id>").description("print the output of a service's instances; with --since also of those that were replaced");
+  withTimestampsOption(clientCommand(logs, connectionOptions, logOptions))
     .option("-f, --follow", "print new output, also of instances that start later")
     .option("--stdout", "print standard output; default: both streams on a terminal, and otherwise this one")
     .option("--stderr", "print standard error")
-    .action((id: string, { follow = false, ...flags }: { follow?: boolean; stdout?: boolean; stderr?: boolean }) =>
+    .action((id: string, flags: LogFlags) =>
       withClient(
         logs,
         io,
-        async (client, { instance, tail = "all" }) => {
+        async (client, { instance, ...given }) => {
           using stop = stopSignal(io);
-          const options = { index: instance, streams: chosenStreams(flags, io), tail: parseTail(tail)!, follow, signal: stop.signal };
-          await printServiceLogs(client, () => details(client, id), options);
+          const options = { index: instance, streams: chosenStreams(flags, io), ...selectionOf(client, given, flags, stop.signal) };
+          await printServiceLogs(client, id, options);
         },
         logOptions,
       ),

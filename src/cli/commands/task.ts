@@ -8,10 +8,10 @@ import type { Define } from "../commands.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { Exit } from "../exit-codes.ts";
 import { filterOptions, taskFilter } from "../find.ts";
-import { stopSignal, writeOn } from "../io.ts";
+import { stopSignal } from "../io.ts";
 import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../task/exec-command.ts";
 import { attachTo, locateTask } from "../task/task-session.ts";
-import { parseTail, startOf, tailOption } from "../task/tail.ts";
+import { type LogFlags, printTaskLog, selectionOf, selectionOptions, withTimestampsOption } from "../task/print-logs.ts";
 import { isLiveOutput, showStats, TaskStats } from "../task/task-stats.ts";
 import { taskRow, tasks } from "../output/tasks.ts";
 import { defineFiles } from "./task-files.ts";
@@ -106,28 +106,18 @@ including the page cache. Tasks of the same custom executor share a container, a
   defineFiles(command, io);
 
   const logs = command.command("logs <id>").description("print the output of a task, also across restarts of masters and agents");
-  clientCommand(logs, connectionOptions, tailOption)
+  withTimestampsOption(clientCommand(logs, connectionOptions, selectionOptions))
     .option("-f, --follow", "print new output until the task has ended")
     .option("--stderr", "print standard error instead of standard output")
-    .action((id: string, flags: { follow?: boolean; stderr?: boolean }) =>
+    .action((id: string, flags: LogFlags) =>
       withClient(
         logs,
         io,
-        async (client, { tail = "all" }) => {
-          const { operator, note } = client;
+        async (client, given) => {
           using stop = stopSignal(io);
-          const which = { stream: flags.stderr === true ? "stderr" : "stdout", signal: stop.signal } as const;
-          try {
-            const offset = await startOf(parseTail(tail)!, (from) => operator.logs(id, { ...which, offset: from }));
-            for await (const { data, rotated } of operator.logs(id, { ...which, offset, follow: flags.follow ?? false })) {
-              if (rotated) note("(the log was rotated; some output may be missing)");
-              await writeOn(io.stdout, data, stop.signal);
-            }
-          } catch (error) {
-            throw stop.signal.aborted ? stop.signal.reason : error;
-          }
+          await printTaskLog(client, id, flags.stderr === true ? "stderr" : "stdout", selectionOf(client, given, flags, stop.signal));
         },
-        tailOption,
+        selectionOptions,
       ),
     );
 

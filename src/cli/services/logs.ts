@@ -1,26 +1,55 @@
 /** Prints the output of a service's instances, each line with the index of its instance. */
 import type { OutputStream } from "../../core/model/last-output.ts";
 import { delay } from "../../util/async/abort.ts";
+import { scaled } from "../../util/async/timeout.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
-import type { ServiceDetails } from "../../frameworks/services/api/native.ts";
-import { isStep } from "../../frameworks/services/definitions/app.ts";
 import type { Client } from "../client.ts";
-import { type Io, writeOn } from "../io.ts";
+import type { Io } from "../io.ts";
+import { type Lines, mergeByTime } from "../task/log-lines.ts";
+import { ALL_OUTPUT, LinePrinter, type LogSelection, needsTimes, type ReadLog, readLines } from "../task/print-logs.ts";
 import { startOf, type Tail } from "../task/tail.ts";
+import {
+  currentSources,
+  isUnanswered,
+  type LocatedSource,
+  type LogSource,
+  MissingOutput,
+  readPastInstances,
+  reasonOf,
+  SourceLocator,
+} from "./log-sources.ts";
+import { details } from "./requests.ts";
 
-export interface ServiceLogOptions {
+export interface ServiceLogOptions extends LogSelection {
   /** Default: all instances. */
   readonly index: number | undefined;
   readonly streams: readonly OutputStream[];
+}
+
+/** One stream of one instance. */
+interface Log {
+  readonly source: LogSource;
+  readonly stream: OutputStream;
   readonly tail: Tail;
-  readonly follow: boolean;
-  readonly signal: AbortSignal;
+  /** Where the next read begins. Undefined until `tail` has been applied. */
+  offset?: number;
+  /** Nothing more can be read. */
+  isDone?: boolean;
+}
+
+interface NamedLines extends Lines {
+  readonly prefix: string;
+  readonly name: string;
 }
 
 const POLL_MS = 1_000;
 const MAX_FOLLOWED = 50;
-/** A longer line is printed in parts. */
-const MAX_LINE_BYTES = 64 * 1024;
+/** Merging keeps a stream to each instance open. */
+const MAX_MERGED = 200;
+/** An agent that the masters cannot reach may still answer this command, so it is tried briefly. */
+const DOWN_HOST_TIMEOUT_MS = 1_000;
+/** Enough to tell the instances of one index apart, and for `mesarch task logs`. */
+const SHORT_ID_LENGTH = 8;
 
 /** A script gets only standard output unless it asks for more, because it may parse that. */
 export function chosenStreams(flags: Readonly<Partial<Record<OutputStream, boolean>>>, io: Io): OutputStream[] {
@@ -30,55 +59,173 @@ export function chosenStreams(flags: Readonly<Partial<Record<OutputStream, boole
   return io.stdout.isTTY === true ? both : ["stdout"];
 }
 
-/** An instance that is not running is represented by the service's last failure. With `follow`, replacements are picked up. */
-export async function printServiceLogs(client: Client, details: () => Promise<ServiceDetails>, options: ServiceLogOptions): Promise<void> {
-  const { follow, signal } = options;
-  const seen = new Set<string>();
-  do {
-    const service = await details();
-    const { id, instances, lastFailure } = service;
-    const started = instances.filter(({ startedAt }) => startedAt !== undefined);
-    const failed = lastFailure !== undefined && !started.some(({ index, version }) => index === lastFailure.index && version >= lastFailure.version);
-    const tasks = [...stepOf(service), ...started, ...(failed ? [lastFailure] : [])].filter(({ index }) => (options.index ?? index) === index);
-    if (tasks.length === 0 && !follow)
-      throw new MesarchError("not_found", `${id} has no such instance with output`, { remedy: `See mesarch service status ${id}.` });
-    if (tasks.length > MAX_FOLLOWED && follow)
-      throw new MesarchError("invalid", `${id} has more than ${MAX_FOLLOWED} instances`, { remedy: "Follow one with --instance." });
-    for (const { taskId, index } of tasks.filter((task) => !seen.has(task.taskId))) {
-      seen.add(taskId);
-      for (const stream of options.streams) {
-        const printing = print(client, taskId, stream, options.index === undefined ? `${index} | ` : "", options).catch((error: unknown) => {
-          if (!signal.aborted) client.note(`instance ${index}: ${toMesarchError(error).message}`);
-        });
-        if (!follow) await printing;
+export async function printServiceLogs(client: Client, id: string, options: ServiceLogOptions): Promise<void> {
+  const ending = new AbortController();
+  try {
+    await new ServiceLogs(client, id, { ...options, signal: AbortSignal.any([options.signal, ending.signal]) }).print();
+  } finally {
+    ending.abort();
+  }
+}
+
+class ServiceLogs {
+  readonly #client: Client;
+  readonly #id: string;
+  readonly #options: ServiceLogOptions;
+  readonly #printer: LinePrinter;
+  readonly #locator: SourceLocator;
+  readonly #missing = new MissingOutput();
+  /** Task ids. */
+  readonly #seen = new Set<string>();
+  /** The errors of the agents that did not answer, by their addresses. */
+  readonly #unanswered = new Map<string, unknown>();
+  /** The instances that ended before this time are known, or were not asked for. */
+  #pastSince: number;
+
+  constructor(client: Client, id: string, options: ServiceLogOptions) {
+    this.#client = client;
+    this.#id = id;
+    this.#options = options;
+    this.#printer = new LinePrinter(client, options);
+    this.#locator = new SourceLocator(client, options.signal);
+    this.#pastSince = options.sinceMs ?? 0;
+  }
+
+  /** Lines that exist already are merged by time if they have times. Later ones are printed as they arrive. */
+  async print(): Promise<void> {
+    const { follow, tail } = this.#options;
+    const logs = this.#logsOf(await this.#firstSources(), tail);
+    if (needsTimes(this.#options)) await this.#printAll(mergeByTime(logs.map((log) => this.#read(log, false))));
+    else if (!follow) for (const log of logs) await this.#printAll(this.#read(log, false));
+    this.#noteMissing();
+    if (follow) await this.#follow(logs.filter(({ isDone }) => isDone !== true));
+  }
+
+  async #firstSources(): Promise<LogSource[]> {
+    const { sinceMs, follow } = this.#options;
+    const service = await details(this.#client, this.#id);
+    const current = this.#chosen(currentSources(service));
+    this.#checkCount(service.id, current.length);
+    const past = sinceMs !== undefined || follow ? await this.#pastSources(sinceMs !== undefined) : [];
+    const sources = this.#unseen(sinceMs === undefined ? current : [...past, ...current]);
+    for (const { taskId } of past) this.#seen.add(taskId);
+    if (sources.length > 0 || follow) return sources;
+    const remedy = `See mesarch service status ${service.id}. For instances that have ended, give ${sinceMs === undefined ? "" : "an earlier "}--since.`;
+    throw new MesarchError("not_found", `${service.id} has no such instance with output`, { remedy });
+  }
+
+  /** A log whose host did not answer returns to `waiting`. */
+  async #follow(waiting: Log[]): Promise<never> {
+    for (let isInterrupted = false; ;) {
+      for (const log of waiting.splice(0)) {
+        this.#printAll(this.#read(log, true)).then(
+          () => log.isDone === true || waiting.push(log),
+          () => {},
+        );
+      }
+      await delay(POLL_MS, this.#options.signal);
+      this.#noteMissing();
+      this.#locator.forgetAgents();
+      try {
+        waiting.push(...this.#logsOf(await this.#newSources(), ALL_OUTPUT));
+        isInterrupted = false;
+      } catch (error) {
+        const { code, message } = toMesarchError(error);
+        if (!isUnanswered(error) && code !== "no_leader") throw error;
+        if (!isInterrupted) this.#client.note(`new instances cannot be listed at the moment; trying again: ${message}`);
+        isInterrupted = true;
       }
     }
-    if (follow) await delay(POLL_MS, signal);
-  } while (follow);
-}
-
-/** A release step that has succeeded is left out, unless the service consists of it. */
-function stepOf({ app, releaseStep: step, rollout }: ServiceDetails): { taskId: string; index: "step" }[] {
-  if (step === undefined || step.host === "" || step.state === "starting") return [];
-  return isStep(app) || (step.state !== "succeeded" && rollout !== undefined) ? [{ taskId: step.taskId, index: "step" }] : [];
-}
-
-async function print(
-  { operator, io }: Client,
-  taskId: string,
-  stream: OutputStream,
-  prefix: string,
-  { tail, follow, signal }: ServiceLogOptions,
-): Promise<void> {
-  const offset = await startOf(tail, (from) => operator.logs(taskId, { stream, signal, offset: from }));
-  // Latin-1 maps each byte to one character, so the output stays as it is.
-  const write = (lines: readonly string[]): Promise<unknown> =>
-    writeOn(io.stdout, Buffer.from(lines.map((line) => `${prefix}${line}\n`).join(""), "latin1"), signal);
-  let rest = "";
-  for await (const { data } of operator.logs(taskId, { stream, signal, offset, follow })) {
-    const lines = (rest + Buffer.from(data).toString("latin1")).split("\n");
-    rest = lines.at(-1)!.length > MAX_LINE_BYTES ? "" : lines.pop()!;
-    await write(lines);
   }
-  if (rest !== "") await write([rest]);
+
+  /** Includes the instances that have started and ended since the last call. */
+  async #newSources(): Promise<LogSource[]> {
+    const service = await details(this.#client, this.#id);
+    const current = this.#chosen(currentSources(service));
+    this.#checkCount(service.id, current.length);
+    return this.#unseen([...(await this.#pastSources(false)), ...current]);
+  }
+
+  async #pastSources(notesGaps: boolean): Promise<LogSource[]> {
+    const past = await readPastInstances(this.#client, this.#id, this.#pastSince);
+    if (notesGaps && past === undefined) {
+      this.#client.note("instances that were replaced are missing, because the framework services runs an earlier release");
+    } else if (notesGaps && past?.incompleteUntil !== undefined && past.incompleteUntil >= this.#pastSince) {
+      this.#client.note(`instances that ended before ${new Date(past.incompleteUntil).toISOString()} are missing, because they are no longer listed`);
+    }
+    this.#pastSince = past?.instances.at(-1)?.endedAt ?? this.#pastSince;
+    return this.#chosen(past?.instances ?? []);
+  }
+
+  #checkCount(id: string, count: number): void {
+    if (this.#options.follow && count > MAX_FOLLOWED) {
+      throw new MesarchError("invalid", `${id} has more than ${MAX_FOLLOWED} instances`, { remedy: "Follow one with --instance." });
+    }
+    if (needsTimes(this.#options) && count > MAX_MERGED) {
+      throw new MesarchError("invalid", `${id} has more than ${MAX_MERGED} instances, which cannot be merged`, {
+        remedy: "Choose one with --instance.",
+      });
+    }
+  }
+
+  #chosen(sources: readonly LogSource[]): LogSource[] {
+    return sources.filter(({ index }) => (this.#options.index ?? index) === index);
+  }
+
+  /** Returns each instance only once. */
+  #unseen(sources: readonly LogSource[]): LogSource[] {
+    return sources.filter(({ taskId }) => !this.#seen.has(taskId) && this.#seen.add(taskId));
+  }
+
+  #logsOf(sources: readonly LogSource[], tail: Tail): Log[] {
+    return sources.flatMap((source) => this.#options.streams.map((stream) => ({ source, stream, tail })));
+  }
+
+  /** Rejects only when the command ends. Other errors become notes, so that the remaining output is printed. */
+  async *#read(log: Log, follow: boolean): AsyncGenerator<NamedLines, void> {
+    const { source } = log;
+    let located: LocatedSource | undefined;
+    try {
+      located = await this.#locator.locate(source);
+      yield* this.#readLocated(log, located, follow);
+    } catch (error) {
+      this.#options.signal.throwIfAborted();
+      if (located !== undefined && isUnanswered(error)) this.#unanswered.set(located.agentAddress, error);
+      log.isDone = !isUnanswered(error) || located?.finished === true;
+      this.#missing.add(source, located === undefined ? `output is missing: ${toMesarchError(error).message}` : reasonOf(error, located));
+    }
+  }
+
+  async *#readLocated(log: Log, located: LocatedSource, follow: boolean): AsyncGenerator<NamedLines, void> {
+    const { source, stream, tail } = log;
+    const { index, sinceMs, signal } = this.#options;
+    const { operator } = this.#client;
+    const waitsForHost = follow && !located.finished;
+    if (!follow && this.#unanswered.has(located.agentAddress)) throw this.#unanswered.get(located.agentAddress);
+    if (waitsForHost && located.isHostDown) this.#missing.add(source, "the host is down; output follows if it returns");
+    const limit = located.isHostDown ? { timeoutMs: scaled(DOWN_HOST_TIMEOUT_MS) } : {};
+    // A running task is looked up for each attempt, because its agent may return at another address.
+    const read: ReadLog = (options) =>
+      waitsForHost
+        ? operator.logs(located.launchId, { ...options, stream, signal })
+        : operator.logsAt(located, { ...options, ...limit, stream, signal });
+    log.offset ??= await startOf(tail, (offset) => read({ offset }));
+    const shortId = located.launchId.slice(0, SHORT_ID_LENGTH);
+    const label = sinceMs === undefined ? `${source.index}` : `${source.index} ${shortId}`;
+    const names = { prefix: index === undefined ? `${label} | ` : "", name: `instance ${label} on ${source.host}` };
+    const continuesLater = this.#options.follow && !follow && !located.finished;
+    for await (const lines of readLines(read, log.offset, { ...this.#options, follow }, continuesLater)) {
+      log.offset = lines.end;
+      yield { ...lines, ...names };
+    }
+    log.isDone = !continuesLater;
+  }
+
+  async #printAll(all: AsyncIterable<NamedLines>): Promise<void> {
+    for await (const lines of all) await this.#printer.print(lines, lines.prefix, lines.name);
+  }
+
+  #noteMissing(): void {
+    for (const note of this.#missing.takeNotes()) this.#client.note(note);
+  }
 }

@@ -3,8 +3,8 @@ import type { ServiceError } from "@grpc/grpc-js";
 import { delay, onAbort } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
-import { AgentOperatorServiceClient, type LogChunk } from "../../wire/gen/mesarch/v1/agent_operator.ts";
-import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
+import { AgentOperatorServiceClient, type LogChunk, type LogSpan } from "../../wire/gen/mesarch/v1/agent_operator.ts";
+import type { TaskDetails, TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { Channels } from "../transport/channels.ts";
 import { grpcError } from "../errors.ts";
 import { agentConnectBackoff } from "../transport/connect-backoff.ts";
@@ -22,6 +22,8 @@ export interface LogOptions {
    * has not ended is asked again after that, without end.
    */
   readonly timeoutMs?: number;
+  /** @internal Asks for `spans`. With `sinceMs`, the agent skips most of the older output. */
+  readonly times?: { readonly sinceMs?: number | undefined };
   /** Ends the loop; it then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -32,12 +34,19 @@ export interface LogPart {
   readonly offset: number;
   /** What lay between the last part and this one is gone. */
   readonly rotated: boolean;
+  /** @internal When its bytes were written. Absent unless that was asked for, and from agents up to release 0.3.0. */
+  readonly spans?: readonly LogSpan[];
+}
+
+/** @internal The part of a `TaskView` that leads to its output. */
+export interface LogLocation extends Pick<TaskView, "agentAddress" | "finished"> {
+  readonly record?: (Pick<TaskDetails, "launchId" | "agentId"> & Partial<Pick<TaskDetails, "info">>) | undefined;
 }
 
 /** @internal */
 export interface LogReading {
   /** Asked before each attempt: an agent may come back elsewhere. */
-  readonly find: () => Promise<TaskView>;
+  readonly find: () => Promise<LogLocation>;
   readonly agents: Channels;
   readonly clock: Clock;
   readonly timeoutMs: number;
@@ -79,14 +88,14 @@ export async function* readLog(reading: LogReading): AsyncGenerator<LogPart, und
 /** One call, until it ends or breaks. Throws "timed_out" when nothing comes for too long. */
 async function* readOnce(
   { agents, clock, timeoutMs, options }: LogReading,
-  { record, agentAddress }: TaskView,
+  { record, agentAddress }: LogLocation,
   offset: number,
   answered: () => void,
 ): AsyncGenerator<LogPart, undefined> {
-  const { stream = "stdout", follow = false, signal } = options;
+  const { stream = "stdout", follow = false, signal, times } = options;
   if (record === undefined || agentAddress === "") throw noAgent(record?.agentId ?? "");
   using agent = agents.borrow(AgentOperatorServiceClient, agentAddress);
-  const chunks = agent.client.readLog({ launchId: record.launchId, stream, offset, follow });
+  const chunks = agent.client.readLog({ launchId: record.launchId, stream, offset, follow, ...(times && { withTimes: true, ...times }) });
   let late = false;
   let cancelWait = (): void => {};
   const wait = (): void => {
@@ -109,9 +118,9 @@ async function* readOnce(
   const stopListening = onAbort(signal, () => chunks.cancel());
   wait();
   try {
-    for await (const { data, offset: first, rotated } of chunks as AsyncIterable<LogChunk>) {
+    for await (const { data, offset: first, rotated, times: dated } of chunks as AsyncIterable<LogChunk>) {
       hear();
-      yield { data, offset: first, rotated };
+      yield { data, offset: first, rotated, ...(dated && { spans: dated.spans }) };
       if (!follow) wait();
     }
   } catch (error) {

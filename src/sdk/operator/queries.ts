@@ -15,7 +15,7 @@ import type {
   TaskView,
 } from "../../wire/gen/mesarch/v1/operator.ts";
 import { idOf, objectOf, optionsOf, stringOf, stringsOf } from "../arguments.ts";
-import { readLog, type LogOptions, type LogPart } from "./logs.ts";
+import { readLog, type LogLocation, type LogOptions, type LogPart } from "./logs.ts";
 import { watchEvents, type EventOptions, type OperatorNews } from "./operator-events.ts";
 import type { CallOptions } from "../scheduler/pending-calls.ts";
 import { type CredentialList, listCredentials } from "./credentials.ts";
@@ -189,8 +189,17 @@ export abstract class OperatorQueries {
 
   /** Streams a task's output from its agent, and resumes after a restart of the agent. */
   logs(id: string, options: LogOptions = {}): AsyncGenerator<LogPart, undefined> {
+    return this.#readLog(() => this.task(id, { signal: options.signal }), options);
+  }
+
+  /** @internal Reads a task that the masters may no longer remember. */
+  logsAt(location: LogLocation, options: LogOptions): AsyncGenerator<LogPart, undefined> {
+    return this.#readLog(async () => location, options);
+  }
+
+  #readLog(find: () => Promise<LogLocation>, options: LogOptions): AsyncGenerator<LogPart, undefined> {
     return readLog({
-      find: () => this.task(id, { signal: options.signal }),
+      find,
       agents: this.connection.agents,
       clock: this.connection.clock,
       timeoutMs: optionsOf(options).timeoutMs ?? this.connection.timeoutMs,

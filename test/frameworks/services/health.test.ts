@@ -132,7 +132,8 @@ test("the history is bounded, keeps its rollouts, and survives a takeover", (t) 
   }
   cluster.run(10_000);
   const events = eventsOf(cluster);
-  t.true(events.length <= MAX_EVENTS && cluster.store.get("history/web").length < 17 * 1024);
+  const pastBytes = JSON.stringify(cluster.machine.queries.pastInstances("/web", 0)).length;
+  t.true(events.length <= MAX_EVENTS && cluster.store.get("history/web").length < 17 * 1024 + pastBytes && pastBytes < 50 * 1024);
   t.like(events[0], { message: "created", author: "ann" });
   cluster.takeOver();
   cluster.run(5_000);
@@ -160,6 +161,8 @@ test("health and events are shown only to those who may view the service, and na
   const { counts, workloads } = await call("GET /mesarch/v1/health?all=true", undefined, "eve");
   t.deepEqual([counts.waiting, workloads], [0, []]);
   t.like(await call("GET /mesarch/v1/events/web", undefined, "eve"), { code: "not_found" });
+  t.like(await call("GET /mesarch/v1/past-instances/web", undefined, "eve"), { code: "not_found" });
+  t.true(Array.isArray((await call("GET /mesarch/v1/past-instances/web", undefined, "viewer")).instances));
 });
 
 test("the number of series is bounded, and unhealthy workloads have theirs", async (t) => {

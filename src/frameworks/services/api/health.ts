@@ -30,6 +30,11 @@ export const healthRoutes: Routes<ApiContext> = {
     const { id } = await visibleService(context, user, name);
     return json(context.services.queries.events(id));
   },
+  // `since` is in milliseconds since 1970. The agents decide who may read the output of these instances.
+  "GET /mesarch/v1/past-instances/*": async (context, { user, query }, name) => {
+    const { id } = await visibleService(context, user, name);
+    return json(context.services.queries.pastInstances(id, Number(query.get("since")) || 0));
+  },
 };
 
 /** The result is lazy, and its definitions are not redacted. */

@@ -35,6 +35,7 @@ import type { App, Group, Network } from "../definitions/app.ts";
 import type { InstanceImage } from "../launch/image.ts";
 import type { Action, GrantView, HistoryEvent, InstancePort, RolloutFailure, StepView, StopReason } from "../views.ts";
 import type { SeedRecord, SetRecord } from "./copies/set-records.ts";
+import type { PastInstances } from "./views/past-instances.ts";
 
 export const RECORD_FORMAT = 1;
 /**
@@ -277,6 +278,8 @@ export interface HistoryRecord extends Pick<ServiceRecord, "createdAt"> {
   readonly restarts: number;
   readonly restartsByIndex: readonly (readonly [index: number, restarts: number])[];
   readonly health: HealthState;
+  /** Release 0.3.0 ignores it, and drops it when it stores the record. */
+  readonly past?: PastInstances | undefined;
 }
 
 /** Keeps a host's index and its turn in an update while it has no instance. */

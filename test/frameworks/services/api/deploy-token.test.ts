@@ -119,6 +119,7 @@ test("a deployer reaches nothing outside its project, and cannot remove it", asy
     ["GET /mesarch/v1/discovery"],
     ["PUT /v2/apps/shop/web", { mem: 64 }],
     ["GET /v2/events"],
+    ["GET /mesarch/v1/past-instances/shop/web"],
     ["GET /mesarch/v1/images"],
     ...["/shop2/web", "/shop/../x"].map((id): [string, object] => [`POST /mesarch/v1/images/missing?service=${id}`, { blobs: [] }]),
   ];

@@ -18,6 +18,8 @@ export interface Instance {
   app: App;
   phase: InstanceView["phase"];
   status: Pick<TaskStatus, "state" | "message"> | undefined;
+  /** Names its sandbox. Undefined until this term has had a status from its agent. */
+  launchId?: string | undefined;
   addresses: readonly string[];
   /** The latest results of the task's `health_check` and `check`. */
   isHealthy: boolean | undefined;

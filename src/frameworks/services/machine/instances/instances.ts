@@ -14,7 +14,7 @@ import { beginDrain, DRAIN_CHECK_MS, isDraining } from "../routing/ingresses.ts"
 import { reviewPrimary } from "../routing/primary.ts";
 import { membersChanged } from "../stable/members.ts";
 import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
-import { recordInstanceEvent } from "../views/history.ts";
+import { recordInstanceEvent, recordPastInstance } from "../views/history.ts";
 import { healthOf, instanceView } from "../views/instance-view.ts";
 import { isCreated } from "../volumes/lifecycle.ts";
 import { finishRefill, isHeld } from "../volumes/losses.ts";
@@ -83,6 +83,7 @@ export function forgetInstance(state: State, instance: Instance): void {
   state.dirty.add(service);
   if (record.launch === undefined) return;
   emitInstance(state, instance, "status");
+  recordPastInstance(state, instance);
   // The operations of this launch may not have been applied, so its volume cannot be waited for.
   if (!isCreated(service.volumes.get(record.index))) retireVolume(state, service, record.index);
   state.instances.byAgent.delete(record.launch.agentId, instance);

@@ -61,6 +61,7 @@ export function applyTaskChange(state: State, change: TaskChange): void {
   const instance = state.instances.byTaskId.get(change.task.key);
   if (instance === undefined)
     return change.type === "ended" ? forgetOrphan(state, change.task.key) : updateOrphan(state, change.task.key, change.status);
+  instance.launchId ??= change.status?.containerStatus?.containerId?.value;
   const hasLaunched = !MAY_NOT_HAVE_LAUNCHED.has(change.status?.state) && !wasNeverSent(state, instance, change.status);
   if (change.task.hasStarted || hasLaunched) confirmVolume(state, instance);
   if (change.status !== undefined) applyWriterStatus(state, instance, change.status);

@@ -1,12 +1,13 @@
 /**
- * A service's events and restart counts. No decision depends on them, so they are stored with a delay, in one record for each service.
- * A crash of the framework can lose the last seconds.
+ * A service's events, restart counts and past instances. No decision depends on them, so they are stored with a delay, in one record for
+ * each service. A crash of the framework can lose the last seconds.
  */
 import type { CheckResult, Failure, HistoryEvent } from "../../views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { type HistoryRecord, keys } from "../records.ts";
 import type { Service, State } from "../state.ts";
 import { checkResultsOf } from "./check-results.ts";
+import { addPastInstance, trimPastInstances } from "./past-instances.ts";
 
 export const MAX_EVENTS = 50;
 /** The events of a busy service are stored together after this time. */
@@ -36,6 +37,12 @@ export function recordInstanceEvent(state: State, { service, record }: Instance,
   recordEvent(state, service, { kind, message, indexes: [record.index], taskId: record.launch && record.taskId });
 }
 
+export function recordPastInstance(state: State, instance: Instance): void {
+  if (!addPastInstance(state, instance)) return;
+  instance.service.history.isChanged = true;
+  state.reviews.setEarlier(instance.record.serviceId, state.now + REVIEW_DELAY_MS);
+}
+
 export function recordFailure(state: State, service: Service, failure: Failure): void {
   service.lastFailure = failure;
   state.put(service.record.owner.principal, keys.failure(service.record.id), failure, { secret: true });
@@ -58,23 +65,28 @@ export function recordFailedChecks(state: State, instance: Instance, before: rea
   }
 }
 
-export function storeHistory(state: State, { record, history }: Service): void {
+export function storeHistory(state: State, service: Service): void {
+  const { record, history } = service;
   const { id, owner, createdAt, indexes } = record;
-  const { events, restarts, restartsByIndex, health } = history;
+  const { events, restarts, restartsByIndex, health, past } = history;
   if (!history.isChanged || state.isStoreFull) return;
   history.isChanged = false;
   const wanted = new Set(indexes);
   for (const index of restartsByIndex.keys()) if (!wanted.has(index)) restartsByIndex.delete(index);
   let excess = bytesOf(events) - Math.min(MAX_BYTES, SHARED_BYTES / state.services.size);
   while (excess > 0 && events.length > MIN_EVENTS) excess -= bytesOf(dropOldest(events));
-  const stored: HistoryRecord = { owner: owner.principal, createdAt, events, restarts, restartsByIndex: [...restartsByIndex], health };
+  trimPastInstances(state, service);
+  const stored: HistoryRecord = { owner: owner.principal, createdAt, events, restarts, restartsByIndex: [...restartsByIndex], health, past };
   state.put(owner.principal, keys.history(id), stored, { secret: true });
 }
 
 /** Returns false if the record is of an earlier service with the same id, which release 0.2.0 has removed. */
-export function loadHistory(service: Service, { owner, createdAt, events, restarts, restartsByIndex, health }: HistoryRecord): boolean {
+export function loadHistory(service: Service, record: HistoryRecord): boolean {
+  const { owner, createdAt, events, restarts, restartsByIndex, health } = record;
+  // An earlier release listed no instances. Those that it replaced ended at about the time of its last event, or before.
+  const past = record.past ?? { instances: [], incompleteUntil: events.at(-1)?.at };
   if (owner !== service.record.owner.principal || createdAt !== service.record.createdAt) return false;
-  service.history = { events: [...events], restarts, restartsByIndex: new Map(restartsByIndex), health, isChanged: false };
+  service.history = { events: [...events], restarts, restartsByIndex: new Map(restartsByIndex), health, past, isChanged: false };
   return true;
 }
 

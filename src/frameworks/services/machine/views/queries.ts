@@ -61,6 +61,7 @@ import { orphanNotices, orphanViews } from "./orphan-views.ts";
 import { silenceNotices } from "./silence-notices.ts";
 import type { AgentSnapshot } from "../../../common/waiting/snapshot.ts";
 import { type TagRequest, tagRequestOf } from "./image-requests.ts";
+import type { PastInstances } from "./past-instances.ts";
 
 /** Bounds the search for unhealthy dependencies. */
 const MAX_GROUP_MEMBERS = 500;
@@ -131,6 +132,12 @@ export class Queries {
   /** Oldest first. */
   events(id: string): HistoryEvent[] {
     return [...(this.#state.services.get(id)?.history.events ?? [])];
+  }
+
+  /** Those that ended at `since` or later. */
+  pastInstances(id: string, since: number): PastInstances {
+    const { instances = [], incompleteUntil } = this.#state.services.get(id)?.history.past ?? {};
+    return { instances: instances.filter(({ endedAt }) => endedAt >= since), incompleteUntil };
   }
 
   /** Takes constant time. Without a version, returns the current one. */
