@@ -89,10 +89,10 @@ test.serial("logs --since merges replaced and running instances by time, and --f
   t.regex((await cluster.command("task", "logs", launchId, "-t", "--tail=1")).out, new RegExp(`^${oldTime} old 2\n$`));
 
   const following = cluster.cli("service", "logs", "talker", "--since=1h", "--tail=1", "--instance=0", "--follow");
-  await eventually("the earlier lines", () => following.stdout.items.length === 2);
+  await eventually("the earlier lines", () => following.text.includes("new 2"));
   t.is((await service("apply", talker("last"))).code, 0);
-  await eventually("the replacement's lines", () => following.stdout.items.length === 4);
-  t.deepEqual(following.stdout.items, ["old 2", "new 2", "last 1", "last 2"]);
+  await eventually("the replacement's lines", () => following.text.includes("last 2"));
+  t.is(following.text, "old 2\nnew 2\nlast 1\nlast 2\n");
   t.is((await service("remove", "talker")).code, 0);
   t.like(await following.exited, { code: 3 });
 });
