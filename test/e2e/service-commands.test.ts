@@ -85,7 +85,7 @@ test.serial("logs --since merges replaced and running instances by time, and --f
   const [, oldTime, newTime] = /^(\S+) old 2\n(\S+) new 2\n$/.exec(await logs("--since=1h", "--tail=1", "--instance=0", "-t"))!;
   t.true(Date.now() - 3_600_000 < Date.parse(oldTime) && oldTime < newTime && Date.parse(newTime) < Date.now());
   t.is(await logs(`--since=${newTime}`, "--tail=1", "--instance=0"), "new 2\n");
-  const launchId = /^0 (\w{8})/.exec(await logs("--since=1h"))![1];
+  const [{ launchId }] = (await api("GET", "/mesarch/v1/past-instances/talker")).body.instances;
   t.regex((await cluster.command("task", "logs", launchId, "-t", "--tail=1")).out, new RegExp(`^${oldTime} old 2\n$`));
 
   const following = cluster.cli("service", "logs", "talker", "--since=1h", "--tail=1", "--instance=0", "--follow");

@@ -48,7 +48,7 @@ const MAX_FOLLOWED = 50;
 const MAX_MERGED = 200;
 /** An agent that the masters cannot reach may still answer this command, so it is tried briefly. */
 const DOWN_HOST_TIMEOUT_MS = 1_000;
-/** Enough to tell the instances of one index apart, and for `mesarch task logs`. */
+/** Distinguishes the instances of one index, and is accepted by `mesarch task logs`. */
 const SHORT_ID_LENGTH = 8;
 
 /** A script gets only standard output unless it asks for more, because it may parse that. */

@@ -38,7 +38,7 @@ test("timestamps leave the bytes as they are, and mark approximate times with on
   t.deepEqual(notes, ["task t1: the times of lines marked with ~ are approximate, so they may be older than they appear"]);
 });
 
-test("of an agent that records no times, all lines are printed, with a note", async (t) => {
+test("all lines are printed, with a note, if the agent records no times", async (t) => {
   const { out, notes } = await printed([part("a\nb", 0), part("c\n", 3)], { timestamps: true, sinceMs: 5_000 });
   t.is(out, "unknown a\nunknown bc\n");
   t.regex(notes.join("\n"), /^task t1: its agent runs an earlier release[^\n]*$/);
