@@ -42,9 +42,13 @@ await build({
   logLevel: "warning",
 });
 
-// A worker thread needs a file of its own, beside the chunk that starts it.
+// A worker thread or process needs a file of its own, beside the chunk that starts it.
 await build({
-  entryPoints: [join(root, "src/frameworks/services/acme/order-worker.ts"), join(root, "src/ingress/passwords/hash-worker.ts")],
+  entryPoints: [
+    join(root, "src/frameworks/services/acme/order-worker.ts"),
+    join(root, "src/ingress/passwords/hash-worker.ts"),
+    join(root, "src/agent/containers/channels/copy-worker.ts"),
+  ],
   entryNames: "[name]",
   outdir: join(commands, "../bundle"),
   bundle: true,
@@ -52,5 +56,6 @@ await build({
   platform: "node",
   format: "esm",
   target: "node24",
+  supported: { using: true },
   logLevel: "warning",
 });

@@ -247,6 +247,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       // Processes that their parent controls, or streams data from, while they run.
       "agent/containers/monitor/spawner",
       "agent/containers/inner-processes",
+      "agent/containers/channels/helper-process",
       "agent/containers/disk/disk-use",
       "agent/volumes/btrfs",
       "agent/fetcher/user-shell",
@@ -279,6 +280,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "ingress",
       "sdk",
       "cli/dev",
+      "cli/services/forward",
     ],
   },
   {

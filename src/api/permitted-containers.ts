@@ -1,8 +1,10 @@
 /** Restricts an agent's containers to what one caller may use. The actions correspond to those in Mesos' ACLs. */
+import { MesarchError } from "../util/base/errors.ts";
 import { type ActionTarget, denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import type { Caller } from "../core/model/caller.ts";
 import { consumerOf } from "../core/model/consumer.ts";
+import type { TaskChannel } from "../core/model/task-channel.ts";
 import { isTenantUser } from "../core/model/tenant-user.ts";
 import type {
   ContainerExit,
@@ -11,6 +13,7 @@ import type {
   ContainerSummary,
   LaunchedContainers,
   ContainerLocation,
+  TaskChannelRequest,
 } from "../core/interfaces/launched-containers.ts";
 import type { RunOutput } from "../core/interfaces/interactive-runs.ts";
 import { requirePermission } from "./permission.ts";
@@ -39,6 +42,15 @@ export class PermittedContainers implements LaunchedContainers {
   async session(request: ContainerLaunchRequest, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined> {
     this.#authorizeLaunch(request, "startSession", "startSessionAs");
     return this.#containers.session(this.#withShare(request), signal);
+  }
+
+  /** A channel can do no more than a session as the task's own user, and needs the same permissions. */
+  async channel(request: TaskChannelRequest, signal: AbortSignal): Promise<TaskChannel> {
+    // A run that the agent has forgotten has no owner, and its former owner must not take that for a denial.
+    if (this.#context.ownerOf(request.runId) === undefined) throw new MesarchError("unavailable", "the task is not running");
+    const session = { name: request.runId, command: { arguments: [], uris: [] }, container: undefined, resources: [], limits: {} };
+    this.#authorizeLaunch(session, "startSession", "startSessionAs");
+    return this.#containers.channel({ ...request, consumer: this.#withShare(session).consumer ?? consumerOf(this.#context.caller) }, signal);
   }
 
   async wait(name: string, signal: AbortSignal): Promise<ContainerExit> {

@@ -4,6 +4,8 @@ import { makesContainers } from "../runs/run-container.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { LaunchedSandboxLinks } from "../sandboxes/launched-sandboxes.ts";
 import type { SandboxCollector } from "../sandboxes/sandbox-collector.ts";
+import { ProcessChannels } from "../containers/channels/process-channels.ts";
+import type { ControlGroups } from "../containers/cgroups/control-groups.ts";
 import { openDiskLimits } from "../containers/disk/open-disk-limits.ts";
 import type { HostTools } from "../containers/host/host-tools.ts";
 import { ContainerRuntime } from "../containers/oci/runtime.ts";
@@ -20,6 +22,7 @@ export interface TaskHost {
   readonly processes: ProcessContainers | undefined;
   /** Undefined if this host cannot run containers. */
   readonly runtime: ContainerRuntime | undefined;
+  readonly controlGroups: ControlGroups | undefined;
   readonly diskLimits: Awaited<ReturnType<typeof openDiskLimits>>;
   readonly openRuns: (directory: string, tools?: HostTools) => Promise<ProcessContainers>;
 }
@@ -73,13 +76,13 @@ export async function openTaskHost({ options, paths, scope, clock, log }: Assemb
     );
   const processes = given === undefined ? await openRuns(paths.runs) : undefined;
   const containers = given ?? processes!;
-  return { containers, processes, runtime, diskLimits, openRuns };
+  return { containers, processes, runtime, controlGroups, diskLimits, openRuns };
 }
 
 /** Opens the containers that are launched through the agent API. Their runs have a directory of their own. */
 export async function openNestedContainers(
   { paths, scope, clock, random, log, agent }: Assembly,
-  { processes, openRuns }: TaskHost,
+  { processes, runtime, controlGroups, openRuns }: TaskHost,
   sandboxes: SandboxCollector,
   fetcher: Fetcher,
 ): Promise<NestedContainers | undefined> {
@@ -90,6 +93,7 @@ export async function openNestedContainers(
     streams: containers.streams,
     taskStreams: processes.streams,
     taskOf: agent.containerOf,
+    channels: new ProcessChannels({ runtime, controlGroups, tools: processes.tools, portsOf: (runId) => processes.portsOf(runId) }),
     sandboxes: new LaunchedSandboxLinks(sandboxes),
     fetcher,
     clock,

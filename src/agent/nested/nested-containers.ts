@@ -13,6 +13,7 @@ import { limits } from "../../core/model/limits.ts";
 import { splitUser } from "../../core/model/run-user.ts";
 import { valueOf } from "../../core/model/secrets.ts";
 import { SIGKILL, SIGTERM } from "../../core/model/signals.ts";
+import type { TaskChannel } from "../../core/model/task-channel.ts";
 import type { Containers, RunSpec, RunState } from "../../core/interfaces/containers.ts";
 import type { Fetcher, FetchRequest } from "../../core/interfaces/fetcher.ts";
 import type {
@@ -22,9 +23,11 @@ import type {
   ContainerSummary,
   LaunchedContainers,
   ContainerLocation,
+  TaskChannelRequest,
 } from "../../core/interfaces/launched-containers.ts";
 import type { InteractiveRuns, RunOutput } from "../../core/interfaces/interactive-runs.ts";
 import type { LaunchedSandboxes } from "../../core/interfaces/sandboxes.ts";
+import type { ChannelTarget, TaskChannels } from "../../core/interfaces/task-channels.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import { commandOf, limitsOf, terminalOf } from "../runs/run-spec.ts";
 import { ContainerShares } from "./container-shares.ts";
@@ -32,7 +35,7 @@ import { ContainerHandle, isFinalRunState } from "./container-handle.ts";
 import { type ContainerRecord, parseContainerRecord, placeholderRecord, waitStatus } from "./container-record.ts";
 
 /** The properties of a task's container that are needed to nest containers in it. */
-export interface TaskContainer extends Pick<RunSpec, "sandbox" | "environment" | "user" | "grant" | "terminal"> {
+export interface TaskContainer extends Pick<RunSpec, "sandbox" | "environment" | "user" | "grant" | "terminal">, Pick<ChannelTarget, "holdsPort"> {
   readonly isRunning: boolean;
   /** The unallocated ports for which the agent is killing the task. */
   readonly takenPorts?: readonly number[];
@@ -50,6 +53,7 @@ export interface NestedOptions {
   readonly taskStreams: InteractiveRuns | undefined;
   /** Looks up a task's container by run id. */
   readonly taskOf: (runId: string) => TaskContainer | undefined;
+  readonly channels: TaskChannels;
   readonly sandboxes: LaunchedSandboxes;
   readonly fetcher: Fetcher;
   /** Fires when the agent stops. */
@@ -62,6 +66,8 @@ export interface NestedOptions {
 
 /** The interval at which `endAll` repeats its kills, in case one failed. */
 const KILL_RETRY_MS = 1_000;
+/** A channel outlasts its task by this time, so that the client receives the last data. */
+const CHANNEL_LINGER_MS = 2_000;
 
 /**
  * A container in a restricted task is restricted, too. The API has authorized the user that the request names, and only a caller that is
@@ -154,6 +160,19 @@ export class NestedContainers implements LaunchedContainers {
     if (handle === undefined) return undefined;
     onAbort(signal, () => void this.#closeSession(handle));
     return handle.output(signal);
+  }
+
+  async channel({ runId, request, consumer = { key: "", tier: "open" } }: TaskChannelRequest, signal: AbortSignal): Promise<TaskChannel> {
+    const { taskOf, channels, clock } = this.#options;
+    const task = taskOf(runId);
+    if (task?.isRunning !== true || task.members !== undefined) throw new MesarchError("unavailable", "the task is not running");
+    const closed = new AbortController();
+    const close = (): void => closed.abort(new MesarchError("unavailable", "the task has ended"));
+    void this.#find(runId)
+      .ended(signal)
+      .then(() => delay(CHANNEL_LINGER_MS, signal, clock))
+      .then(close, close);
+    return channels.open({ ...task, runId }, request, consumer, closed.signal);
   }
 
   async wait(name: string, signal: AbortSignal): Promise<ContainerExit> {

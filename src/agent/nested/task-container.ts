@@ -1,5 +1,6 @@
 /** Describes the container of a task or an executor, for API calls that address it by container id (Mesos 13.4). */
 import { runAddress } from "../../core/agent/networks.ts";
+import { unallocatedPorts } from "../../core/agent/ports.ts";
 import { type AgentState, type AgentTask, hasProcess, latestUpdate, type Run } from "../../core/agent/state.ts";
 import type { RunState } from "../../core/interfaces/containers.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -18,6 +19,7 @@ export function taskContainerOf({ runs, identity, settings }: Readonly<AgentStat
     ...runSpecOf(task.accepted, sandbox, identity.agentId, undefined, { ...address, ...noGpuVariables(task.accepted, settings) }),
     isRunning: run.phase === "running",
     takenPorts: task.takenPorts,
+    holdsPort: (port) => unallocatedPorts(run, [port]).length === 0,
   };
 }
 

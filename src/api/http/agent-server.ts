@@ -17,6 +17,8 @@ import { AgentTaskEndpoint, type AgentTasks } from "./task-relay/agent-endpoint.
 import { TASKS_PATH } from "../../core/model/task-relay.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
 import { probeRoutes } from "./endpoints/probe-routes.ts";
+import { CHANNEL_PATH } from "../../core/model/task-channel.ts";
+import { taskChannel } from "./endpoints/task-channel.ts";
 import { PROBE_ENDPOINT, type ProbeResult } from "../../core/model/cluster-network.ts";
 
 /** The agent's name as an optional path prefix. */
@@ -35,6 +37,7 @@ const routes: readonly AgentRoute[] = [
   { path: "/containers", answer: containers },
   { path: "/monitor/statistics", answer: statistics },
   { path: "/state", answer: agentState },
+  { path: CHANNEL_PATH, answer: taskChannel },
   ...daemonRoutes,
 ];
 

@@ -22,7 +22,7 @@ import type { PreparedFiles } from "../services/apply-files.ts";
 import { checkRepositories, explainOldFramework, parseBackupChoice } from "../services/backup-queries.ts";
 import { defineBackupCommands } from "../services/backups.ts";
 import { noteWaits, failureOutput } from "../services/causes.ts";
-import { chooseInstance } from "../services/choose-instance.ts";
+import { chooseInstance, instanceOption } from "../services/choose-instance.ts";
 import { defineCopyCommands } from "../services/copies.ts";
 import { noteCopies, noteUncopied, requireCopySupport } from "../services/copy-advice.ts";
 import {
@@ -34,6 +34,8 @@ import {
 } from "../services/deployed-project.ts";
 import { defineEventsCommand } from "../services/events.ts";
 import { type FileFlags, withFileOptions } from "../services/file-options.ts";
+import { defineCp } from "../services/cp.ts";
+import { defineForward } from "../services/forward/command.ts";
 import { defineImagesCommand } from "../services/images.ts";
 import { chosenStreams, printServiceLogs } from "../services/logs.ts";
 import { API, call, details, outputSource, pathOf } from "../services/requests.ts";
@@ -54,7 +56,6 @@ const YES_HELP = "do not ask before removing a service that has volumes";
 const sources = { file: true };
 
 const rolloutOptions = { wait: duration({ doc: "Maximum time to wait for the rollout, which continues afterwards", default: "10m", min: 1 }) };
-const execOptions = { instance: integer({ doc: "Index of the instance; default: the lowest that is ready", min: 0, max: 999_999 }) };
 const logOptions = {
   instance: integer({ doc: "Only the instance with this index, without a prefix on each line", min: 0, max: 999_999 }),
   ...selectionOptions,
@@ -157,7 +158,7 @@ export const define: Define = (command, io) => {
     );
 
   const exec = command.command("exec <id> <command...>").description("run a command in one instance of a service");
-  withExecOptions(clientCommand(exec, connectionOptions, execOptions), [
+  withExecOptions(clientCommand(exec, connectionOptions, instanceOption), [
     "mesarch service exec web -- ls -l",
     "mesarch service exec -it --instance 2 shop/db -- bash",
   ]).action((id: string, given: string[], flags: ExecFlags) =>
@@ -169,10 +170,12 @@ export const define: Define = (command, io) => {
         const found = await details(client, id);
         await execAndExit(client, chooseInstance(found.id, found.instances, instance).taskId, argv, flags);
       },
-      execOptions,
+      instanceOption,
     ),
   );
 
+  defineForward(command, io);
+  defineCp(command, io);
   defineRun(command, io);
 
   change("scale <id> <instances>", "change the number of instances", ([id = "", instances = ""]) => {

@@ -5,10 +5,10 @@ import type { FileEntry } from "../../wire/gen/mesarch/v1/agent_operator.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
 import { connectionOptions } from "../config/client-options.ts";
 import { integer } from "../config/declare.ts";
-import { Exit } from "../exit-codes.ts";
 import { type Io, stopSignal, writeOn } from "../io.ts";
-import { counted, type Kind, measuredSize } from "../output/render.ts";
-import { copyFiles, type CopyReport } from "../task/copy-files.ts";
+import type { Kind } from "../output/render.ts";
+import { copyFiles } from "../task/copy-files.ts";
+import { progressOn, reportCopy, sizeText } from "../task/copy-progress.ts";
 
 interface FileRow {
   readonly name: string;
@@ -33,8 +33,6 @@ const fileKind: Kind<FileRow> = {
 };
 
 const listOptions = { limit: integer({ doc: "Maximum number of entries", default: 10_000, min: 1 }) };
-const PROGRESS_MS = 1_000;
-
 export function defineFiles(task: Command, io: Io): void {
   const files = task.command("files").description("list, print and copy the files in a task's sandbox, also after it has ended");
 
@@ -78,9 +76,7 @@ Existing files are replaced. Symbolic links and special files are skipped. The e
       withClient(copy, io, (client) =>
         withFiles(client, id, async (sandbox) => {
           const report = await copyFiles(path, destination, { files: sandbox, note: client.note, onProgress: progressOn(io) });
-          if (client.config.output === "json" || client.config.output === "yaml") await client.document({ kind: "Copy", ...report });
-          else client.note(`copied ${summary(report)}${report.failed > 0 ? `; ${report.failed} failed` : ""}`);
-          if (report.failed > 0) throw new Exit(1);
+          await reportCopy(client, report);
         }),
       ),
     );
@@ -96,23 +92,4 @@ function fileRow({ name, type, mode, size, modifiedMs, linkTarget }: FileEntry):
   // A task can set a time that a Date cannot hold.
   const modifiedAt = (new Date(modifiedMs).toJSON() as string | null) ?? undefined;
   return { name, type, mode: mode.toString(8).padStart(4, "0"), size, modifiedAt, linkTarget };
-}
-
-function sizeText(bytes: number): string {
-  return bytes < 1024 ? `${bytes}B` : measuredSize(bytes);
-}
-
-function summary({ files, bytes }: Readonly<CopyReport>): string {
-  return `${counted(files, "file")}, ${sizeText(bytes)}`;
-}
-
-function progressOn({ stderr }: Io): ((report: Readonly<CopyReport>) => void) | undefined {
-  if (stderr.isTTY !== true) return undefined;
-  let shownAt = performance.now();
-  return (report) => {
-    if (performance.now() - shownAt < PROGRESS_MS) return;
-    shownAt = performance.now();
-    // Written as bytes, because control characters are filtered out of strings. The next line overwrites this one.
-    stderr.write(Buffer.from(`\x1b[K${summary(report)}\r`));
-  };
 }

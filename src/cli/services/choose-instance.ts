@@ -1,5 +1,10 @@
 import type { InstanceView } from "../../frameworks/services/views.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import { integer, type Option } from "../config/declare.ts";
+
+export const instanceOption: { readonly instance: Option<number | undefined> } = {
+  instance: integer({ doc: "Index of the instance; default: the primary, or the lowest that is ready", min: 0, max: 999_999 }),
+};
 
 /** Returns the running instance with this index, or with the lowest one. It prefers the primary, then a ready one, and then one that is not being stopped. */
 export function chooseInstance(serviceId: string, instances: readonly InstanceView[], index: number | undefined): InstanceView {

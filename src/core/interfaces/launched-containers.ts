@@ -2,6 +2,7 @@
 import type { Consumer } from "../../util/base/shares.ts";
 import type { Response_WaitContainer } from "../../wire/gen/mesos/v1/agent/agent.ts";
 import type { CommandInfo, ContainerInfo, Resource, ResourceStatistics, Value_Scalar } from "../../wire/gen/mesos/v1/mesos.ts";
+import type { ChannelRequest, TaskChannel } from "../model/task-channel.ts";
 import type { WindowSize } from "./containers.ts";
 import type { RunOutput } from "./interactive-runs.ts";
 
@@ -16,6 +17,12 @@ export interface ContainerLaunchRequest {
   readonly isBoundByGrant?: boolean;
   /** The container counts for this consumer's share (13.17). Absent for anonymous callers. */
   readonly consumer?: Consumer;
+}
+
+export interface TaskChannelRequest extends Pick<ContainerLaunchRequest, "consumer"> {
+  /** The run of a task. */
+  readonly runId: string;
+  readonly request: ChannelRequest;
 }
 
 export interface ContainerSummary {
@@ -54,6 +61,8 @@ export interface LaunchedContainers {
   launch(request: ContainerLaunchRequest): Promise<boolean>;
   /** Like `launch`, for a container that ends when its output is no longer read. */
   session(request: ContainerLaunchRequest, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined>;
+  /** Opens a channel to a port or the files of a task. It closes when the signal aborts, or soon after the task has ended. */
+  channel(request: TaskChannelRequest, signal: AbortSignal): Promise<TaskChannel>;
   /** Resolves when the container has ended, or with an empty result when the signal aborts. */
   wait(name: string, signal: AbortSignal): Promise<ContainerExit>;
   /** Returns false if the container has already ended. */

@@ -2,6 +2,7 @@
 import type { ClientRequest, IncomingMessage } from "node:http";
 import { drained } from "../../util/async/drained.ts";
 import { MesarchError, type ErrorCode } from "../../util/base/errors.ts";
+import { CHANNEL_PATH, type ChannelRequest, decodeChannelError, type TaskChannel } from "../../core/model/task-channel.ts";
 import { readBody } from "../../util/net/read-body.ts";
 import { encodeRecord, RecordDecoder } from "../../wire/recordio.ts";
 import {
@@ -123,6 +124,28 @@ export class AgentContainers implements Disposable {
     };
   }
 
+  /**
+   * @internal Opens a channel to a port or the files of a task. The signal closes it. Its output has an empty part where the task's side
+   * has finished writing, and ends when both sides have.
+   */
+  async channel({ value = "" }: ContainerID, wanted: ChannelRequest, signal: AbortSignal): Promise<TaskChannel> {
+    const query = new URLSearchParams(Object.entries({ container: value, ...wanted }).map(([name, each]) => [name, String(each)]));
+    const request = this.#http.openUpload(this.#address, { path: `${CHANNEL_PATH}?${query}`, silenceMs: 0, signal });
+    const response = await this.#awaitResponse(request).catch((error: MesarchError) => {
+      request.destroy();
+      const reported = decodeChannelError(error.message);
+      if (reported !== undefined || error.code !== "not_found") throw reported ?? error;
+      throw new MesarchError("conflict", `the agent at ${this.#address} is too old to forward ports or copy files`, { remedy: "Upgrade it." });
+    });
+    return {
+      output: channelData(this.#parts(response, signal)),
+      write: async (bytes) => {
+        if (!request.destroyed && !request.write(bytes)) await drained(request);
+      },
+      end: () => void request.end(),
+    };
+  }
+
   /** Resolves to the container's wait(2) status, or undefined if the status is unknown. */
   async wait(containerId: ContainerID, signal: AbortSignal): Promise<number | undefined> {
     return (await this.#call({ type: CallType.WAIT_CONTAINER, waitContainer: { containerId } }, signal)).waitContainer?.exitStatus;
@@ -195,6 +218,13 @@ export class AgentContainers implements Disposable {
     if (response.statusCode === 200) return response;
     const { status, text } = await readResponse(response);
     throw new MesarchError(codes[status] ?? "unavailable", text);
+  }
+}
+
+async function* channelData(parts: AsyncIterable<OutputPart>): AsyncGenerator<Uint8Array, void> {
+  for await (const { from, data } of parts) {
+    if (from === "stderr") throw decodeChannelError(Buffer.from(data).toString()) ?? new MesarchError("internal", "the agent sent an invalid error");
+    yield data;
   }
 }
 

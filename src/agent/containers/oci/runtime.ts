@@ -325,7 +325,7 @@ async function inFile(file: string, lines: readonly string[]): Promise<string[]>
   return [`. ${quote(file)}`];
 }
 
-async function readConfiguration(bundle: string): Promise<Configuration> {
+export async function readConfiguration(bundle: string): Promise<Configuration> {
   return JSON.parse(await readFile(join(bundle, "config.json"), "utf8")) as Configuration;
 }
 
