@@ -44,7 +44,11 @@ export function defineCp(service: Command, io: Io): void {
 }
 
 export function planCopy(source: string, destination: string): CopyPlan {
-  const [from, to] = [remotePath(source), remotePath(destination)];
+  let [from, to] = [remotePath(source), remotePath(destination)];
+  // In `/tmp/dump-12:00.sql db:/tmp`, the first is a local path.
+  if (from !== undefined && to !== undefined && source.startsWith("/") !== destination.startsWith("/")) {
+    [from, to] = source.startsWith("/") ? [undefined, to] : [from, undefined];
+  }
   if (from === undefined && to === undefined) {
     throw new UsageError("neither the source nor the destination is in a service", { remedy: "Write one of them as ID:PATH, such as shop/db:/tmp." });
   }

@@ -129,7 +129,8 @@ export class AgentContainers implements Disposable {
    * has finished writing, and ends when both sides have.
    */
   async channel({ value = "" }: ContainerID, wanted: ChannelRequest, signal: AbortSignal): Promise<TaskChannel> {
-    const query = new URLSearchParams(Object.entries({ container: value, ...wanted }).map(([name, each]) => [name, String(each)]));
+    const query = new URLSearchParams({ container: value });
+    for (const [name, each] of Object.entries(wanted)) query.set(name, String(each));
     const request = this.#http.openUpload(this.#address, { path: `${CHANNEL_PATH}?${query}`, silenceMs: 0, signal });
     const response = await this.#awaitResponse(request).catch((error: MesarchError) => {
       request.destroy();
