@@ -28,7 +28,7 @@ const SERVER = `use IO::Socket::INET; $SIG{CHLD} = "IGNORE";
     close $client;
   }`;
 
-let secured, local;
+let secured, services, local;
 const as = (name, ...args) => secured.as(name, "service", ...args);
 const cp = (...args) => as("bob", "cp", ...args);
 const sha = (data) => createHash("sha256").update(data).digest("hex");
@@ -37,6 +37,7 @@ async function succeed(...args) {
   if (code !== 0) throw new Error(err);
   return out.trim();
 }
+const startAgent = () => secured.agent.start(["--no-operator-exec", `--audit-log=${secured.file("agent-audit")}`]);
 const inside = (script) => succeed("exec", "bob/echo", "--", script);
 
 async function forward(t, name, ...args) {
@@ -63,14 +64,14 @@ function controlGroupsOfCopies() {
 }
 
 test.before(async () => {
-  const clusterOptions = { resources: "cpus:4;mem:4096;disk:4096;ports:[30700-30799]" };
+  const clusterOptions = { resources: "cpus:4;mem:4096;disk:4096;ports:[32700-32759]" };
   secured = await tenantCluster({ clusterOptions });
   local = secured.file("local");
   fs.mkdirSync(local);
   fs.chmodSync(secured.cluster.directory, 0o755);
   await secured.cluster.kill(secured.agent);
-  secured.agent.start(["--no-operator-exec", `--audit-log=${secured.file("agent-audit")}`]);
-  await startServices(secured.cluster, `--identity=${await secured.login("framework", "services", "--role=%")}`);
+  startAgent();
+  services = await startServices(secured.cluster, `--identity=${await secured.login("framework", "services", "--role=%")}`);
   await secured.login("framework", "bob", `--user=${USER}`);
   await secured.login("framework", "eve");
   await secured.login("operator", "otto");
@@ -216,6 +217,17 @@ test.serial("a caller's copies are bounded, and ended ones make room", async (t)
   await t.throwsAsync(openMany(), { code: "exhausted" });
   all.abort();
   await eventually("room for a copy", async () => (await cp("bob/echo:stdout", local)).code === 0);
+});
+
+test.serial("new connections work without the services framework, and after a restart of the agent", async (t) => {
+  const { open } = await forward(t, "bob", "echo");
+  const [task] = await exchange(open());
+  await secured.cluster.kill(services.process, secured.agent);
+  const waiting = exchange(open());
+  startAgent();
+  t.is((await waiting)[0], task);
+  services.process.start();
+  await eventually("the services framework", () => inside("true"));
 });
 
 test.serial("a revocation ends the open connections and the command", async (t) => {

@@ -12,6 +12,7 @@ import { invalidStream, MAX_DEPTH, MAX_RECORD_BYTES, type ReadRecord, type TreeM
 
 type FileMessage = Extract<TreeMessage, { type: "file" }>;
 
+const FLUSHED_BYTES = 1024 * 1024;
 const NOT_A_NAME = /^\.{0,2}$|[/\0]/;
 /** With these errors a directory accepts no new file, but a file in it may still be writable. */
 const CLOSED_DIRECTORY: ReadonlySet<string | undefined> = new Set(["EACCES", "EPERM", "EROFS"]);
@@ -68,7 +69,12 @@ async function receiveEntry(parent: Entry, record: TreeRecord, read: ReadRecord,
 }
 
 /** The file gets its name only when it is complete. If it cannot be replaced, as when it is a mount point, it is overwritten. */
-async function receiveFile(parent: Entry, { name, mode, modifiedMs }: FileMessage, existing: Entry | undefined, read: ReadRecord): Promise<void> {
+async function receiveFile(
+  parent: Entry,
+  { name, mode, modifiedMs, size }: FileMessage,
+  existing: Entry | undefined,
+  read: ReadRecord,
+): Promise<void> {
   await using temporary = temporaryIn(parent);
   // As with cp, a file that exists keeps its permissions and its owner.
   await using file = await open(temporary.path, "wx+", (existing?.stats.mode ?? mode) & 0o777).catch((error: NodeJS.ErrnoException) => {
@@ -83,7 +89,8 @@ async function receiveFile(parent: Entry, { name, mode, modifiedMs }: FileMessag
     await file.chmod(existing.stats.mode & 0o777).catch(() => {});
     await file.chown(existing.stats.uid, existing.stats.gid).catch(() => {});
   }
-  await file.datasync();
+  // A power failure must not cost the old content or a long transfer. Flushing every small new file would make directories slow.
+  if (existing !== undefined || size >= FLUSHED_BYTES) await file.datasync();
   await rename(temporary.path, parent.pathOf(name)).catch(async (error: NodeJS.ErrnoException) => {
     if (existing === undefined || (error.code !== "EBUSY" && error.code !== "EPERM")) throw error;
     await overwrite(existing, contentOf(file));
