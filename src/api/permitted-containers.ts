@@ -4,7 +4,7 @@ import { type ActionTarget, denial, type Policy } from "../core/authorization/po
 import type { Action } from "../core/authorization/rules.ts";
 import type { Caller } from "../core/model/caller.ts";
 import { consumerOf } from "../core/model/consumer.ts";
-import type { TaskChannel } from "../core/model/task-channel.ts";
+import type { TaskChannel } from "../core/interfaces/task-channels.ts";
 import { isTenantUser } from "../core/model/tenant-user.ts";
 import type {
   ContainerExit,

@@ -115,7 +115,7 @@ test.serial("a client that does not read is slowed down, and does not delay the 
   t.true(accepted < 200, `${accepted} MiB`);
 });
 
-test.serial.skipIf(Root.missing ?? Linux.missing)("the connection to the task belongs to the task's user, not to the agent", async (t) => {
+test.serial.skipIf(Root.missing)("the connection to the task belongs to the task's user, not to the agent", async (t) => {
   const { open, ports } = await forward(t, "bob", "echo");
   const socket = open();
   await once(socket, "data");

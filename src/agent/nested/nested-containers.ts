@@ -13,7 +13,6 @@ import { limits } from "../../core/model/limits.ts";
 import { splitUser } from "../../core/model/run-user.ts";
 import { valueOf } from "../../core/model/secrets.ts";
 import { SIGKILL, SIGTERM } from "../../core/model/signals.ts";
-import type { TaskChannel } from "../../core/model/task-channel.ts";
 import type { Containers, RunSpec, RunState } from "../../core/interfaces/containers.ts";
 import type { Fetcher, FetchRequest } from "../../core/interfaces/fetcher.ts";
 import type {
@@ -27,7 +26,7 @@ import type {
 } from "../../core/interfaces/launched-containers.ts";
 import type { InteractiveRuns, RunOutput } from "../../core/interfaces/interactive-runs.ts";
 import type { LaunchedSandboxes } from "../../core/interfaces/sandboxes.ts";
-import type { ChannelTarget, TaskChannels } from "../../core/interfaces/task-channels.ts";
+import type { ChannelTarget, TaskChannel, TaskChannels } from "../../core/interfaces/task-channels.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import { commandOf, limitsOf, terminalOf } from "../runs/run-spec.ts";
 import { ContainerShares } from "./container-shares.ts";

@@ -1,6 +1,6 @@
 /** `mesarch service cp`: copies a file or a directory between this machine and an instance of a service. */
 import type { Command } from "commander";
-import type { TaskChannel } from "../../core/model/task-channel.ts";
+import type { TaskChannel } from "../../core/interfaces/task-channels.ts";
 import { abortable, anySignal } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";

@@ -2,7 +2,8 @@
 import type { Consumer } from "../../util/base/shares.ts";
 import type { Response_WaitContainer } from "../../wire/gen/mesos/v1/agent/agent.ts";
 import type { CommandInfo, ContainerInfo, Resource, ResourceStatistics, Value_Scalar } from "../../wire/gen/mesos/v1/mesos.ts";
-import type { ChannelRequest, TaskChannel } from "../model/task-channel.ts";
+import type { ChannelRequest } from "../model/task-channel.ts";
+import type { TaskChannel } from "./task-channels.ts";
 import type { WindowSize } from "./containers.ts";
 import type { RunOutput } from "./interactive-runs.ts";
 

@@ -17,16 +17,6 @@ export type ChannelRequest =
   | { readonly kind: "copyOut"; readonly path: string }
   | { readonly kind: "copyIn"; readonly path: string; readonly name: string };
 
-/** It is closed by the signal with which it was opened. */
-export interface TaskChannel {
-  /** Ends when the other side has finished writing. It may still read. */
-  readonly output: AsyncIterable<Uint8Array>;
-  /** Resolves when there is room for more. */
-  write(data: Uint8Array): Promise<void>;
-  /** Ends the input. The output continues. */
-  end(): void;
-}
-
 const MAX_PATH_LENGTH = 4_096;
 export const MAX_PORT = 65_535;
 

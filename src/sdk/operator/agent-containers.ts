@@ -2,7 +2,8 @@
 import type { ClientRequest, IncomingMessage } from "node:http";
 import { drained } from "../../util/async/drained.ts";
 import { MesarchError, type ErrorCode } from "../../util/base/errors.ts";
-import { CHANNEL_PATH, type ChannelRequest, decodeChannelError, type TaskChannel } from "../../core/model/task-channel.ts";
+import { CHANNEL_PATH, type ChannelRequest, decodeChannelError } from "../../core/model/task-channel.ts";
+import type { TaskChannel } from "../../core/interfaces/task-channels.ts";
 import { readBody } from "../../util/net/read-body.ts";
 import { encodeRecord, RecordDecoder } from "../../wire/recordio.ts";
 import {

@@ -6,7 +6,7 @@ import { Socket } from "node:net";
 import { abortable, onAbort, withDeadline } from "../../../util/async/abort.ts";
 import { scaled } from "../../../util/async/timeout.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
-import type { TaskChannel } from "../../../core/model/task-channel.ts";
+import type { TaskChannel } from "../../../core/interfaces/task-channels.ts";
 import { startHelper } from "./helper-process.ts";
 import { HELPER_NODE, type TaskContext } from "./task-context.ts";
 

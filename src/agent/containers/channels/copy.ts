@@ -3,7 +3,7 @@ import { extname, join } from "node:path";
 import { onAbort } from "../../../util/async/abort.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { encodeTreeRecord } from "../../../util/files/tree/records.ts";
-import type { TaskChannel } from "../../../core/model/task-channel.ts";
+import type { TaskChannel } from "../../../core/interfaces/task-channels.ts";
 import type { CopyJob } from "./copy-worker.ts";
 import { startHelper } from "./helper-process.ts";
 import { HELPER_NODE, type TaskContext } from "./task-context.ts";

@@ -1,6 +1,7 @@
 /** The agent's endpoint for `mesarch service forward` and `service cp`. core/model/task-channel.ts describes its protocol. */
 import { errorTable, MesarchError, toMesarchError } from "../../../util/base/errors.ts";
-import { encodeChannelError, readChannelRequest, type TaskChannel } from "../../../core/model/task-channel.ts";
+import { encodeChannelError, readChannelRequest } from "../../../core/model/task-channel.ts";
+import type { TaskChannel } from "../../../core/interfaces/task-channels.ts";
 import { type ProcessIO, ProcessIO_Data_Type as DataType, ProcessIO_Type as ProcessIOType } from "../../../wire/gen/mesos/v1/agent/agent.ts";
 import type { AgentFacts } from "../../agent-operator.ts";
 import { endSignal, type Exchange } from "../exchange.ts";

@@ -1,6 +1,7 @@
 /** Carries local connections to the current instance of a service, each over its own channel to the instance's agent. */
 import type { Socket } from "node:net";
-import type { ChannelRequest, TaskChannel } from "../../../core/model/task-channel.ts";
+import type { ChannelRequest } from "../../../core/model/task-channel.ts";
+import type { TaskChannel } from "../../../core/interfaces/task-channels.ts";
 import type { AgentContainers } from "../../../sdk/operator/agent-containers.ts";
 import { abortable, anySignal, delay, withDeadline } from "../../../util/async/abort.ts";
 import { scaled } from "../../../util/async/timeout.ts";

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import { hostPort } from "../../../core/model/host-port.ts";
-import type { TaskChannel } from "../../../core/model/task-channel.ts";
+import type { TaskChannel } from "../../../core/interfaces/task-channels.ts";
 import { drained } from "../../../util/async/drained.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 
