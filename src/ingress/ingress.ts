@@ -218,11 +218,11 @@ export class Ingress {
     return this.#traffic.services;
   }
 
-  /** Like `traffic`, but resolves with undefined instead of earlier totals if HAProxy cannot be read. */
-  async currentTraffic(): Promise<Traffic["services"] | undefined> {
-    const before = this.#traffic.services;
-    const after = await this.traffic();
-    return after === before ? undefined : after;
+  /** Resolves with the totals of the HTTP routes, or with undefined if HAProxy cannot be read. */
+  async currentTraffic(): Promise<Traffic["http"] | undefined> {
+    const before = this.#traffic.http;
+    await this.traffic();
+    return this.#traffic.http === before ? undefined : this.#traffic.http;
   }
 
   #logKept(before: KeptSummary | undefined): void {

@@ -1,4 +1,4 @@
-/** Reports each service's rates of requests and errors to the services framework. */
+/** Reports each service's rates of HTTP requests and errors to the services framework. */
 import {
   MIN_REPORT_INTERVAL_MS,
   pauseAfterError,
@@ -35,7 +35,8 @@ export async function reportTraffic({ ingress, client, clock, onError }: Traffic
   for (; !signal.aborted; await delay(pauseMs, signal, clock).catch(() => {})) {
     try {
       const routed: RoutingTable["services"] = ingress.table?.services ?? new Map();
-      const totals = routed.size === 0 ? new Map() : await ingress.currentTraffic();
+      // It reads also without routes. Otherwise the old totals of a service that returns would count as new requests.
+      const totals = await ingress.currentTraffic();
       if (totals === undefined) continue;
       const latest: TrafficReading = { at: clock.now(), routed, totals };
       const earlier = recentReadings(readings, latest.at);
@@ -66,6 +67,6 @@ function ratesOf(id: string, earlier: readonly TrafficReading[], latest: Traffic
     // The totals of a service start from zero when it has been without routes.
     return (after < before ? after : after - before) / ((latest.at - first.at) / 1_000);
   };
-  // A failed HTTP request is in both counts. A failed TCP connection, and a timeout on a reused connection, are only in the second.
+  // A failed request is in both counts, but a timeout on a reused connection is only in the second.
   return { id, requestsPerSecond: rate("stot"), errorsPerSecond: Math.max(rate("hrsp_5xx"), rate("econ") + rate("eresp")) };
 }

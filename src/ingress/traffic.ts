@@ -17,24 +17,33 @@ const responses = (row: ServiceTraffic): number => row.hrsp_1xx + row.hrsp_2xx +
 
 export class Traffic {
   services: ReadonlyMap<string, ServiceTraffic> = new Map();
+  /** The same without TCP routes. */
+  http: ReadonlyMap<string, ServiceTraffic> = new Map();
   #worker: number | undefined;
   #previous: ReadonlyMap<string, StatRow<Column>> = new Map();
 
   record(worker: number, { backends }: Plan, rows: readonly StatRow<Column>[]): void {
+    const httpRows = rows.filter(({ proxy }) => backends.get(proxy)?.poolKey !== undefined);
+    if (worker !== this.#worker) this.#previous = new Map();
+    this.services = this.#add(this.services, backends, rows);
+    this.http = this.#add(this.http, backends, httpRows);
+    this.#worker = worker;
+    this.#previous = new Map(rows.map((row) => [row.proxy, row]));
+  }
+
+  #add(totals: Traffic["services"], backends: Plan["backends"], rows: readonly StatRow<Column>[]): Traffic["services"] {
     const services = new Map<string, ServiceTraffic>();
     for (const row of rows) {
       const id = backends.get(row.proxy)?.serviceId;
       if (id === undefined) continue;
-      const sum = services.get(id) ?? { ...(this.services.get(id) ?? ZERO), scur: 0, rtime: 0 };
-      const previous = worker === this.#worker ? this.#previous.get(row.proxy) : undefined;
+      const sum = services.get(id) ?? { ...(totals.get(id) ?? ZERO), scur: 0, rtime: 0 };
+      const previous = this.#previous.get(row.proxy);
       for (const column of COUNTERS) sum[column] += row[column] - (previous?.[column] ?? 0);
       sum.scur += row.scur;
       sum.rtime = Math.max(sum.rtime, row.rtime);
       services.set(id, sum);
     }
-    this.services = services;
-    this.#worker = worker;
-    this.#previous = new Map(rows.map((row) => [row.proxy, row]));
+    return services;
   }
 }
 

@@ -8,15 +8,15 @@ async function reportsOf(rounds) {
   const clock = new ManualClock();
   const stop = new AbortController();
   const reports = [];
-  const ingress = { status: () => ({ host: "a" }) };
+  const ingress = { status: () => ({ host: "a" }), currentTraffic: async () => new Map() };
   const call = async ({ body }) => {
     reports.push(body.services.flatMap((rates) => [rates.requestsPerSecond, rates.errorsPerSecond]));
     return { body: { intervalMs: 5_000 } };
   };
   const done = reportTraffic({ ingress, client: { call }, clock, onError: console.error }, stop.signal);
-  for (const { owner = "ann", isUnreadable, ...totals } of rounds) {
+  for (const { owner = "ann", isUnreadable, isRouted = true, ...totals } of rounds) {
     await new Promise(setImmediate);
-    ingress.table = { services: new Map([["/web", { owner }]]) };
+    ingress.table = { services: new Map(isRouted ? [["/web", { owner }]] : []) };
     ingress.currentTraffic = async () => (isUnreadable ? undefined : new Map([["/web", totals]]));
     clock.advance(5_000);
   }
@@ -38,4 +38,8 @@ test("an idle service is left out, and an unreadable HAProxy gives no report", a
 test("the traffic of an earlier owner does not count, and totals may start again", async (t) => {
   t.deepEqual((await reportsOf([{ stot: 500 }, { stot: 505, owner: "bob" }])).at(-1), [1, 0]);
   t.deepEqual((await reportsOf([{ stot: 500 }, { stot: 10, owner: "bob" }])).at(-1), [2, 0]);
+});
+
+test("the earlier requests of the only service do not count again when its route returns", async (t) => {
+  t.deepEqual((await reportsOf([{ stot: 9_000 }, { stot: 9_000, isRouted: false }, { stot: 9_005 }])).at(-1), [1, 0]);
 });

@@ -30,7 +30,7 @@ export function defineUsageCommand(parent: Command, io: Io): void {
       io.stdout.write(table(columns, rowsOf(view)));
       client.note(`Totals over all instances in the last ${age(view.instances.length * view.stepMs)}, in intervals of ${age(view.stepMs)}.`);
       if (measured(view.cpus).length === 0) client.note("CPU and memory appear about 15 seconds after an instance has started.");
-      if (measured(view.requestsPerSecond).length === 0) client.note("Requests are counted by the ingresses, for a service with routes.");
+      if (measured(view.requestsPerSecond).length === 0) client.note("Requests are counted by the ingresses, for a service with HTTP routes.");
     }),
   );
 }

@@ -285,6 +285,22 @@ test("the counters of a service continue across reloads, and end with its routes
   t.like(Object.fromEntries(await rig.ingress.traffic()), { web: { stot: 3, hrsp_5xx: 0 }, down: undefined });
 });
 
+test("the reported traffic has the requests that arrive at an old worker, and no TCP connections", async (t) => {
+  const rig = await openRig(t);
+  const web = await rig.instance("web");
+  const [port] = await freePorts(1);
+  const agent = keepAliveAgent(t);
+  await rig.apply({ web: service(["a.test"], web) });
+  await rig.get("a.test", { agent });
+  const worker = await rig.worker();
+  await rig.apply({ web: service(["a.test", port], web) });
+  t.not(await rig.worker(), worker);
+  await rig.get("a.test", { agent });
+  t.is(await rig.get("a.test", { port }), "web");
+  await eventually("the counters", async () => (await rig.ingress.traffic()).get("web").stot === 3);
+  t.is((await rig.ingress.currentTraffic()).get("web").stot, 2);
+});
+
 test("the response time of a service includes the wait for its instance", async (t) => {
   const rig = await openRig(t);
   await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
