@@ -37,7 +37,10 @@ test.skipIf(Tools.missing)("the compose file starts a secured cluster that survi
     eventually(
       `${masters} masters and the agent`,
       async () => {
-        const status = await admin("status");
+        // The warning of a missing master makes the exit code 5.
+        const status = await admin("status").catch((error) =>
+          masters < 3 && /exited with 5:/.test(error.message) ? error.message : Promise.reject(error),
+        );
         return new RegExp(`^Masters +${masters}\nAgents .*1 confirmed`, "m").test(status) && status;
       },
       WAIT_MS,

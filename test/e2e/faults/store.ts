@@ -125,5 +125,7 @@ test.serial("a full store makes the cluster read-only, not headless: tasks go on
   t.deepEqual(await flaws(cluster, scheduler, await launching), []);
   await scheduler.until(ending, "TASK_FAILED");
   t.deepEqual(await cluster.witnesses.disturbed(running.slice(1)), []);
+  // A missing master is a warning too.
+  leader.start();
   await eventually("a status without warnings", async () => (await cluster.operator.status()).warnings.length === 0);
 });

@@ -36,7 +36,7 @@ export function announce(before: Incidents, given: Budgets, now: number): Announ
     if (ended.length > 0) drafts.push(recoveryDraft(ended, consequencesOf(ended, before)));
     if (begun.length > 0) drafts.push(problemDraft(begun, consequencesOf(begun, before)));
     for (const { key } of [...ended, ...consequencesOf(ended, before)]) incidents.delete(key);
-    for (const incident of begun) incidents.set(incident.key, { ...incident, isAnnounced: true });
+    for (const incident of begun) incidents.set(incident.key, { ...incident, isAnnounced: true, announcedAt: now });
     if (drafts.length > count) budgets[name] = Math.max(budgets[name], now) + (drafts.length - count) * REFILL_MS;
   }
   return { incidents, budgets, drafts };

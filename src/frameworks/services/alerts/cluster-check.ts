@@ -1,5 +1,5 @@
 /** Reads the masters, the services and cron's latest report for one check. */
-import type { AgentView, Clock, OperatorClient, Status } from "../../../sdk/index.ts";
+import { type AgentView, type Clock, MesarchError, type OperatorClient, type Status } from "../../../sdk/index.ts";
 import { scaled } from "../../../util/async/timeout.ts";
 import type { FailingJob } from "../../common/failing-jobs.ts";
 import { pacer } from "../../common/machine-runner.ts";
@@ -9,6 +9,7 @@ import type { Check } from "./alerts.ts";
 import { type ClusterView, findClusterProblems, hostName } from "./cluster-problems.ts";
 import type { Incidents } from "./incident.ts";
 import { Findings } from "./problem.ts";
+import { addProjectHosts } from "./projects.ts";
 import { findServiceProblems, SERVICE_KINDS, type ServiceFacts } from "./service-problems.ts";
 
 export interface CheckDeps {
@@ -38,7 +39,7 @@ export class ClusterCheck {
   /** Resolves with undefined while no leader answers, because the services may then be out of date too. */
   async check(incidents: Incidents): Promise<Check | undefined> {
     const { services, clock } = this.#deps;
-    const view = services.isCutOff ? undefined : await this.#readCluster(incidents).catch(() => undefined);
+    const view = services.isCutOff ? undefined : await this.#readCluster(incidents).catch(ignoreOutage);
     if (view === undefined) return undefined;
     const findings = new Findings();
     findClusterProblems(findings, view, incidents);
@@ -90,12 +91,19 @@ export class ClusterCheck {
       read((state) => findServiceProblems(findings, factsOf(state, services.queries, id), incidents, state.now));
       await pace();
     }
+    await addProjectHosts(findings, incidents, clock.wall(), pace);
     for (const { key, kind, source, subject, share } of incidents.values()) {
       const isOfService = source === "services" && SERVICE_KINDS.includes(kind) && share !== "summary";
       if (isOfService && services.queries.definition(subject) === undefined) findings.removed.add(key);
     }
     findings.sources.add("services");
   }
+}
+
+/** A refusal does not end by itself, so it must reach the log. */
+function ignoreOutage(error: unknown): undefined {
+  if (error instanceof MesarchError && error.code === "refused") throw error;
+  return undefined;
 }
 
 /** Stops after the page that exceeds `MAX_AGENTS`. */

@@ -9,6 +9,8 @@ export interface Incident extends Omit<Problem, "graceMs" | "owner" | "hosts"> {
   /** It ends when its problem has been absent for this long. */
   readonly quietMs: number;
   readonly isAnnounced: boolean;
+  /** In milliseconds since 1970. */
+  readonly announcedAt?: number | undefined;
   readonly end?: "recovered" | "removed" | undefined;
 }
 

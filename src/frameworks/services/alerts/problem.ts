@@ -21,6 +21,8 @@ export interface Problem extends NotificationItem {
   readonly occurrence?: string | undefined;
   /** The subject looks healthy between two failures. */
   readonly isCrashLoop?: true | undefined;
+  /** Its instances run and fail. They do not just wait for a host. */
+  readonly failsByItself?: true | undefined;
 }
 
 /** `suspect`: its agent is disconnected, so it may soon be lost. `planned`: it is drained, or down for maintenance. */

@@ -63,6 +63,7 @@ function findOutage(findings: Findings, { view, ownHosts, dependencyHosts }: Ser
     message: hasFailedRollout ? "no instance is ready" : health.reason,
     graceMs: isStarting ? GRACE_MS.starting : GRACE_MS.service,
     hosts: [...(failsByItself ? [] : ownHosts()), ...dependencyHosts()],
+    ...(failsByItself && { failsByItself }),
     ...(unstable.crashing.length > 0 && { isCrashLoop: true }),
   });
 }

@@ -20,7 +20,7 @@ const HOST_GRACE_MS: Readonly<Record<HostState, number>> = { lost: 2 * MINUTE_MS
 const QUIET_MS = { host: 15_000, other: 30_000, max: 30 * MINUTE_MS };
 /** A problem that returns within this time is flapping, and needs twice the quiet period to end. */
 const FLAP_MS = 60 * MINUTE_MS;
-/** How long the recovery of a host waits for its services. */
+/** How long the consequences of a lost host may take to recover when nothing holds them back any more. */
 const RESTART_MS = 3 * MINUTE_MS;
 /** An incident is dropped without a notification if its state is unknown for this long, as after cron was uninstalled. */
 const FORGET_MS = 24 * 60 * MINUTE_MS;
@@ -32,6 +32,8 @@ export class Tracker {
   readonly #present = new Map<string, Pick<Problem, "source"> & { readonly since: number }>();
   readonly #absent = new Map<string, number>();
   readonly #unknown = new Map<string, number>();
+  /** By key: since when a consequence has been failing although its lost host no longer explains that. */
+  readonly #unexplained = new Map<string, number>();
   /** The incidents that have ended recently. */
   readonly #ended = new Map<string, { readonly at: number; readonly quietMs: number }>();
 
@@ -50,6 +52,8 @@ export class Tracker {
     for (const { key, source } of problems.values()) if (!this.#present.has(key)) this.#present.set(key, { source, since: now });
     keepTimes(this.#absent, before, ({ key, source }) => isAbsent(key, source), now);
     keepTimes(this.#unknown, before, ({ key, source }) => !problems.has(key) && !isAbsent(key, source), now);
+    keepTimes(this.#unexplained, before, (incident) => isUnexplained(incident, problems), now);
+    for (const [key, since] of this.#unexplained) if (now - since >= RESTART_MS) incidents.delete(key);
 
     this.#open(incidents, problems, findings, now);
     for (const incident of incidents.values()) {
@@ -119,6 +123,13 @@ export class Tracker {
 function causeOf({ hosts = [] }: Problem, incidents: Incidents): string | undefined {
   const open = hosts.flatMap((host) => incidents.get(keyOf("host", host)) ?? []).filter(({ end }) => end === undefined);
   return (open.find(({ isAnnounced }) => !isAnnounced) ?? open[0])?.key;
+}
+
+/** For example, the database runs again on another host, but the service that uses it still crashes. */
+function isUnexplained({ key, cause }: Incident, problems: ReadonlyMap<string, Problem>): boolean {
+  const problem = problems.get(key);
+  const host = cause === undefined ? undefined : problems.get(cause);
+  return host !== undefined && problem?.failsByItself === true && problem.hosts?.includes(host.subject) !== true;
 }
 
 /** Afterwards, `times` has exactly the incidents that meet the condition, each with the time since which it has. */

@@ -81,6 +81,29 @@ test("27.2 what is still broken after its host has returned gets its own notific
   t.deepEqual(await rig.titles(300), ["Resolved: service /db fails"]);
 });
 
+const projectLoss = [host("b"), problem("service", "/shop/db", onB)];
+const failing = (id, more = {}) => problem("service", id, { failsByItself: true, ...more });
+
+test("27.2 a lost host explains the failures that soon follow in the same project, and no others", async (t) => {
+  const rig = new Rig(t);
+  rig.problems = projectLoss;
+  t.deepEqual(await rig.titles(60), ["Host b is lost"]);
+  rig.problems = [...projectLoss, failing("/shop/web"), failing("/blog/web"), failing("/shop/other", { owner: "bob" })];
+  t.deepEqual((await rig.run(900)).map(subjectsOf), [["service /blog/web", "service /shop/other"]]);
+  rig.takeOver();
+  rig.problems.push(failing("/shop/late"));
+  t.deepEqual((await rig.run(600)).map(subjectsOf), [["service /shop/late"]]);
+});
+
+test("27.2 a service that still fails after its database has moved gets its own notification", async (t) => {
+  const rig = new Rig(t);
+  rig.problems = [...projectLoss, failing("/shop/web"), problem("service", "/unplaced", onB)];
+  t.deepEqual(await rig.titles(60), ["Host b is lost"]);
+  rig.problems = [host("b"), failing("/shop/web"), problem("service", "/unplaced")];
+  t.deepEqual(await rig.titles(170), []);
+  t.deepEqual(await rig.titles(600), ["service /shop/web fails"]);
+});
+
 test("27.2 a problem waits for the verdict on its host, but one on another host does not", async (t) => {
   const rig = new Rig(t);
   rig.suspects = { b: "suspect", c: "planned" };

@@ -69,7 +69,12 @@ test("a crash loop is a problem that no host explains", (t) => {
     cluster.crash(cluster.liveTasks()[0]);
     cluster.run(6_000);
   }
-  t.like(check(cluster).problems.get("service//web"), { title: "Service /web is failing", isCrashLoop: true, hosts: { length: 0 } });
+  t.like(check(cluster).problems.get("service//web"), {
+    title: "Service /web is failing",
+    isCrashLoop: true,
+    failsByItself: true,
+    hosts: { length: 0 },
+  });
 });
 
 test("a service that is down names its host, and so does one that depends on it", (t) => {

@@ -2,6 +2,7 @@
 import { setImmediate } from "node:timers/promises";
 import { Alerts } from "../../../../src/frameworks/services/alerts/alerts.ts";
 import { Findings } from "../../../../src/frameworks/services/alerts/problem.ts";
+import { addProjectHosts } from "../../../../src/frameworks/services/alerts/projects.ts";
 import { MemoryStore } from "../../../../src/sdk/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
@@ -28,6 +29,7 @@ export class Rig {
   /** Replaces the scripted findings. */
   find;
   onDelivery = () => {};
+  check = (incidents) => this.#check(incidents);
   #term = new AbortController();
 
   constructor(t, store = new MemoryStore()) {
@@ -60,7 +62,7 @@ export class Rig {
       },
     };
     const log = { warn: (message, { error }) => this.warnings.push(`${message} ${error?.stack ?? ""}`) };
-    void new Alerts({ store: fenced, signal }, { channels, check: (incidents) => this.#check(incidents), clock: this.clock, log }).run();
+    void new Alerts({ store: fenced, signal }, { channels, check: (incidents) => this.check(incidents), clock: this.clock, log }).run();
   }
 
   /** Passes time, and returns what the channel `ops` has received in it. */
@@ -88,6 +90,7 @@ export class Rig {
       if (each.kind === "host") findings.hosts.set(each.subject, "lost");
     }
     this.find?.(findings, incidents);
+    await addProjectHosts(findings, incidents, this.clock.wall(), () => {});
     return { findings, cluster: "c1", isEtcdFull: this.isEtcdFull, busyMs: 0 };
   }
 }
