@@ -20,6 +20,7 @@ class LoadedCluster extends SilentCluster {
   /** Replaces the sample of an instance. */
   coresOf = (_instance, cores: number): number | undefined => cores;
   fields: object = {};
+  departedIngress: string | undefined;
 
   static serving(autoscale: object = CPU, fields: object = {}, settings: object = {}): LoadedCluster {
     const cluster = new LoadedCluster(3, settings);
@@ -48,7 +49,7 @@ class LoadedCluster extends SilentCluster {
     const ready = this.demand === undefined ? [] : this.instances().filter(({ isReady }) => isReady);
     const samples = ready.map((instance) => [instance.taskId, this.coresOf(instance, (0.05 * this.demand!) / ready.length)] as const);
     const load = { cpus: new Map(samples.filter(([, cores]) => cores !== undefined)), requestsPerSecond: this.demand && this.demand * 100 };
-    return this.command((state) => reviewLoad(state, "/web", load));
+    return this.command((state) => reviewLoad(state, "/web", { ...load, departedIngress: this.departedIngress }));
   }
 
   pass(seconds: number, demand: number | undefined = this.demand): this {
@@ -299,3 +300,12 @@ for (const [message, fields] of [
     t.throws(() => definitions({ id: "web", cmd: "serve", autoscale: CPU, ...fields }), { message });
   });
 }
+
+test("while an ingress that has left may still serve requests, the count rises but does not fall", (t) => {
+  const cluster = LoadedCluster.serving(REQUESTS);
+  cluster.departedIngress = "b";
+  t.is(cluster.pass(30, 4).count, 4);
+  t.is(cluster.pass(600, 1).count, 4);
+  cluster.departedIngress = undefined;
+  t.is(cluster.pass(320, 1).count, 2);
+});

@@ -27,11 +27,14 @@ const ENTRIES_PER_SECOND = 4_000;
 const GRACE_MS = 10_000;
 /** A total over the instances is unknown if a larger share of them lacks a report. */
 const MAX_MISSING_SHARE = 0.1;
+/** HAProxy outlives the ingress's daemon, so the last report of an ingress that has left is remembered for this long. */
+const DEPARTED_MS = 3_600_000;
+const MAX_DEPARTED = 16;
 
 export class Meter {
   readonly #tasks = new WeakMap<Instance, TaskUsage & Expiring>();
   /** By `ingressKey`. */
-  readonly #traffic = new Map<string, { readonly rates: RatesById } & Expiring>();
+  readonly #traffic = new Map<string, { readonly host: string; readonly rates: RatesById } & Expiring>();
 
   /** Ignores the tasks that are not instances on this agent. */
   recordTasks(state: State, { agentId, tasks }: TaskUsageReport): ReportResponse {
@@ -48,11 +51,14 @@ export class Meter {
   recordTraffic(state: State, report: TrafficReport): ReportResponse {
     const live = liveIngressKeys(state);
     const intervalMs = intervalFor(live.size, live.size * state.routing.claimsByService.size);
-    for (const key of this.#traffic.keys()) if (!live.has(key)) this.#traffic.delete(key);
+    for (const [key, { expiresAt }] of this.#traffic) {
+      const isForgotten = expiresAt + DEPARTED_MS <= state.now || this.#traffic.size > live.size + MAX_DEPARTED;
+      if (isForgotten && !live.has(key)) this.#traffic.delete(key);
+    }
     if (live.has(ingressKey(report))) {
       const rates = new Map<string, ServiceRates>();
       for (const each of report.services) if (state.services.has(each.id)) rates.set(each.id, each);
-      this.#traffic.set(ingressKey(report), { rates, expiresAt: state.now + validFor(intervalMs) });
+      this.#traffic.set(ingressKey(report), { host: report.host, rates, expiresAt: state.now + validFor(intervalMs) });
     }
     return { intervalMs };
   }
@@ -63,7 +69,10 @@ export class Meter {
       const used = isRunning(instance) ? this.#usageOf(state, instance)?.cpus : undefined;
       if (used !== undefined) cpus.set(taskId, used);
     }
-    return { cpus, requestsPerSecond: totalRate(state, this.currentTraffic(state), serviceId, "requestsPerSecond") };
+    const requestsPerSecond = totalRate(state, this.currentTraffic(state), serviceId, "requestsPerSecond");
+    const live = liveIngressKeys(state);
+    const departed = this.#traffic.entries().find(([key, { rates }]) => !live.has(key) && (rates.get(serviceId)?.requestsPerSecond ?? 0) > 0);
+    return { cpus, requestsPerSecond, ...(departed && { departedIngress: departed[1].host }) };
   }
 
   /** Returns the rates of each live ingress, or undefined if no ingress is live or one has not reported recently. */

@@ -98,6 +98,17 @@ test("requests are unknown while a live ingress is silent, and known again when 
   t.is(rate(), undefined);
 });
 
+test("an ingress that has left with traffic is remembered for an hour", async (t) => {
+  const { recorder, pass, poll, reportTraffic } = start(t, ROUTED);
+  const serve = (host, rate = 10) => [poll(host), reportTraffic(host, rate)];
+  await pass(20_000, () => [serve("a"), serve("idle", 0), serve("busy")]);
+  t.is(recorder.loadOf("/web").departedIngress, undefined);
+  await pass(3_500_000, () => serve("a"));
+  t.like(recorder.loadOf("/web"), { requestsPerSecond: 10, departedIngress: "busy" });
+  await pass(200_000, () => serve("a"));
+  t.is(recorder.loadOf("/web").departedIngress, undefined);
+});
+
 test("updates, restarts and rollbacks are marked, and scalings are not", async (t) => {
   const { cluster, recorder, pass } = start(t, { constraints: [] });
   const force = { force: true };

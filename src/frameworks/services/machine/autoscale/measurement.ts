@@ -34,11 +34,10 @@ export function measure(state: State, service: Service, autoscale: Autoscale, lo
   });
   const unsampled = warm.filter(({ record }) => !load.cpus.has(record.taskId));
   const requestsPerSecond = autoscale.requestsPerSecond === undefined ? undefined : load.requestsPerSecond;
-  const lacksRequests = autoscale.requestsPerSecond !== undefined && requestsPerSecond === undefined;
   const gap =
     gapInInstances(state, service, instances) ??
     gapFor("an agent has not reported the CPU use of an instance", indexesOf(unsampled)) ??
-    (lacksRequests ? { reason: "no ingress is running, or one has not reported its requests", indexes: [] } : undefined);
+    (autoscale.requestsPerSecond === undefined ? undefined : gapInRequests(load));
   return { cpuPercents, requestsPerSecond, isComplete: gap === undefined && warm.length === sampled.length, gap };
 }
 
@@ -53,6 +52,12 @@ function gapInInstances(state: State, service: Service, instances: readonly Inst
   const unready = service.record.indexes.filter((index) => !ready.has(index) && !isVacant(index));
   const unreplaced = instances.filter((instance) => isOutOfContact(instance) && !ready.has(instance.record.index));
   return gapFor("the host of an instance does not answer", indexesOf(unreplaced)) ?? gapFor("an instance is not ready", unready);
+}
+
+function gapInRequests({ requestsPerSecond, departedIngress }: ServiceLoad): Gap | undefined {
+  if (requestsPerSecond === undefined) return { reason: "no ingress is running, or one has not reported its requests", indexes: [] };
+  if (departedIngress === undefined) return undefined;
+  return { reason: `the ingress on ${departedIngress} has stopped reporting, and may still serve requests`, indexes: [] };
 }
 
 function gapFor(reason: string, indexes: readonly number[]): Gap | undefined {
