@@ -204,7 +204,7 @@ export const frameworkMetrics = Object.freeze({
     { service: [], state: [] },
   ),
   serviceLastCopy: gauge("mesarch.service.last_copy.timestamp", "s", "Time of the data in the least recent standby copy, since 1970; 0 if an instance has none", { service: [] }),
-  serviceLastBackup: gauge("mesarch.service.last_backup.timestamp", "s", "The same for the backups of its volumes", { service: [] }),
+  serviceLastBackup: gauge("mesarch.service.last_backup.timestamp", "s", "Time of the data in the least recent volume backup, since 1970; 0 if an instance has none", { service: [] }),
   serviceVolumeWarnings: gauge(
     "mesarch.service.volume.warnings", "{instance}", "Instances with the warning `copy_missing`, `copy_old`, `backup_failed`, `backup_old` or `diverged`",
     { service: [], reason: [] },
