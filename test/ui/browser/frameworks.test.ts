@@ -312,12 +312,12 @@ inBrowser("a service's page survives the serving master and the active instance,
   await eventually("the standby's address", async () => (await page.reload())!.headers()["content-security-policy"].includes(standby.url));
   const preflight = { method: "OPTIONS", headers: { origin: site.origins[serving] } };
   await eventually("the standby to know this master", async () => (await page.request.fetch(standby.url, preflight)).status() === 204);
-  await tab.shows("Each instance");
+  const instances = page.getByRole("group", { name: "Instances", exact: true });
+  await instances.locator("canvas").waitFor();
   await page.evaluate("window.isSamePage = true");
   await site.cluster.kill(services.process, site.cluster.masters[serving]);
   await asBob("services", "PUT", "scale/shop/web?instances=3");
   await page.getByRole("group", { name: "Ready" }).getByText("3 of 3").waitFor();
-  const instances = page.getByRole("group", { name: "Instances", exact: true });
   await instances.locator("strong").getByText("3", { exact: true }).waitFor();
   await site.cluster.kill(standby.process);
   await tab.shows("The services framework is not running");
