@@ -33,8 +33,8 @@ export function AutoscalingStat({
           )}
           {autoscale.requestsPerSecond !== undefined && (
             <span>
-              Requests {figure(load.requestsPerSecond, "/s each")}, target{" "}
-              {formatNumber(autoscale.requestsPerSecond)}/s
+              Requests {figure(load.requestsPerSecond, "/s each")},{" "}
+              <span class="nowrap">target {formatNumber(autoscale.requestsPerSecond)}/s</span>
             </span>
           )}
           {load.scalesDownAt !== undefined && (
