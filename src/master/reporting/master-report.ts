@@ -68,7 +68,7 @@ export class MasterReport {
   /** Of a queued master. */
   peer(beat: PeerHeartbeat): void {
     this.#peers.set(beat.master, beat);
-    this.#roll.heard(beat.master, beat.address, this.#options.clock.now());
+    this.#roll.noteHeartbeat(beat.master, beat.address, this.#options.clock.now());
     const loop = this.#options.leadership();
     if (loop !== undefined) this.#lag.sample(loop.committer.revision, this.#options.clock.now());
     if (beat.leading !== undefined) {
@@ -215,7 +215,7 @@ export class MasterReport {
     const backups = this.#backups();
     if (backups.length > 0) status.backups = { masters: backups };
     status.missingMasters = this.#missingMasters();
-    const own = [...this.#warnings(), ...warningsOf("missingMaster", status.missingMasters.masters.map(describeMissing))];
+    const own = [...this.#warnings(), ...warningsOf("missingMaster", describeMissing(status.missingMasters))];
     // The same may be known in several ways.
     status.warnings = [...new Set([...status.warnings, ...own.map(({ message }) => message)])];
     if (status.overview !== undefined) {

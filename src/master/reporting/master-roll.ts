@@ -1,6 +1,6 @@
 /** Decides which masters are missing. The registry has no list of masters: a master's candidate key ends with its process. */
 import { hostOf } from "../../core/model/host-port.ts";
-import type { MissingMaster, MissingMasters } from "../../wire/gen/mesarch/v1/operator.ts";
+import type { MissingMasters } from "../../wire/gen/mesarch/v1/operator.ts";
 
 interface Master {
   readonly name: string;
@@ -15,20 +15,20 @@ const MAX_REMEMBERED = 32;
 
 export class MasterRoll {
   /** By name. */
-  readonly #heard = new Map<string, { address: string; heardAt: number }>();
+  readonly #seen = new Map<string, { address: string; seenAt: number }>();
 
   /** Call it for each heartbeat of another master. Times are monotonic milliseconds. */
-  heard(name: string, address: string, now: number): void {
-    const known = this.#heard.get(name);
+  noteHeartbeat(name: string, address: string, now: number): void {
+    const known = this.#seen.get(name);
     if (known !== undefined) {
       known.address = address;
-      known.heardAt = now;
+      known.seenAt = now;
       return;
     }
     // A new name takes the place of the master that has been missing longest.
-    const [oldest] = [...this.#heard].sort(([, a], [, b]) => a.heardAt - b.heardAt);
-    if (oldest !== undefined && (now - oldest[1].heardAt >= MISSING_AFTER_MS || this.#heard.size >= MAX_REMEMBERED)) this.#heard.delete(oldest[0]);
-    this.#heard.set(name, { address, heardAt: now });
+    const [oldest] = [...this.#seen].sort(([, a], [, b]) => a.seenAt - b.seenAt);
+    if (oldest !== undefined && (now - oldest[1].seenAt >= MISSING_AFTER_MS || this.#seen.size >= MAX_REMEMBERED)) this.#seen.delete(oldest[0]);
+    this.#seen.set(name, { address, seenAt: now });
   }
 
   /**
@@ -36,24 +36,27 @@ export class MasterRoll {
    * @param etcdEndpoints given only if the host of each etcd member should have a master.
    */
   missing(own: Master, queued: readonly Master[], etcdEndpoints: readonly string[] | undefined, now: number): MissingMasters {
-    const heard = Array.from(this.#heard, ([name, { address, heardAt }]) => ({ name, address, silentMs: now - heardAt }));
-    const present = [own, ...heard.filter(({ silentMs }) => silentMs < MISSING_AFTER_MS), ...queued.filter(({ name }) => !this.#heard.has(name))];
+    const seen = Array.from(this.#seen, ([name, { address, seenAt }]) => ({ name, address, silentMs: now - seenAt }));
+    const present = [own, ...seen.filter(({ silentMs }) => silentMs < MISSING_AFTER_MS), ...queued.filter(({ name }) => !this.#seen.has(name))];
     const presentHosts = new Set(present.map(({ address }) => hostOf(address)));
     const memberHosts = new Set(etcdEndpoints?.map(hostOfEndpoint));
     // A master that advertises another address than its etcd member cannot be matched with it.
     if (presentHosts.isSubsetOf(memberHosts)) {
-      const nameOf = (host: string): string => heard.find(({ address }) => hostOf(address) === host)?.name ?? host;
+      const nameOf = (host: string): string => seen.find(({ address }) => hostOf(address) === host)?.name ?? host;
       return { masters: Array.from(memberHosts.difference(presentHosts), (host) => ({ name: nameOf(host), address: host })), isComplete: true };
     }
     const isReplaced = ({ address }: Master): boolean => present.some((each) => each.address === address);
-    const absent = heard.filter((master) => master.silentMs >= MISSING_AFTER_MS && master.silentMs < REMEMBERED_MS && !isReplaced(master));
+    const absent = seen.filter((master) => master.silentMs >= MISSING_AFTER_MS && master.silentMs < REMEMBERED_MS && !isReplaced(master));
     return { masters: absent.map(({ name, address }) => ({ name, address })), isComplete: false };
   }
 }
 
-export function describeMissing({ name, address }: MissingMaster): string {
-  const label = name === address ? `at ${address}` : `${name} at ${address}`;
-  return `the master ${label} is missing: it is not running, or cannot be reached`;
+export function describeMissing({ masters, isComplete }: MissingMasters): string[] {
+  return masters.map(({ name, address }) => {
+    const label = name === address ? `at ${address}` : `${name} at ${address}`;
+    const ending = isComplete ? "" : ". If you have retired it, this warning ends a day after it stopped";
+    return `the master ${label} is missing: it is not running, or cannot be reached${ending}`;
+  });
 }
 
 function hostOfEndpoint(endpoint: string): string {

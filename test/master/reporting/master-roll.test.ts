@@ -4,9 +4,9 @@ import { MasterRoll } from "../../../src/master/reporting/master-roll.ts";
 const [a, b, c] = ["a", "b", "c"].map((name, i) => ({ name, address: `10.0.0.${i + 1}:6050` }));
 const members = [1, 2, 3].map((i) => `https://10.0.0.${i}:2379`);
 
-function rollOf(heardAt) {
+function rollOf(seenAt) {
   const roll = new MasterRoll();
-  for (const [{ name, address }, time] of heardAt) roll.heard(name, address, time);
+  for (const [{ name, address }, time] of seenAt) roll.noteHeartbeat(name, address, time);
   return roll;
 }
 
@@ -30,6 +30,6 @@ test("without a master for each member, a master is missing for a day, or until 
   const roll = rollOf([[c, 0]]);
   t.deepEqual(roll.missing(a, [a], undefined, 60_000), { masters: [c], isComplete: false });
   t.deepEqual(roll.missing(a, [a], undefined, 86_400_000).masters, []);
-  roll.heard(b.name, b.address, 60_000);
+  roll.noteHeartbeat(b.name, b.address, 60_000);
   t.deepEqual(roll.missing(a, [a, b], undefined, 60_000).masters, []);
 });
