@@ -76,7 +76,13 @@ test("the worked example of the decisions holds", (t) => {
   const changes = [];
   for (let time = 0, requestsPerSecond; time <= 600; time += 5) {
     if (loads.has(time)) requestsPerSecond = loads.get(time);
-    const decision = decide(REQUESTS, count, { cpuPercents: [], requestsPerSecond, isComplete: requestsPerSecond !== undefined }, needs, time * S);
+    const decision = decide(
+      REQUESTS,
+      count,
+      { cpuPercents: [], requestsPerSecond, starting: 0, isComplete: requestsPerSecond !== undefined },
+      needs,
+      time * S,
+    );
     if (decision.count !== count) changes.push([time, decision.count]);
     ({ count, needs } = decision);
   }
@@ -151,6 +157,20 @@ test("an instance without a sample adds no demand, and prevents a fall", (t) => 
   t.is(cluster.pass(60, 5).count, 4);
   t.is(cluster.pass(400, 0.5).count, 4);
 });
+
+for (const [name, autoscale] of Object.entries({ CPU, requests: REQUESTS, "CPU without a warm-up": { ...CPU, warmupSeconds: 0 } })) {
+  test(`with a target for ${name}, a service whose instance keeps restarting shrinks, but keeps one more than it needs`, (t) => {
+    const cluster = LoadedCluster.serving({ ...autoscale, min: 1 }, { healthChecks: [] }).pass(90, 6);
+    cluster.coresOf = ({ startedAt }, cores) => (cluster.now - startedAt < 15 * S ? undefined : cores);
+    for (let round = 0; round < 8; round++) {
+      cluster.crash(cluster.tasks.get(cluster.instances()[0].taskId));
+      cluster.run(S);
+      cluster.pass(120, 0.4);
+    }
+    t.is(cluster.count, 2);
+    t.is(cluster.pass(300).count, 1);
+  });
+}
 
 test("a lost host causes no fall, even if the other instances cannot show its load and nothing replaces it", (t) => {
   const cluster = LoadedCluster.serving({ ...CPU, min: 1, scaleDownDelaySeconds: 10 }, { constraints: [["hostname", "UNIQUE"]] }).pass(60, 2.9);

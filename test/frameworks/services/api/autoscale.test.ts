@@ -4,14 +4,14 @@ import test from "ava";
 import { runAutoscaler } from "../../../../src/frameworks/services/autoscaler.ts";
 import { MesarchError } from "../../../../src/sdk/index.ts";
 import { startApi } from "./in-process.ts";
-import { start } from "./with-master.ts";
+import { SMALL, start } from "./with-master.ts";
 
 const AUTOSCALE = { min: 2, max: 10, cpuPercent: 50, warmupSeconds: 0 };
 const WEB = { id: "/shop/web", cmd: "serve", autoscale: AUTOSCALE };
 
 /** Every instance is always far above its target. The autoscaler's clock is that of the simulated cluster. */
-function overloaded(t, fields: object, command = (cluster, run, _needsSpace) => cluster.command(run)) {
-  const world = start();
+function overloaded(t, fields: object, command = (cluster, run, _needsSpace) => cluster.command(run), agents = [SMALL]) {
+  const world = start(agents);
   const { cluster } = world;
   world.setQuota("shop", { limits: { cpus: 0.5 } });
   world.deploy({ autoscale: AUTOSCALE, ...fields });
@@ -46,7 +46,7 @@ function overloaded(t, fields: object, command = (cluster, run, _needsSpace) => 
 }
 
 test("a service grows to its quota without a waiting instance, and further when the quota is raised", async (t) => {
-  const { cluster, pass, setQuota } = overloaded(t, { role: "shop" });
+  const { cluster, pass, setQuota } = overloaded(t, { role: "shop", upgradeStrategy: { maxUnavailable: 1 } });
   const held = await pass(90);
   t.like(held, { desired: 5, counts: { ready: 5 }, waiting: [], health: { state: "healthy" }, notices: [{ code: "autoscale_limited" }] });
   t.regex(held.notices[0].message, /more than 5 instances, but no further instance fits: a quota limits the CPUs of its role\. .*quota set/);
@@ -57,8 +57,21 @@ test("a service grows to its quota without a waiting instance, and further when 
 
 test("a service grows only as far as the agents have room", async (t) => {
   const held = await overloaded(t, { mem: 300 }).pass(60);
-  t.like(held, { desired: 3, waiting: [] });
+  t.like(held, { desired: 2, waiting: [] });
   t.regex(held.notices[0].message, /not enough free memory/);
+});
+
+test("a service leaves room in its quota for an update, which then finishes under load", async (t) => {
+  const { deploy, pass } = overloaded(t, { role: "shop" });
+  const held = await pass(90);
+  deploy({ autoscale: AUTOSCALE, role: "shop", cmd: "v2" });
+  t.like(await pass(120), { deploymentId: undefined, desired: 4, counts: { ready: 4, updated: 4 } });
+  t.regex(held.notices[0].message, /more than 4 instances, .* a quota limits .* kept free for updates/);
+});
+
+test("a service with one instance on each host uses every host, because an update needs no other", async (t) => {
+  const fields = { autoscale: { ...AUTOSCALE, min: 1 }, constraints: [["hostname", "UNIQUE"]] };
+  t.like(await overloaded(t, fields, undefined, [SMALL, SMALL, SMALL]).pass(60), { desired: 3, waiting: [] });
 });
 
 test("a new version that fits nowhere does not keep the working one from growing", async (t) => {

@@ -15,6 +15,8 @@
  *      500        120      1.2   5 -> 2   no more than two were needed since 200
  *
  * Missing data cannot move the count in either direction. An instance without a sample adds nothing to the demand, and prevents any fall.
+ * An instance that is starting is kept in addition to those that the load needs, because it may not become ready. So if one of five is
+ * restarting, and two would do, three count as needed.
  */
 import { type Autoscale, DEFAULT_SCALE_DOWN_DELAY_SECONDS, withinRange } from "../../definitions/autoscale.ts";
 
@@ -23,7 +25,9 @@ export interface Measurement {
   readonly cpuPercents: readonly number[];
   /** The total over all instances. */
   readonly requestsPerSecond: number | undefined;
-  /** Every instance that could have load is ready, and every target has all of its data. */
+  /** The number of indexes whose instance is not ready, or is warming up. */
+  readonly starting: number;
+  /** Every target has all of its data, except for the instances that are starting. */
   readonly isComplete: boolean;
 }
 
@@ -50,14 +54,15 @@ const MIN_GROWTH_LIMIT = 4;
 
 /** @param earlier empty for a new count, or after a takeover. The delay then begins now. */
 export function decide(autoscale: Autoscale, count: number, measurement: Measurement, earlier: readonly Need[], now: number): Decision {
-  const { cpuPercents, requestsPerSecond = 0, isComplete } = measurement;
+  const { cpuPercents, requestsPerSecond = 0, starting, isComplete } = measurement;
   const { cpuPercent: cpuTarget = Infinity, requestsPerSecond: requestTarget = Infinity } = autoscale;
   const cpuShare = (averageOf(cpuPercents) ?? 0) / cpuTarget;
   const demandWith = (instances: number): number => Math.max(cpuShare * instances, requestsPerSecond / requestTarget);
   // An update runs extra instances, whose idle use must not add up to a demand.
   const needed = roundUp(demandWith(Math.min(count, cpuPercents.length)));
   // An instance that waits for an agent counts as average, because the others may be too busy to show its share of the load.
-  const sufficient = isComplete ? withinRange(autoscale, roundUp(demandWith(count) / SCALE_DOWN_SHARE)) : count;
+  const serving = Math.max(1, roundUp(demandWith(count) / SCALE_DOWN_SHARE));
+  const sufficient = isComplete ? withinRange(autoscale, serving + starting) : count;
 
   const delayMs = 1_000 * (autoscale.scaleDownDelaySeconds ?? DEFAULT_SCALE_DOWN_DELAY_SECONDS);
   const latest = { count: Math.min(count, sufficient), at: now };

@@ -5,10 +5,10 @@
 import { sameContent } from "../../../../sdk/index.ts";
 import type { Steps } from "../../../common/steps.ts";
 import { describe } from "../../../common/waiting/describe.ts";
-import type { Trial } from "../../../common/waiting/trial.ts";
+import type { Shortfall, Trial } from "../../../common/waiting/trial.ts";
 import type { Autoscale } from "../../definitions/autoscale.ts";
 import type { ServiceLoad } from "../../usage/load.ts";
-import { tryFurther } from "../placement/demands.ts";
+import { tryFurther, tryUpdate } from "../placement/demands.ts";
 import { failureOf } from "../rollout/rollout-view.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
 import { recordEvent, storeHistory } from "../views/history.ts";
@@ -35,6 +35,7 @@ const MAX_REVIEW_GAP_MS = 60_000;
 
 const AT_MAXIMUM: Hold = { message: "it has reached autoscale.max", remedy: "Raise autoscale.max, or give each instance more resources." };
 const STILL_WAITING: Hold = { message: "an instance is still waiting for an agent", remedy: "Add an agent, or raise the quota of its role." };
+const KEPT_FOR_UPDATES = "Room for one instance is kept free for updates, unless upgradeStrategy has maxUnavailable: 1. ";
 
 /** Stores nothing. It takes time in proportion to the service's instances. */
 export function reviewLoad(state: State, id: string, load: ServiceLoad): Plan | undefined {
@@ -84,6 +85,8 @@ function stateFor({ autoscaling: known }: Service, autoscale: Autoscale, count: 
 /**
  * Limits a plan to the instances that fit the agents and the quota, after those that are waiting already. Without a result of the trial, the
  * service grows only while none is waiting.
+ *
+ * It leaves room for the extra instance of an update. For example, if the quota allows five instances, the service grows to four.
  */
 export function* tryGrowth(state: State, trial: Trial | undefined, plan: Plan): Steps<Plan> {
   const service = serviceOf(state, plan);
@@ -93,12 +96,21 @@ export function* tryGrowth(state: State, trial: Trial | undefined, plan: Plan): 
   const wanted = [...service.instances.values()].filter((instance) => instance !== service.move?.to);
   const waiting = wanted.filter(({ phase, record }) => phase === "waiting" && record.runVersion === runVersion).length;
   const outcome = trial === undefined ? "unknown" : yield* tryFurther(state, trial, service, runVersion, waiting + plan.to - plan.from, plan.to);
-  if (outcome === "fits") return plan;
-  if (outcome === "unknown" || outcome.isPartial) return waiting === 0 ? plan : { ...plan, to: plan.from, hold: STILL_WAITING };
+  if (outcome === "unknown" || (outcome !== "fits" && outcome.isPartial)) {
+    return waiting === 0 ? plan : { ...plan, to: plan.from, hold: STILL_WAITING };
+  }
+  const to = outcome === "fits" ? plan.to : plan.from + Math.max(0, outcome.placed - waiting);
+  const update = to > plan.from ? yield* tryUpdate(state, trial!, service, runVersion, to) : "fits";
+  if (typeof update !== "string" && !update.isPartial) return { ...plan, to: to - 1, hold: holdFor(update, KEPT_FOR_UPDATES) };
+  return outcome === "fits" ? plan : { ...plan, to, hold: holdFor(outcome) };
+}
+
+/** The note is part of the remedy, so that a hold is not recorded again while an update uses the room. */
+function holdFor(outcome: Shortfall, note: string = ""): Hold {
   // Every reader of the service sees this text, so it has no figures of a role.
   const { causes } = describe(outcome, () => false);
   const { message, remedy } = causes.find(({ code }) => code === "quota_limit") ?? causes[0]!;
-  return { ...plan, to: plan.from + Math.max(0, outcome.placed - waiting), hold: { message: `no further instance fits: ${message}`, remedy } };
+  return { message: `no further instance fits: ${message}`, remedy: `${note}${remedy}` };
 }
 
 export function carryOut(state: State, plan: Plan): void {

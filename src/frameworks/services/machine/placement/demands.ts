@@ -110,6 +110,14 @@ export function tryFurther(state: State, trial: Trial, service: Service, runVers
   return trial.place(demandOf(state, { ...subjectOf(service, service.versions.get(runVersion)!.app, runVersion), wanted }), count);
 }
 
+/** Tests whether an update could start, if the service had `count` instances. */
+export function* tryUpdate(state: State, trial: Trial, service: Service, runVersion: string, count: number): Steps<Outcome> {
+  const { app } = service.versions.get(runVersion)!;
+  const { minReady } = capacityOf(count, currentVersion(service).app.upgradeStrategy, false);
+  if (minReady < count || stopsFirst(app)) return "fits";
+  return yield* trial.place(demandOf(state, { app, principal: service.record.owner.principal, service, runVersion: undefined, wanted: count }), 0);
+}
+
 function subjectOf(service: Service, app: App, runVersion: string): Subject {
   return { app, principal: service.record.owner.principal, service, runVersion, wanted: service.record.indexes.length };
 }
