@@ -46,6 +46,7 @@ import { withOriginalRoutes } from "./routing/stored-routes.ts";
 import { readdressDisplaced } from "./stable/addresses.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
 import { loadHistory } from "./views/history.ts";
+import { loadPage, type PastPage } from "./views/past-instances.ts";
 import { loadLoss } from "./volumes/losses.ts";
 import { addRemoval, purgeRemoval, transferVolumes } from "./volumes/removals.ts";
 import { resumeSwitch } from "./volumes/set-aside.ts";
@@ -94,6 +95,7 @@ const loaders = {
     const service = state.services.get(key.slice(key.indexOf("/")));
     return service !== undefined && loadHistory(service, parse<HistoryRecord>(value)) ? service.record.owner.principal : undefined;
   },
+  "past/": (state, value): Loaded => loadPage(state, parse<PastPage>(value)),
   "host/": (state, value): Loaded => {
     const { serviceId, ...slot } = parse<HostRecord>(value);
     const service = state.services.get(serviceId);

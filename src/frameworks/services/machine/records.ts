@@ -18,6 +18,7 @@
  *     silent/<agent id>          SilenceRecord, while a host with instances is silent; release 0.2.0 ignores it
  *     failure/<id>               Failure, encrypted because its message can quote the definition
  *     history/<id>               HistoryRecord, encrypted for the same reason; release 0.2.0 ignores it
+ *     past/<id>@<number>         PastPage, written before the history that no longer has its instances; releases up to 0.3.0 ignore it
  *     joined/@<owner>            JoinedRecord; releases up to 0.3.0 ignore it
  *     secret/<owner>/<name>      the value, encrypted
  *     changed/<owner>/<name>     SecretHistory, encrypted; releases up to 0.3.0 ignore this key and the next
@@ -419,6 +420,7 @@ export const keys = {
   silence: (agentId: string): string => `silent/${agentId}`,
   failure: (id: string): string => `failure${id}`,
   history: (id: string): string => `history${id}`,
+  pastPage: (id: string, number: number): string => `past${id}@${String(number).padStart(10, "0")}`,
   secret: (principal: string, name: string): string => `secret/${encodeURIComponent(principal)}/${name}`,
   secretHistory: (principal: string, name: string): string => `changed/${encodeURIComponent(principal)}/${name}`,
   joined: (principal: string): string => `joined/@${encodeURIComponent(principal)}`,

@@ -22,7 +22,7 @@ import { RoutingState } from "./routing/routing-state.ts";
 import type { Settings } from "./settings.ts";
 import { StableState } from "./stable/stable-state.ts";
 import { Usage } from "./usage.ts";
-import type { PastInstances } from "./views/past-instances.ts";
+import type { PastInstances, PastPage } from "./views/past-instances.ts";
 import { type VolumeHolder, VolumeState } from "./volumes/volume-state.ts";
 
 export interface Service extends VolumeHolder {
@@ -81,7 +81,9 @@ export interface History {
   readonly restartsByIndex: Map<number, number>;
   /** The state in the last event about health. */
   health: HealthState;
+  /** The newest of the instances that have ended. The others are in `pages`, oldest first. */
   readonly past: PastInstances;
+  readonly pages: PastPage[];
   /** It differs from its stored record. */
   isChanged: boolean;
 }

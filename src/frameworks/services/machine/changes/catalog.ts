@@ -26,7 +26,7 @@ export function addService(state: State, record: ServiceRecord): Service {
     readyCount: 0,
     lastFailure: undefined,
     failureSeries: new Map(),
-    history: { events: [], restarts: 0, restartsByIndex: new Map(), health: "healthy", past: { instances: [] }, isChanged: false },
+    history: { events: [], restarts: 0, restartsByIndex: new Map(), health: "healthy", past: { instances: [] }, pages: [], isChanged: false },
   };
   state.services.set(record.id, service);
   state.tree.add(record.id);
@@ -53,6 +53,7 @@ export function deleteService(state: State, service: Service): void {
   state.delete(keys.service(id));
   state.delete(keys.failure(id));
   state.delete(keys.history(id));
+  for (const { number } of service.history.pages) state.delete(keys.pastPage(id, number));
   for (const each of service.versions.keys()) deleteVersion(state, service, each);
 }
 

@@ -7,7 +7,7 @@ import type { Instance } from "../instances/instance-state.ts";
 import { type HistoryRecord, keys } from "../records.ts";
 import type { Service, State } from "../state.ts";
 import { checkResultsOf } from "./check-results.ts";
-import { addPastInstance, trimPastInstances } from "./past-instances.ts";
+import { addPastInstance, storePages, trimPastInstances } from "./past-instances.ts";
 
 export const MAX_EVENTS = 50;
 /** The events of a busy service are stored together after this time. */
@@ -76,6 +76,7 @@ export function storeHistory(state: State, service: Service): void {
   let excess = bytesOf(events) - Math.min(MAX_BYTES, SHARED_BYTES / state.services.size);
   while (excess > 0 && events.length > MIN_EVENTS) excess -= bytesOf(dropOldest(events));
   trimPastInstances(state, service);
+  storePages(state, service);
   const stored: HistoryRecord = { owner: owner.principal, createdAt, events, restarts, restartsByIndex: [...restartsByIndex], health, past };
   state.put(owner.principal, keys.history(id), stored, { secret: true });
 }
@@ -86,7 +87,7 @@ export function loadHistory(service: Service, record: HistoryRecord): boolean {
   // An earlier release listed no instances. Those that it replaced ended at about the time of its last event, or before.
   const past = record.past ?? { instances: [], incompleteUntil: events.at(-1)?.at };
   if (owner !== service.record.owner.principal || createdAt !== service.record.createdAt) return false;
-  service.history = { events: [...events], restarts, restartsByIndex: new Map(restartsByIndex), health, past, isChanged: false };
+  service.history = { events: [...events], restarts, restartsByIndex: new Map(restartsByIndex), health, past, pages: [], isChanged: false };
   return true;
 }
 

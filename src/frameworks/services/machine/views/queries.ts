@@ -61,7 +61,7 @@ import { orphanNotices, orphanViews } from "./orphan-views.ts";
 import { silenceNotices } from "./silence-notices.ts";
 import type { AgentSnapshot } from "../../../common/waiting/snapshot.ts";
 import { type TagRequest, tagRequestOf } from "./image-requests.ts";
-import type { PastInstances } from "./past-instances.ts";
+import { type PastInstances, pastInstancesOf } from "./past-instances.ts";
 
 /** Bounds the search for unhealthy dependencies. */
 const MAX_GROUP_MEMBERS = 500;
@@ -136,7 +136,8 @@ export class Queries {
 
   /** Those that ended at `since` or later. */
   pastInstances(id: string, since: number): PastInstances {
-    const { instances = [], incompleteUntil } = this.#state.services.get(id)?.history.past ?? {};
+    const service = this.#state.services.get(id);
+    const { instances = [], incompleteUntil } = service === undefined ? {} : pastInstancesOf(service);
     return { instances: instances.filter(({ endedAt }) => endedAt >= since), incompleteUntil };
   }
 
