@@ -2,7 +2,6 @@
  * The index of one log: a file of spans, ordered by their ends. Each is three little-endian doubles, in the order of `LogSpan`.
  * It is not synced, so after a power loss its tail may be missing or consist of zeros. Readers stop there, and the next write replaces it.
  */
-import { constants } from "node:fs";
 import { type FileHandle, open, readFile, rename, writeFile } from "node:fs/promises";
 import type { LogSpan } from "../../wire/gen/mesarch/v1/agent_operator.ts";
 
@@ -69,7 +68,7 @@ export class SpanFile implements AsyncDisposable {
 
 /** Keeps the first `count` spans of the file, and writes `spans` after them. */
 export async function writeSpans(path: string, count: number, spans: readonly LogSpan[]): Promise<void> {
-  await using file = await open(path, constants.O_WRONLY | constants.O_CREAT | (count === 0 ? constants.O_TRUNC : 0), 0o600);
+  await using file = await open(path, count === 0 ? "w" : "r+", 0o600);
   const data = encode(spans);
   const { bytesWritten } = await file.write(data, 0, data.length, count * SPAN_BYTES);
   if (bytesWritten < data.length) throw new Error(`the disk has no room for ${path}`);

@@ -7,14 +7,14 @@
  * Offsets count all bytes that the task has written, so rotation changes no span. Bytes after the last span are dated by the log's
  * modification time. So a task that ends before its first check needs no file, and output from while the agent was down gets one wide span.
  */
-import { lstatSync, type Stats } from "node:fs";
+import { lstatSync, realpathSync, type Stats } from "node:fs";
 import { lstat, unlink } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Clock, untilTick } from "../../util/async/clock.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import type { LogSpan } from "../../wire/gen/mesarch/v1/agent_operator.ts";
-import { inTurn, movedParts, rotationCount } from "../util/log-parts.ts";
+import { inTurn, movedParts, onRotation } from "../util/log-parts.ts";
 import { compactSpans, MAX_SPANS, SpanFile, writeSpans } from "./log-spans.ts";
 
 export interface LogTimesOptions {
@@ -30,9 +30,8 @@ export interface LogTimesOptions {
 interface WatchedLog {
   readonly path: string;
   readonly indexPath: string;
-  /** The offset at which the log's current file begins, valid while `rotationCount` returns `rotations`. */
-  begin: number;
-  rotations: number | undefined;
+  /** The offset at which the log's current file begins. Undefined until it has been read, and after each rotation. */
+  begin: number | undefined;
   /** The end of the last span. */
   end: number;
   /** The log had not grown beyond `end` at this time. 0 if that is unknown. */
@@ -57,6 +56,10 @@ export class LogTimes implements AsyncDisposable {
   readonly #options: LogTimesOptions;
   /** By run id, in the order of `STREAMS`. */
   readonly #watched = new Map<string, readonly WatchedLog[]>();
+  readonly #stopListening = onRotation((path) => {
+    // Rotation reaches a sandbox through a link in the directory of its run.
+    for (const log of this.#watched.get(basename(realpathSync(dirname(path)))) ?? []) log.begin = undefined;
+  });
   #checks = 0;
   #cancel: (() => void) | undefined;
   #pass: Promise<void> = Promise.resolve();
@@ -105,6 +108,7 @@ export class LogTimes implements AsyncDisposable {
     this.#cancel?.();
     this.#cancel = undefined;
     await this.#pass;
+    this.#stopListening();
     for (const [runId, logs] of this.#watched) {
       for (const log of logs) await this.#write(log).catch((error: unknown) => this.#report(runId, log, error));
     }
@@ -132,7 +136,7 @@ export class LogTimes implements AsyncDisposable {
       for (const log of logs) {
         try {
           if (log.stored === undefined) await load(log);
-          if (log.rotations === rotationCount()) this.#check(log);
+          if (log.begin !== undefined) this.#check(log, log.begin);
           else await inTurn(() => this.#checkAfterRotation(log));
           if (log.pending.length > 0 && (hasEnded || (this.#checks + position) % CHECKS_PER_WRITE === 0)) await this.#write(log);
         } catch (error) {
@@ -148,22 +152,21 @@ export class LogTimes implements AsyncDisposable {
   #watch(runId: string): void {
     const logs = STREAMS.map((stream): WatchedLog => {
       const paths = { path: join(this.#options.sandbox(runId), stream), indexPath: this.#indexPath(runId, stream) };
-      return { ...paths, begin: 0, rotations: undefined, end: 0, checkedMs: 0, stored: undefined, pending: [], hasFailed: false };
+      return { ...paths, begin: undefined, end: 0, checkedMs: 0, stored: undefined, pending: [], hasFailed: false };
     });
     this.#watched.set(runId, logs);
   }
 
   async #checkAfterRotation(log: WatchedLog): Promise<void> {
     log.begin = (await movedParts(log.path)).end;
-    log.rotations = rotationCount();
-    this.#check(log);
+    this.#check(log, log.begin);
   }
 
-  #check(log: WatchedLog): void {
+  #check(log: WatchedLog, begin: number): void {
     const stats = lstatSync(log.path, { throwIfNoEntry: false });
     if (stats?.isFile() !== true) return;
     const now = this.#options.clock.wall();
-    const end = log.begin + stats.size;
+    const end = begin + stats.size;
     // The task has emptied its log, so new output reuses the offsets.
     if (end < log.end) Object.assign(log, { end: 0, stored: 0, pending: [] });
     if (end > log.end) {
@@ -174,7 +177,21 @@ export class LogTimes implements AsyncDisposable {
     log.checkedMs = now;
   }
 
+  /** The directory or the index is missing if the agent started on a full disk, or if an operator deleted it to free space. */
   async #write(log: WatchedLog): Promise<void> {
+    try {
+      await this.#append(log);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+      await makeDirectory(this.#options.directory, 0o700);
+      // The first span now covers all earlier output too.
+      if (log.stored !== 0) log.pending[0] = { ...log.pending[0]!, earliestMs: 0 };
+      log.stored = 0;
+      await this.#append(log);
+    }
+  }
+
+  async #append(log: WatchedLog): Promise<void> {
     const { indexPath, pending } = log;
     if (log.stored === undefined || pending.length === 0) return;
     if (log.stored + pending.length > MAX_SPANS) {

@@ -71,11 +71,12 @@ export async function movedParts(path: string): Promise<{ parts: LogPart[]; end:
 const endRequests = new Set<{ readonly path: string; begin?: number }>();
 /** The content of the log that is being emptied. Meanwhile the size of its file is either the old one or 0. */
 let emptying: LogPart | undefined;
-let rotations = 0;
+const rotationListeners = new Set<(path: string) => void>();
 
-/** Changes before any log is emptied. Until then, the result of `movedParts` in a turn stays valid. */
-export function rotationCount(): number {
-  return rotations;
+/** Calls the listener before a log is emptied. Until then, the result of `movedParts` in a turn stays valid. Returns the function that ends this. */
+export function onRotation(listener: (path: string) => void): () => void {
+  rotationListeners.add(listener);
+  return () => void rotationListeners.delete(listener);
 }
 
 /** Returns the position at which the log ends at the time of the call, even during a rotation. Rejects with a system error. */
@@ -94,8 +95,8 @@ export async function emptyLog(log: Pick<FileHandle, "truncate">, content: LogPa
   for (const request of endRequests) {
     if (request.path === content.path) request.begin ??= content.begin;
   }
+  for (const listener of rotationListeners) listener(content.path);
   emptying = content;
-  rotations += 1;
   try {
     await log.truncate(0);
     await writeBegin(content.path, content.begin + content.size);

@@ -1,5 +1,5 @@
 /** The times of a task's output, from the agent's index to the lines that the command line prints. */
-import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync, utimesSync } from "node:fs";
+import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, truncateSync, utimesSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
@@ -88,9 +88,11 @@ test.serial("a line has the time at which its end was written, before and after 
 
 test.serial("times survive rotation, old output is not sent, and output that rotation deleted is reported", async (t) => {
   await using w = await world();
+  const link = join(w.root, "sandbox");
+  symlinkSync(w.sandbox, link);
   for (const name of ["a", "b", "c"]) {
     w.write(`${name.repeat(999)}\n`.repeat(300));
-    await rotateLog(w.sandbox, "stdout", { bytes: 10, kept: 2 });
+    await rotateLog(link, "stdout", { bytes: 10, kept: 2 });
     w.write(`${name}\n`);
     await w.pass(10);
   }
@@ -160,15 +162,31 @@ test.serial("a full index loses precision in its older part only", async (t) => 
 
 test.serial("an index that cannot be written is reported once, and stored when that is possible again", async (t) => {
   await using w = await world();
+  await w.pass(1);
   rmSync(w.directory, { recursive: true });
+  appendFileSync(w.directory, "");
   w.write("one\n");
   await w.pass(30);
-  t.like(w.problems, { length: 1, 0: { code: "ENOENT" } });
-  mkdirSync(w.directory);
+  t.like(w.problems, { length: 1, 0: { code: "ENOTDIR" } });
+  rmSync(w.directory);
   w.write("two\n");
   await w.pass(10);
   await w.restart();
-  t.deepEqual(await w.lines(), ["0 one", "30 two"]);
+  t.deepEqual(await w.lines(), ["1 one", "31 two"]);
+});
+
+test.serial("an index that was deleted begins again, and the output before it is approximate", async (t) => {
+  await using w = await world();
+  w.write("one\n");
+  await w.pass(30);
+  rmSync(w.directory, { recursive: true });
+  for (const line of ["two\n", "three\n"]) {
+    w.write(line);
+    await w.pass(10);
+  }
+  await w.restart();
+  t.deepEqual(await w.lines(), ["~30 one", "~30 two", "40 three"]);
+  t.deepEqual(w.problems, []);
 });
 
 test.serial("the index is removed with its sandbox", async (t) => {
