@@ -45,7 +45,7 @@ test("connections follow a new primary, and keep the last instance while the clu
   let answer: any = async () => "new";
   const targets = new Targets("old" as any, () => answer(), clock);
   const later = async () => {
-    await clock.advance(1_000);
+    clock.advance(1_000);
     return targets.current(signal) as any;
   };
   t.is<any, any>(await targets.current(signal), "old");
@@ -55,9 +55,12 @@ test("connections follow a new primary, and keep the last instance while the clu
   answer = () => Promise.reject(new MesarchError("refused", "revoked"));
   await t.throwsAsync(later(), { code: "refused" });
   answer = () => new Promise(() => {});
-  await clock.advance(1_000);
+  clock.advance(1_000);
   const waiting = targets.current(signal);
-  for (let second = 0; second < 5; second += 1) await clock.advance(1_000);
+  for (let second = 0; second < 5; second += 1) {
+    clock.advance(1_000);
+    await new Promise(setImmediate);
+  }
   t.is<any, any>(await waiting, "new");
 });
 

@@ -19,10 +19,11 @@ export async function webhookServer(tls?: object) {
       await new Promise((resolve) => server.close(resolve));
     },
   };
-  server.on("request", async (request, response) => {
+  const record = async (request, response) => {
     const body = await text(request);
     hook.requests.push({ method: request.method, path: request.url, headers: request.headers, body: body === "" ? undefined : JSON.parse(body) });
     hook.respond(response, request);
-  });
+  };
+  server.on("request", (request, response) => void record(request, response));
   return hook;
 }

@@ -54,8 +54,8 @@ export class MasterRoll {
 export function describeMissing({ masters, isComplete }: MissingMasters): string[] {
   return masters.map(({ name, address }) => {
     const label = name === address ? `at ${address}` : `${name} at ${address}`;
-    const ending = isComplete ? "" : ". If you have retired it, this warning ends a day after it stopped";
-    return `the master ${label} is missing: it is not running, or cannot be reached${ending}`;
+    const warning = `the master ${label} is missing: it is not running, or cannot be reached`;
+    return isComplete ? warning : `${warning}. If you have retired it, this warning ends a day after it stopped`;
   });
 }
 

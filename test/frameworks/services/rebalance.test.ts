@@ -281,7 +281,7 @@ test("moves end with even zones, and with even hosts in each zone", (t) => {
       const fields = { instances, minReadySeconds: 0, constraints: isGrouped ? [["rack", "GROUP_BY"]] : [] };
       const cluster = crowded(fields, joining.map(traits), traits("a"));
       cluster.run(3 * MINUTE);
-      const byZone = Map.groupBy([...layout(cluster)].map(Number), (_, agent) => ["a", ...joining][agent]);
+      const byZone = Map.groupBy(Array.from(layout(cluster), Number), (_, agent) => ["a", ...joining][agent]);
       const totals = [...byZone.values()].map((counts) => counts.reduce((sum, count) => sum + count));
       for (const counts of [totals, ...byZone.values()]) t.true(Math.max(...counts) - Math.min(...counts) <= 1, `${joining} ${layout(cluster)}`);
       t.true(cluster.tasks.size < 2 * instances);

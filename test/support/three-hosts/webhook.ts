@@ -7,9 +7,11 @@ const notifications = [];
 
 /** Returns its URL. It ends with its host. */
 export async function start(address: string): Promise<string> {
-  const server = createServer(async (request, response) => {
-    notifications.push({ ...((await json(request)) as object), receivedAt: Date.now() });
-    response.end();
+  const server = createServer((request, response) => {
+    void json(request).then((body) => {
+      notifications.push({ ...(body as object), receivedAt: Date.now() });
+      response.end();
+    });
   });
   await once(server.listen(0, address), "listening");
   return `http://${address}:${(server.address() as { port: number }).port}/hook`;

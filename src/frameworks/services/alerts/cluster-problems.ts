@@ -20,6 +20,8 @@ const HOST_GRACE_MS = 15_000;
 const MASTER_GRACE_MS = 20_000;
 const UPKEEP_GRACE_MS = 60_000;
 const MAX_NAME_LENGTH = 128;
+/** It does not suggest `agent gone`, which gives up the host's volumes. */
+const HOST_REMEDY = "Run mesarch status, and see docs/losing-a-host.md for the next steps";
 
 export function findClusterProblems(findings: Findings, view: ClusterView, incidents: Incidents): void {
   findHosts(findings, view, incidents);
@@ -44,13 +46,12 @@ function findHosts(findings: Findings, { agents, isPartial, agentsOn }: ClusterV
     if (!isInContact(agent)) findings.unknown.add(keyOf("host", name));
     if (state !== "lost") continue;
     const message = agent.silence === "silent" ? "neither its agent nor the host answers" : "its agent is unreachable";
-    const remedy = `If it is off for good, run mesarch agent gone ${agent.id}`;
     findings.add({
       kind: "host",
       source: "hosts",
       subject: name,
       title: `Host ${name} is lost`,
-      message: `${message}. ${remedy}`,
+      message: `${message}. ${HOST_REMEDY}`,
       graceMs: HOST_GRACE_MS,
     });
   }
