@@ -5,6 +5,7 @@ import test from "ava";
 import { planCopy } from "../../src/cli/services/cp.ts";
 import { forwardedPort, parsePortArgument } from "../../src/cli/services/forward/ports.ts";
 import { Targets } from "../../src/cli/services/forward/targets.ts";
+import { progressOn } from "../../src/cli/task/copy-progress.ts";
 import { AgentContainers } from "../../src/sdk/operator/agent-containers.ts";
 import { MesarchError } from "../../src/util/base/errors.ts";
 import { ManualClock } from "../support/manual-clock.ts";
@@ -71,6 +72,17 @@ test("exactly one side of a copy is in a service", (t) => {
   t.throws(() => planCopy("a", "b"), { message: /neither/ });
   t.throws(() => planCopy("a:x", "b:y"), { message: /both/ });
   t.throws(() => planCopy("a:x", ""), { message: /empty/ });
+});
+
+test("without a terminal, a long copy prints a plain line of progress every 10 s", async (t) => {
+  const clock = new ManualClock();
+  const lines: unknown[] = [];
+  const onProgress = progressOn({ stderr: { write: (line) => lines.push(line) } } as any, clock);
+  for (let second = 1; second <= 25; second += 1) {
+    await clock.advance(1_000);
+    onProgress({ files: 0, bytes: second, skipped: 0, failed: 0 }, 100);
+  }
+  t.deepEqual(lines, ["copying: 10B of 100B\n", "copying: 20B of 100B\n"]);
 });
 
 test("an agent without the endpoint is reported as too old", async (t) => {

@@ -156,7 +156,7 @@ test.serial("a directory goes into a volume as the task's user, and comes back w
   fs.writeFileSync(join(local, "seed/sub/large"), data);
   fs.symlinkSync("sub/large", join(local, "seed/link"));
   const task = await inside("echo $MESOS_TASK_ID");
-  t.regex(await cp(join(local, "seed"), "bob/echo:data").then(({ err }) => err), /^copied 2 files, .* to \/bob\/echo:\/.*\/seed\n$/);
+  t.regex(await cp(join(local, "seed"), "bob/echo:data").then(({ err }) => err), /^(copying: .*\n)*copied 2 files, .* to \/bob\/echo:\/.*\/seed\n$/);
   t.regex(await inside("ls -l data/seed/sub/large"), new RegExp(` ${USER} `));
   t.like(JSON.parse(await succeed("cp", "-o", "json", "bob/echo:data/seed", join(local, "back"))), { files: 2, bytes: data.length });
   t.is(sha(fs.readFileSync(join(local, "back/link"))), sha(data));

@@ -138,6 +138,6 @@ function observer({ io, note }: Client, report: CopyReport): Observe {
       report.files += 1;
       expectedBytes = undefined;
     }
-    onProgress?.(report, expectedBytes);
+    onProgress(report, expectedBytes);
   };
 }
