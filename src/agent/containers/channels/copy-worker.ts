@@ -1,6 +1,6 @@
 /**
  * The helper process of a copy. It starts with the agent's user, joins the task's control groups, and becomes the task's user before
- * it touches a file. It stays outside the container's namespaces, where the task can neither see nor trace it.
+ * it touches a file. It stays outside the container's namespaces, and the task cannot trace it.
  *
  * Its first input record is the job. It reads and writes with fixed buffers, because its memory counts for the task.
  */

@@ -11,6 +11,11 @@ import { HELPER_NODE, type TaskContext } from "./task-context.ts";
 const WORKER = join(import.meta.dirname, `copy-worker${extname(import.meta.filename)}`);
 /** The capabilities that decide what root may do with files. */
 const FILE_CAPABILITIES = ["chown", "dac_override", "dac_read_search", "fowner"];
+/**
+ * A container that shares the host's processes could trace a helper that has its user and only its capabilities, and so reach the
+ * host's files. The kernel refuses that if the helper has another capability. This one has no effect on files.
+ */
+const UNTRACEABLE_CAPABILITY = "wake_alarm";
 /** The time in which an interrupted helper must have removed its temporary file. */
 const CLEANUP_MS = 10_000;
 
@@ -67,5 +72,5 @@ function encodeJob(job: CopyJob): Buffer {
 function withoutOtherCapabilities({ user, container }: TaskContext): string[] {
   if (container === undefined || user?.uid !== 0) return [];
   const kept = FILE_CAPABILITIES.filter((name) => container.capabilities.includes(`CAP_${name.toUpperCase()}`));
-  return ["setpriv", "--inh-caps=-all", `--bounding-set=-all,${["setgid", ...kept].map((name) => `+${name}`).join()}`];
+  return ["setpriv", "--inh-caps=-all", `--bounding-set=-all,${["setgid", UNTRACEABLE_CAPABILITY, ...kept].map((name) => `+${name}`).join()}`];
 }

@@ -15,14 +15,14 @@ export interface ChannelHost extends CommandHost {
   readonly portsOf: (runId: string) => Promise<readonly number[]>;
 }
 
-/** A connection holds two sockets and their buffers. A copy holds a process of about 50 MB. */
-const CAPACITY = { connections: 400, copies: 12 };
+/** A connection holds two sockets and their buffers. A copy holds a process of about 50 MB, and so does a connection while it starts. */
+const CAPACITY = { connections: 400, copies: 12, starts: 16 };
 
 const NO_DATA: TaskChannel = { output: { async *[Symbol.asyncIterator]() {} }, write: async () => {}, end: () => {} };
 
 export class ProcessChannels implements TaskChannels {
   readonly #host: ChannelHost;
-  readonly #shares = { connections: new Shares(CAPACITY.connections), copies: new Shares(CAPACITY.copies) };
+  readonly #shares = { connections: new Shares(CAPACITY.connections), copies: new Shares(CAPACITY.copies), starts: new Shares(CAPACITY.starts) };
   /** Each caller starts one helper at a time. */
   readonly #starts = new KeyedQueue();
 
@@ -35,7 +35,13 @@ export class ProcessChannels implements TaskChannels {
     if (!this.#shares[pool].tryAcquire(consumer)) {
       throw new MesarchError("exhausted", `this caller has too many ${pool} open on this agent`, { remedy: "End some, and try again." });
     }
-    const opening = this.#starts.run(consumer.key, () => this.#start(target, request, signal));
+    const opening = this.#starts.run(consumer.key, async () => {
+      const { starts } = this.#shares;
+      if (!starts.tryAcquire(consumer)) {
+        throw new MesarchError("unavailable", "this agent is starting too many connections and copies", { remedy: "Try again in a moment." });
+      }
+      return this.#start(target, request, signal).finally(() => starts.release(consumer));
+    });
     const release = (): void => this.#shares[pool].release(consumer);
     // A helper counts until it has ended, so a caller cannot pile them up by disconnecting.
     onAbort(signal, () => void opening.then((channel) => ("ended" in channel ? channel.ended : undefined)).then(release, release));
