@@ -30,7 +30,9 @@ const service = (id: string, autoscale: object) =>
 const WEB = service("web", { max: 4, requestsPerSecond: 5 });
 const WORKER = service("worker", { max: 2, cpuPercent: 40, warmupSeconds: 5 });
 
-test.skipIf(Root.missing ?? missingProgram("haproxy"))("the count follows requests and CPU, through a failover and a failed rollout", async (t) => {
+const Host = { missing: Root.missing ?? missingProgram("haproxy") };
+
+test.skipIf(Host.missing)("the count follows requests and CPU, through a failover and a failed rollout", async (t) => {
   await using secured = await tenantCluster({ masters: 2 });
   const { cluster, operator, file, admin, as } = secured;
   writeFileSync(file("token"), await admin("token", "create", "framework", "services", "--role=%"));

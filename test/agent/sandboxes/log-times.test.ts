@@ -49,7 +49,7 @@ async function world() {
         while (clock.nextDue() === undefined) await new Promise(setImmediate);
       }
     },
-    async restart(whileDown = () => {}) {
+    async restart(whileDown: () => unknown = () => {}) {
       await times[Symbol.asyncDispose]();
       await whileDown();
       times = await open();
