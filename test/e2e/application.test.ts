@@ -66,6 +66,14 @@ function untilServing(hosts = cluster.hosts) {
   });
 }
 
+/** Waits until each host has one instance. None moves after that. */
+function untilSpread() {
+  return eventually("an instance on each host", async () => {
+    const instances = await untilServing();
+    return new Set(instances.map(({ host }) => host)).size === 3 && instances;
+  });
+}
+
 /** Returns the client's exchanges from before the event until after it. */
 async function during(t: ExecutionContext, event: () => Promise<unknown>, ingresses = cluster.hosts): Promise<Exchange[]> {
   t.teardown(async () => t.passed || t.log(await cluster.logs()));
@@ -83,7 +91,7 @@ async function during(t: ExecutionContext, event: () => Promise<unknown>, ingres
 
 /** Asserts that no request fails, and that the same instances serve after the cluster has recovered. */
 async function goesUnnoticed(t: ExecutionContext, fault: () => Promise<unknown>): Promise<void> {
-  const before = idsOf(await untilServing());
+  const before = idsOf(await untilSpread());
   const exchanges = await during(t, async () => {
     await fault();
     await cluster.untilComplete();
@@ -163,7 +171,7 @@ test("no request fails while a host is drained, or while an instance moves back 
   t.false((await untilServing()).some(({ host }) => host === name));
   const activate = async (): Promise<void> => {
     await h1.sh(`mesarch agent activate ${name}`);
-    await eventually("an instance on each host", async () => new Set((await untilServing()).map(({ host }) => host)).size === 3);
+    await untilSpread();
   };
   t.deepEqual(failed(await during(t, activate)), []);
 });

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
 import { MAX_MOVES } from "../../../src/frameworks/services/machine/placement/rebalance.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
+import { updateQuotaRequest } from "../../../src/sdk/operator/quota.ts";
 import { runs } from "../../support/property-runs.ts";
 import { SimulatedCluster } from "./driver.ts";
 import { SilentCluster } from "./silent-cluster.ts";
@@ -204,6 +205,69 @@ test("a new instance that never becomes ready is stopped, and the next one tries
   cluster.run(30 * SECOND);
   t.deepEqual([first.status.state, second.agent === first.agent, layout(cluster)[0]], [TaskState.TASK_KILLED, false, "1"]);
   t.deepEqual(seen, { fewestListed: 2, mostTasks: 3, health: new Set(["healthy"]) });
+});
+
+/** Lets `spoil` ruin three moves in a row, and returns the minutes before the second and the third. */
+function pausesAfter(cluster: SimulatedCluster, spoil: (arriving) => void): number[] {
+  const minutes = [0, 1, 2].map(() => {
+    const before = cluster.now;
+    const arriving = nextLaunch(cluster);
+    const waited = Math.round((cluster.now - before) / MINUTE);
+    spoil(arriving);
+    return waited;
+  });
+  return minutes.slice(1);
+}
+
+test("moves wait longer each time if the extra instance makes another one fail its checks", (t) => {
+  const cluster = crowded(CHECK);
+  const pauses = pausesAfter(cluster, (arriving) => {
+    const other = cluster.liveTasks().find(({ env }) => env["MESARCH_INSTANCE_INDEX"] !== arriving.env["MESARCH_INSTANCE_INDEX"])!;
+    cluster.report(other, { healthy: false });
+    runUntil(cluster, () => layout(cluster) === "20");
+    cluster.report(other, { healthy: true });
+  });
+  t.deepEqual(pauses, [1, 4]);
+});
+
+test("moves wait longer each time if the new instance makes the old one fail its checks, and then crashes", (t) => {
+  const cluster = crowded(CHECK);
+  const pauses = pausesAfter(cluster, (arriving) => {
+    const old = cluster.liveTasks().find(({ env }) => env["MESARCH_INSTANCE_INDEX"] === arriving.env["MESARCH_INSTANCE_INDEX"])!;
+    cluster.report(old, { healthy: false });
+    cluster.run(SECOND);
+    cluster.crash(arriving);
+    cluster.run(SECOND);
+    cluster.report(old, { healthy: true });
+  });
+  t.deepEqual(pauses, [1, 4]);
+});
+
+test("moves wait longer each time if the instance crashes soon after it has moved", (t) => {
+  const cluster = crowded();
+  const pauses = pausesAfter(cluster, (arriving) => {
+    runUntil(cluster, () => layout(cluster) === "11");
+    // Its replacements crash on that host too, until one takes the first offer.
+    for (let task = arriving; task.agent === arriving.agent; cluster.run(5 * SECOND)) {
+      cluster.crash(task);
+      runUntil(cluster, () => cluster.liveTasks().length === 2);
+      task = cluster.liveTasks().at(-1)!;
+    }
+  });
+  t.deepEqual(pauses, [1, 4]);
+});
+
+test("a move that meets a quota stops nothing, and succeeds when the quota is raised", (t) => {
+  const cluster = crowded({ role: "web", cpus: 1 });
+  const limit = (cpus: number) => cluster.operator("updateQuota", updateQuotaRequest("web", { limits: { cpus } }, false));
+  limit(2);
+  const seen = watch(cluster);
+  cluster.run(3 * MINUTE);
+  t.deepEqual([layout(cluster), seen], ["20", { fewestListed: 2, mostTasks: 2, health: new Set(["healthy"]) }]);
+  t.regex(noticeOf(cluster)!, /within the quota/);
+  limit(3);
+  cluster.run(5 * MINUTE);
+  t.is(layout(cluster), "11");
 });
 
 test("the new instance takes over if the old one crashes during the move", (t) => {

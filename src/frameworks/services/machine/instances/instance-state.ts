@@ -4,6 +4,7 @@ import type { App } from "../../definitions/app.ts";
 import type { Diagnosis } from "../../launch/diagnosis.ts";
 import type { InstanceView, OneOffView } from "../../views.ts";
 import { MultiMap } from "../indexes.ts";
+import type { MoveBackoff } from "../placement/rebalance-state.ts";
 import type { InstanceRecord, VersionRecord } from "../records.ts";
 import type { Drain } from "../routing/ingresses.ts";
 import type { Service } from "../state.ts";
@@ -54,6 +55,8 @@ export interface Instance {
   silence: Silence | undefined;
   /** When it last stopped being silent or lost, or 0. If it is replaced, a takeover sets this too. */
   returnedAt: number;
+  /** Set if it has taken the place of another instance for a better spread, in this term. */
+  completedMove?: { readonly earlierBackoff: MoveBackoff | undefined };
   /** It has been unreachable or silent for so long that it is replaced. */
   isLost: boolean;
   /** When it is killed, if it is being stopped and has not been killed yet. */

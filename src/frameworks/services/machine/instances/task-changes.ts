@@ -12,6 +12,7 @@ import { applyBackupChange } from "../backups/backup-tasks.ts";
 import { applyCopyChange } from "../copies/copy-reports.ts";
 import { applyWriterStatus, reviewRefusal } from "../copies/writers.ts";
 import { noteEndWithHolder } from "../guests/guest-instances.ts";
+import { noteEarlyFailure } from "../placement/moves.ts";
 import { millisecondsOf } from "../placement/placement.ts";
 import { isArriving } from "../placement/rebalance-rules.ts";
 import { applyStepChange } from "../rollout/release-steps.ts";
@@ -182,6 +183,7 @@ function fail(state: State, instance: Instance, final: TaskStatus | undefined, r
   const { taskId, index, version, runVersion, launch, startedAt } = record;
   const key = backoffKey(index, runVersion);
   const wasStable = wasReady && state.now - startedAt! >= state.settings.stableMs;
+  if (!wasStable) noteEarlyFailure(state, instance);
   const failures = wasStable ? 1 : (service.backoffs.get(key)?.failures ?? 0) + 1;
   const isDropped = startedAt === undefined && (isForgotten || taskState === TaskState.TASK_DROPPED || taskState === TaskState.TASK_UNKNOWN);
   const isImmediate = failures <= (isDropped ? IMMEDIATE_DROPS : 1);

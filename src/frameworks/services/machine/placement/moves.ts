@@ -15,7 +15,7 @@ import { isHeldForLoopback, isYetToListen } from "../rollout/rollout-rules.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State, updateInstance } from "../state.ts";
 import { recordInstanceEvent } from "../views/history.ts";
 import { isArriving, isAtRest, tieOfService } from "./rebalance-rules.ts";
-import type { Move } from "./rebalance-state.ts";
+import type { Move, MoveBackoff } from "./rebalance-state.ts";
 
 const OFFER_TIMEOUT_MS = 10_000;
 /** A longer `progressDeadlineSeconds` takes its place. */
@@ -24,6 +24,7 @@ const RECHECK_MS = 1_000;
 export const FIRST_BACKOFF_MS = 60_000;
 const MAX_BACKOFF_MS = 6 * 3_600_000;
 const BACKOFF_FACTOR = 4;
+const DISTURBED = "the service was scaled, or became unhealthy during the move";
 
 export function beginMove(state: State, from: Instance, plannedHost: string, placement: Placement): void {
   const { service, record } = from;
@@ -53,15 +54,24 @@ export function reviewMove(state: State, service: Service): void {
   const deadline = deadlineOf(move);
   const failure = failureOf(to, state.now >= deadline);
   if (isLeavingAnyway(from)) return release(state, move);
-  const isUnwanted = isDeploying(service) || tieOfService(service) !== undefined || isLeavingAnyway(to) || isOutOfContact(to);
+  const isUnwanted = isDeploying(service) || tieOfService(service) !== undefined || isLeavingAnyway(to);
   // While the old instance does not serve, the new one may be all that its index has.
   if (!from.isReady && to.record.launch !== undefined) {
+    if (failure !== undefined) backOff(state, to, service.moveBackoff, failure);
     if (isUnwanted || failure !== undefined) return release(state, move);
   } else if (failure !== undefined) return fail(state, move, failure);
-  else if (isUnwanted || !from.isReady || !isAtRest(state, service)) return cancel(state, move);
+  else if (isUnwanted) return cancel(state, move);
+  // The extra instance may be the cause, for example if it has taken the last connections of a database.
+  else if (!from.isReady || !isAtRest(state, service)) return to.record.launch === undefined ? cancel(state, move) : fail(state, move, DISTURBED);
   // After a failover, an instance can look ready although its host was lost together with the leader.
   else if (to.isAvailable && state.instances.silentHosts.isResponding(to.record.launch!.agentId)) return finish(state, move);
   state.deadlines.setEarlier(`service:${service.record.id}`, to.isAvailable ? state.now + RECHECK_MS : deadline);
+}
+
+/** Call it when an instance has failed before it was stable. If it had just moved, its replacement would otherwise move to the same host. */
+export function noteEarlyFailure(state: State, instance: Instance): void {
+  const { completedMove, record } = instance;
+  if (completedMove !== undefined) backOff(state, instance, completedMove.earlierBackoff, `a new instance on ${record.launch!.host} soon failed`);
 }
 
 function openMove(state: State, from: Instance, to: Instance, plannedHost: string | undefined): void {
@@ -96,6 +106,7 @@ function failureOf(to: Instance, isOverdue: boolean): string | undefined {
   const subject = `a new instance on ${to.record.launch.host}`;
   if (to.phase === "ended") return `${subject} ended: ${to.status?.message || "its task is lost"}`;
   if (to.record.stopReason !== undefined) return `${subject} was stopped`;
+  if (isOutOfContact(to)) return `${subject} went out of contact`;
   if (to.needsRestart) return `${subject} failed its health check`;
   // An update stops waiting for a port, because a new version may use none. Here the version is the same.
   if (isHeldForLoopback(to) || (to.isAvailable && isYetToListen(to))) return `${subject} did not listen where the old one does`;
@@ -110,6 +121,7 @@ function finish(state: State, move: Move): void {
   const { from, to } = move;
   stopInstance(state, from, "rebalanced");
   recordInstanceEvent(state, to, "move", `moved from ${from.record.launch!.host} to ${to.record.launch!.host}, to spread the instances`);
+  to.completedMove = { earlierBackoff: from.service.moveBackoff };
   from.service.moveBackoff = undefined;
   release(state, move);
 }
@@ -133,11 +145,15 @@ function cancel(state: State, move: Move): void {
 function fail(state: State, move: Move, cause: string): void {
   const { from, to, plannedHost } = move;
   const { service, record } = from;
-  const { failures = 0, failedHosts = new Set<string>() } = service.moveBackoff ?? {};
-  const host = to.record.launch?.host ?? plannedHost;
+  backOff(state, to, service.moveBackoff, cause, plannedHost);
+  if (to.record.launch !== undefined) recordInstanceEvent(state, to, "move", `stays on ${record.launch!.host}, because ${cause}`);
+  cancel(state, move);
+}
+
+function backOff(state: State, { service, record }: Instance, earlier: MoveBackoff | undefined, cause: string, plannedHost?: string): void {
+  const { failures = 0, failedHosts = new Set<string>() } = earlier ?? {};
+  const host = record.launch?.host ?? plannedHost;
   if (host !== undefined) failedHosts.add(host);
   const until = state.now + backoffMs(failures, FIRST_BACKOFF_MS, MAX_BACKOFF_MS, BACKOFF_FACTOR);
   service.moveBackoff = { runVersion: record.runVersion, failures: failures + 1, failedAt: state.now, until, cause, failedHosts };
-  if (to.record.launch !== undefined) recordInstanceEvent(state, to, "move", `stays on ${record.launch!.host}, because ${cause}`);
-  cancel(state, move);
 }

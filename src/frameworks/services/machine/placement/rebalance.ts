@@ -114,7 +114,9 @@ function* search(state: State, service: Service): Search {
     failedHosts.clear();
     found = yield* layout.findMove(failedHosts);
   }
-  if (found === undefined) service.moveBackoff = undefined;
-  else if (state.dirty.has(service) || state.subscribedAt === undefined || state.isStoreFull) due.set(id, state.now + QUIET_MS);
+  if (found === undefined) {
+    // While an instance keeps failing, the spread may be even only for a moment.
+    if (service.failureSeries.size === 0) service.moveBackoff = undefined;
+  } else if (state.dirty.has(service) || state.subscribedAt === undefined || state.isStoreFull) due.set(id, state.now + QUIET_MS);
   else beginMove(state, found.source.instance, found.host, layout.placementFor(found.source, failedHosts));
 }
