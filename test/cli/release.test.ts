@@ -1,8 +1,6 @@
-import { PassThrough } from "node:stream";
 import test from "ava";
-import { printServiceLogs } from "../../src/cli/services/logs.ts";
+import { currentSources } from "../../src/cli/services/log-sources.ts";
 import { followRollout } from "../../src/cli/services/rollout.ts";
-import { parseTail } from "../../src/cli/task/tail.ts";
 import { SimulatedCluster } from "../frameworks/services/driver.ts";
 
 const operator = {
@@ -42,12 +40,14 @@ test("apply waits for an automatic rollback, and then fails with the cause", asy
   t.regex(output, /stderr of an instance[^]*conflict: .*was rolled back: no progress for 14 s/);
 });
 
-test("the logs of a step of a group are those of its last run", async (t) => {
+test("the logs of a step of a group are those of its last run", (t) => {
   const cluster = new SimulatedCluster(1);
   cluster.apply({ cmd: "exit 0", releaseStep: true });
   cluster.run(1_000);
-  const stdout = new PassThrough();
-  const options = { streams: ["stdout"], tail: parseTail("all"), follow: false, signal: new AbortController().signal };
-  await printServiceLogs({ operator, io: { stdout } }, async () => ({ ...cluster.service(), instances: [] }), options);
-  t.is(String(stdout.read()), "step | stdout of the step\n");
+  const sources = currentSources({ ...cluster.service(), instances: [] });
+  t.deepEqual(
+    sources.map(({ index, taskId }) => [index, taskId]),
+    [["step", [...cluster.tasks.keys()].at(-1)]],
+  );
+  t.regex(sources[0].taskId, /\.release-/);
 });
