@@ -8,6 +8,8 @@ const ACTIVATION_MS = 15_000;
 const MAX_WAIT_FACTOR = 30;
 /** Earlier outages are forgotten when an agent has been back for this long. */
 const MEMORY_MS = 3_600_000;
+/** When a silent agent is declared unreachable, the end of its silence can be reported just before its removal. That is no return. */
+const MIN_RETURN_MS = 5_000;
 const MAX_REMEMBERED = 10_000;
 
 /** `paused`: the agent is deactivated, draining, or in a maintenance window. `lost`: it is unreachable, or its host is silent. */
@@ -86,6 +88,7 @@ export class Destinations {
 
   #countOutage(agentId: string, now: number): void {
     const earlier = this.#outages.get(agentId);
+    if (earlier !== undefined && now - earlier.at < MIN_RETURN_MS) return;
     const isRecent = earlier !== undefined && now - earlier.at < MEMORY_MS;
     this.#outages.delete(agentId);
     this.#outages.set(agentId, { count: isRecent ? earlier.count + 1 : 1, at: now });
