@@ -92,7 +92,9 @@ export async function isAdmin(user: User): Promise<boolean> {
 }
 
 export function notFound(id: string): MesarchError {
-  return new MesarchError("not_found", `App '${id.slice(0, 256)}' does not exist`);
+  return new MesarchError("not_found", `App '${id.slice(0, 256)}' does not exist`, {
+    remedy: "See mesarch service list. A service of a Compose project has the id PROJECT/SERVICE.",
+  });
 }
 
 export async function applyAs(

@@ -33,9 +33,9 @@ export function scopedUser(user: User, project: Project): User {
   };
 }
 
-export function outsideProject({ id, owner }: Project, what: string): MesarchError {
+export function outsideProject({ id, owner }: Project, what: string, remedy?: string): MesarchError {
   return new MesarchError("refused", `this token may only deploy ${id}, and may not ${what}`, {
-    remedy: `The project's owner '${printable(owner)}' or an admin can do that.`,
+    remedy: remedy ?? `The project's owner '${printable(owner)}' or an admin can do that.`,
   });
 }
 

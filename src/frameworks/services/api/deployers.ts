@@ -47,7 +47,8 @@ const ownRoutes: Routes<ApiContext> = {
 export function dispatchForDeployer(routes: Routes<ApiContext>, context: ApiContext, request: ApiRequest, project: Project): Promise<ApiResponse> {
   requireProject(context.services.queries, project);
   const refuse = (): never => {
-    throw outsideProject(project, `send ${request.method} ${request.path.slice(0, 200)}`);
+    // Some of these routes are only for admins, so the remedy does not name the owner.
+    throw outsideProject(project, `send ${request.method} ${request.path.slice(0, 200)}`, "Use your own login instead of the deploy token.");
   };
   const shared = Object.entries(routes).map(([key, handler]) => [key, SHARED_ROUTES.has(key) ? handler : refuse] as const);
   return dispatch({ ...Object.fromEntries(shared), ...ownRoutes }, context, { ...request, user: scopedUser(request.user, project) });

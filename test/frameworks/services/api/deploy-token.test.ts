@@ -41,6 +41,16 @@ test("a deployer adds, updates, restarts, rolls back and prunes services for the
   );
 });
 
+test("a deployer is not sent to the project's owner for a call that only admins may make", async (t) => {
+  const { call } = await start(t);
+  t.like(await call("GET /mesarch/v1/channels", undefined, "ci"), { remedy: "Use your own login instead of the deploy token." });
+});
+
+test("a service that is named without its project is answered with the form of its id", async (t) => {
+  const { call } = await start(t);
+  t.regex((await call("GET /mesarch/v1/services/web")).remedy, /mesarch service list.*PROJECT\/SERVICE/);
+});
+
 const GAINS: Readonly<Record<string, object>> = {
   "privileged mode": boxed("web", {}, { privileged: true }),
   "cap-add=SYS_ADMIN": parameter("--cap-add", "SYS_ADMIN"),
