@@ -99,7 +99,7 @@ test("recover shows the loss, and acts only with the statement and a confirmatio
   t.deepEqual(changes, []);
   const { code, out } = await answer("y\n", "recover", "db", "--host-is-off");
   t.is(code, 0);
-  t.regex(out, /is on h2, with the data of 2026-01-01T10:00:00.000Z; the writes of the following 42s are lost/);
+  t.regex(out, /is on h2, with the data of 2026-01-01T10:00:00.000Z; any writes of the following 42s are lost/);
   t.regex((await run("recover", "db", "--yes")).out, /^already recovered/);
   t.is(changes.length, 1);
 });

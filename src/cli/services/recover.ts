@@ -142,7 +142,7 @@ export function timeOf(text: string, nowMs: number, option: string = "--from"): 
 function planText(id: string, index: number, { fromHost, toHost, lost }: TransferView): string {
   const place = `instance ${index} of ${id} would continue on ${toHost}`;
   if (lost === undefined) return place;
-  const loss = `It would lack the writes of the following ${age(lost.until - lost.from)}, which are kept on ${fromHost} as long as its disk works.`;
+  const loss = `It would lack any writes of the following ${age(lost.until - lost.from)}, which are kept on ${fromHost} as long as its disk works.`;
   return `${place} with the data of ${new Date(lost.from).toISOString()} (${age(Date.now() - lost.from)} ago). ${loss}`;
 }
 

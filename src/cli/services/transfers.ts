@@ -109,7 +109,7 @@ export function outcomeText({ id, index, transfer: { kind, toHost, lost }, isNew
   if (kind === "move") return `${place}; no write was lost${downtimeMs === undefined ? "" : `, and it was down for at most ${age(downtimeMs)}`}`;
   if (lost === undefined) return place;
   const data = `${place}, with the data of ${new Date(lost.from).toISOString()}`;
-  return isNewService === true ? data : `${data}; the writes of the following ${age(lost.until - lost.from)} are lost`;
+  return isNewService === true ? data : `${data}; any writes of the following ${age(lost.until - lost.from)} are lost`;
 }
 
 class TransferWatch {

@@ -67,7 +67,9 @@ function problemDraft(incidents: readonly Incident[], consequences: readonly Inc
 function recoveryDraft(incidents: readonly Incident[], consequences: readonly Incident[]): Draft {
   const describe = ({ end, isAnnounced, cause, message }: Incident): string => {
     const outcome = end === "removed" ? "removed" : "resolved";
-    return `${isAnnounced || cause !== undefined ? outcome : `${outcome} before it could be reported`}. The problem was: ${message}`;
+    // The later sentences are advice, which must not be followed any more.
+    const [problem] = message.split(". ", 1);
+    return `${isAnnounced || cause !== undefined ? outcome : `${outcome} before it could be reported`}. The problem was: ${problem}`;
   };
   const title = withOthers(recoveryTitle(byImportance(incidents)[0]!), incidents);
   return { event: "recovery", title, items: itemsOf([...incidents, ...consequences], describe) };

@@ -123,6 +123,15 @@ test("27.2 hosts that fail together share a notification", async (t) => {
   t.deepEqual(await rig.titles(100), ["Host a is lost (and 1 more)"]);
 });
 
+test("a recovery does not repeat the advice of its problem", async (t) => {
+  const rig = new Rig(t);
+  rig.problems = [problem("service", "/db", { message: "the host is silent. To continue, run mesarch service recover /db 0" })];
+  await rig.run(100);
+  rig.problems = [];
+  await rig.run(300);
+  t.is(rig.inboxes.get("ops").at(-1).items[0].message, "resolved. The problem was: the host is silent");
+});
+
 test("a rollout that fails again with another version is reported again", async (t) => {
   const rig = new Rig(t);
   for (const occurrence of ["v1", "v1", "v2"]) {

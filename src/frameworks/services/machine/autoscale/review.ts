@@ -59,7 +59,7 @@ export function reviewLoad(state: State, id: string, load: ServiceLoad): Plan | 
   own.gap = gap && isSettled ? { ...gap, since: own.gap?.since ?? state.now } : undefined;
   own.view = {
     cpuPercent: averageOf(cpuPercents),
-    requestsPerSecond: requestsPerSecond && requestsPerSecond / Math.max(1, service.readyCount),
+    requestsPerSecond: requestsPerSecond && requestsPerSecond / Math.max(1, Math.min(count, service.readyCount)),
     needed: cpuPercents.length > 0 || requestsPerSecond !== undefined ? decision.needed : undefined,
     scalesDownAt: decision.scalesDownAt,
   };
