@@ -79,7 +79,7 @@ test("without a terminal, a long copy prints a plain line of progress every 10 s
   const lines: unknown[] = [];
   const onProgress = progressOn({ stderr: { write: (line) => lines.push(line) } } as any, clock);
   for (let second = 1; second <= 25; second += 1) {
-    await clock.advance(1_000);
+    clock.advance(1_000);
     onProgress({ files: 0, bytes: second, skipped: 0, failed: 0 }, 100);
   }
   t.deepEqual(lines, ["copying: 10B of 100B\n", "copying: 20B of 100B\n"]);

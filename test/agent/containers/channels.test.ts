@@ -11,7 +11,9 @@ import { childrenOf } from "../../../src/agent/containers/host/process-identity.
 import { eventually } from "../../support/eventually.ts";
 import { Linux, Root } from "../../support/prerequisites.ts";
 
-test.skipIf(Linux.missing || Root.missing)("the root of a container that sees the host's processes cannot inspect the copy's helper", async (t) => {
+const Host = { missing: Linux.missing || Root.missing };
+
+test.skipIf(Host.missing)("the root of a container that sees the host's processes cannot inspect the copy's helper", async (t) => {
   const root = fs.mkdtempSync(join(tmpdir(), "mesarch-channels-"));
   t.teardown(() => fs.rmSync(root, { recursive: true }));
   const names = ["chown", "dac_override", "fowner", "setgid", "setuid", "kill"];
