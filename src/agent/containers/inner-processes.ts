@@ -1,7 +1,7 @@
 /** Runs auxiliary commands, such as checks, within a run's limits. When a command ends, all processes that it started are killed. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { type FileHandle, rm, stat } from "node:fs/promises";
+import { type FileHandle, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { anySignal, onAbort } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
@@ -19,7 +19,7 @@ import { readLedger } from "./monitor/ledger.ts";
 import { openOutput } from "./monitor/prepare-run.ts";
 import { findRuntimeFailure } from "./oci/launch-failure.ts";
 import type { ContainerRuntime } from "./oci/runtime.ts";
-import { readFirstPid, runtimeFiles } from "./oci/runtime-files.ts";
+import { readFirstPid, removeRuntimeFiles, runtimeFiles } from "./oci/runtime-files.ts";
 import { afterProgramEnds, killMembers } from "./oci/visitors.ts";
 import { identify, isExiting, isRunning, signalRemains, signalTree } from "./host/process-identity.ts";
 
@@ -47,7 +47,7 @@ export class InnerProcesses {
     const group = this.#groups?.forExec(runId, name);
     // Use the container's own user, because the image may specify a user that the task did not.
     const inside = await this.#runtime?.enter(runId, { ...inner, user: undefined, group, files });
-    if (inside !== undefined) await Promise.all([files.pid, files.log].map((file) => rm(file, { force: true })));
+    if (inside !== undefined) await removeRuntimeFiles(files);
     // In a container, the runtime switches the user.
     const account = inside === undefined ? await findRunAccount(inner, this.#tools.changeUser) : undefined;
     const environment = { ...loginEnvironment(account ?? ownLogin(), inner.sandbox), ...inner.environment };

@@ -9,8 +9,8 @@
  * A check has only the last two, with its name as a prefix. Runs that an older release started have none.
  */
 import { statSync } from "node:fs";
-import { readFile } from "node:fs/promises";
-import { join } from "node:path";
+import { readFile, rm } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import { replaceFile } from "../../../util/files/replace-file.ts";
 import { SIGTERM } from "../../../core/model/signals.ts";
 import { stopScriptPath } from "../monitor/kill-enforcer.ts";
@@ -40,6 +40,12 @@ interface StopOptions {
 
 export function runtimeFiles(runDirectory: string, name = "runtime"): RuntimeFiles {
   return { pid: join(runDirectory, `${name}.pid`), log: join(runDirectory, `${name}.log`) };
+}
+
+/** Call it before their name is used again. A runtime that was killed can leave its temporary pid file, and the next one would then fail. */
+export async function removeRuntimeFiles({ pid, log }: RuntimeFiles): Promise<void> {
+  const temporaryPid = join(dirname(pid), `.${basename(pid)}`);
+  await Promise.all([pid, temporaryPid, log].map((file) => rm(file, { force: true })));
 }
 
 /** The run's directory must exist. Rejects with a system error. */

@@ -171,6 +171,8 @@ test.skipIf(Runtime.missing)("an auxiliary command shares the container's enviro
   while (!existsSync(join(spec.sandbox, "hanging"))) await new Promise((resolve) => setTimeout(resolve, 5));
   controller.abort(new Error("enough"));
   await t.throwsAsync(hanging, { message: "enough" });
+  // The runtime leaves this file if the abort meets it at the wrong moment.
+  writeFileSync(join(host.directory, "runs", spec.runId, ".runtime-check.pid"), "");
   const isGone = auxiliary("! grep -l '[6]01' /proc/[0-9]*/cmdline");
   t.is((await containers.execute(isGone, none)).status, 0);
   t.is((await containers.execute(auxiliary("setsid sleep 601 > /dev/null 2>&1 & sleep 0.1"), none)).status, 0);
