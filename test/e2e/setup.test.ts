@@ -236,6 +236,19 @@ step("the checks of the guide pass, and a failover drill disturbs no service", a
   t.is(await taskProcesses(h4), before);
 });
 
+step("a chat and a heartbeat can be added and tested", async (t) => {
+  const webhook = h4.load(import.meta.resolve("../support/three-hosts/webhook.ts"));
+  const url = await webhook.start(h4.address);
+  for (const name of ["slack", "heartbeat"]) h1.write(`/root/${name}-url.txt`, `${url}\n`);
+  await until("the chat", () => h1.sh(manual("notify add chat --slack @slack-url.txt")));
+  await until("the heartbeat", () => h1.sh(manual("notify add alive --heartbeat @heartbeat-url.txt")));
+  await until("the test", () => h1.sh(manual("notify test")));
+  const received = await webhook.received();
+  t.true(received.some(({ text }) => /test/i.test(text ?? "")));
+  t.true(received.some(({ method }) => method === "GET"));
+  for (const name of ["chat", "alive"]) await h1.sh(`mesarch notify remove ${name}`);
+});
+
 step("hosts that were told only of the first master continue without its host, also after a restart", async (t) => {
   const before = await taskProcesses(h4);
   await until("the first master to know all members", async () => read(h1, "var/lib/mesarch/master/etcd-members").split("\n").length === 4);

@@ -1,15 +1,15 @@
 /** A webhook that records its notifications, for `IsolatedHost.load`. */
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { json } from "node:stream/consumers";
+import { text } from "node:stream/consumers";
 
 const notifications = [];
 
 /** Returns its URL. It ends with its host. */
 export async function start(address: string): Promise<string> {
   const server = createServer((request, response) => {
-    void json(request).then((body) => {
-      notifications.push({ ...(body as object), receivedAt: Date.now() });
+    void text(request).then((body) => {
+      notifications.push({ ...JSON.parse(body || "{}"), method: request.method, receivedAt: Date.now() });
       response.end();
     });
   });
