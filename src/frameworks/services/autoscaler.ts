@@ -1,5 +1,6 @@
 /** Reviews the load of each autoscaled service every few seconds, during one term. machine/autoscale makes the decisions. */
-import { type Clock, MesarchError } from "../../sdk/index.ts";
+import { MesarchError } from "../../sdk/index.ts";
+import { delay } from "../../util/async/abort.ts";
 import type { Log } from "../common/framework.ts";
 import { pacer } from "../common/machine-runner.ts";
 import type { SnapshotCache } from "../common/waiting/snapshot.ts";
@@ -25,7 +26,7 @@ export async function runAutoscaler(options: AutoscalerOptions): Promise<void> {
   const { machine, log, signal } = options;
   while (!signal.aborted) {
     await reviewAll(options).catch((error: unknown) => signal.aborted || log.warn("autoscaling has failed, and is tried again", { error }));
-    await pause(machine.clock, REVIEW_INTERVAL_MS, signal);
+    await delay(REVIEW_INTERVAL_MS, signal, machine.clock).catch(() => {});
   }
 }
 
@@ -47,7 +48,7 @@ async function reviewAll({ machine, load, cluster, signal }: AutoscalerOptions):
     const plan = machine.read((state) => reviewLoad(state, id, load.loadOf(id)));
     if (plan === undefined) continue;
     const bytes = await store(machine, plan.to > plan.from ? await fit(plan) : plan);
-    await pause(machine.clock, bytes / WRITTEN_BYTES_PER_MS, signal);
+    await delay(bytes / WRITTEN_BYTES_PER_MS, signal, machine.clock).catch(() => {});
   }
 }
 
@@ -64,15 +65,4 @@ async function store(machine: MachineAccess, plan: Plan): Promise<number> {
     const hold = { message: error.message, remedy: error.remedy ?? "" };
     return plan.to > plan.from ? store(machine, { ...plan, to: plan.from, hold }) : 0;
   }
-}
-
-async function pause(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return;
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const end = (): void => resolve();
-  const cancel = clock.after(ms, end);
-  signal.addEventListener("abort", end);
-  await promise;
-  signal.removeEventListener("abort", end);
-  cancel();
 }
