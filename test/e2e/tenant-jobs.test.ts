@@ -82,6 +82,7 @@ onCluster("neither starts once its owner is revoked", async (t) => {
   for (const command of ["cron run bob --wait --timeout 2m", "service run --timeout 2m shop/db -- true"]) {
     const { code, err } = await cluster.hosts[0].run(`mesarch ${command}`);
     t.is(code, 1);
-    t.regex(err, /revoked/);
+    // The leader deletes the record of a revoked credential within a minute.
+    t.regex(err, /revoked|'bob' has no rights, because the masters have no valid credential/);
   }
 });
