@@ -56,8 +56,11 @@ let cluster, h1;
 
 const as = (tenant, command) => h1.sh(`MESARCH_IDENTITY=/root/${tenant}.pem MESARCH_TIMEOUT=3m mesarch ${command} 2>&1`);
 
+let runsOldRelease = !OldRelease.missing;
+
 function apply(tenant, text) {
-  h1.write(`/root/${tenant}.yaml`, text);
+  // Release 0.3.0 moves no instances, and refuses this field.
+  h1.write(`/root/${tenant}.yaml`, runsOldRelease ? text.replaceAll(/rebalance: false,? /g, "") : text);
   return as(tenant, `service apply ${tenant}.yaml`);
 }
 
@@ -146,6 +149,7 @@ ava.serial.skipIf(missing ?? OldRelease.missing)("a rolling upgrade from 0.3.0 f
     await upgrade(cluster.hosts[2]);
   });
   t.deepEqual(failures, []);
+  runsOldRelease = false;
   await Promise.all([apply("alice", shop()), apply("bob", ADS)]);
   t.deepEqual(await taskIds(), instances.map(({ taskId }) => taskId).sort());
 });
