@@ -15,7 +15,7 @@ export const routeBugs: readonly PlantedBug[] = [
   },
   {
     name: "routes: a kill does not wait until the ingress has applied the table",
-    file: "src/frameworks/services/machine/routing/ingresses.ts",
+    file: "src/frameworks/services/machine/routing/drains.ts",
     find: "!isAppliedEverywhere(state, drain.revision) || ",
     replace: "",
     breaks: ["I64"],
@@ -23,7 +23,7 @@ export const routeBugs: readonly PlantedBug[] = [
   },
   {
     name: "routes: a kill does not wait for the requests of the ingress",
-    file: "src/frameworks/services/machine/routing/ingresses.ts",
+    file: "src/frameworks/services/machine/routing/drains.ts",
     find: " || liveIngresses(state).some(isBusy)",
     replace: "",
     breaks: ["I64"],

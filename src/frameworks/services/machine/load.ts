@@ -40,7 +40,7 @@ import { indexesRunning } from "./rollout/rollout-rules.ts";
 import { rememberCertificate } from "./routing/acme-orders.ts";
 import { rememberStandby } from "./routing/standbys.ts";
 import { indexRoutes, noteSurvivor } from "./routing/claims.ts";
-import { beginDrain } from "./routing/ingresses.ts";
+import { beginDrain } from "./routing/drains.ts";
 import { loadRestore } from "./routing/restores.ts";
 import { withOriginalRoutes } from "./routing/stored-routes.ts";
 import { readdressDisplaced } from "./stable/addresses.ts";

@@ -6,7 +6,7 @@ import type { InstanceView, OneOffView } from "../../views.ts";
 import { MultiMap } from "../indexes.ts";
 import type { MoveBackoff } from "../placement/rebalance-state.ts";
 import type { InstanceRecord, VersionRecord } from "../records.ts";
-import type { Drain } from "../routing/ingresses.ts";
+import type { Drain } from "../routing/drains.ts";
 import type { Service } from "../state.ts";
 import type { VolumeWait } from "../volumes/volume-state.ts";
 import { ImageHosts } from "./image-hosts.ts";

@@ -10,7 +10,7 @@ import { uncountLocations } from "../placement/placement.ts";
 import { type InstanceRecord, keys } from "../records.ts";
 import { availableAt } from "../rollout/rollout-rules.ts";
 import { backendsChanged } from "../routing/claims.ts";
-import { beginDrain, DRAIN_CHECK_MS, isDraining } from "../routing/ingresses.ts";
+import { beginDrain, DRAIN_CHECK_MS, isDraining } from "../routing/drains.ts";
 import { reviewPrimary } from "../routing/primary.ts";
 import { membersChanged } from "../stable/members.ts";
 import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";

@@ -1,6 +1,6 @@
 /** The part of the machine's state that concerns orphans: instances whose records were lost with a restore of etcd. */
 import type { OrphanLaunch, OrphanRecord } from "../records.ts";
-import type { Drain } from "../routing/ingresses.ts";
+import type { Drain } from "../routing/drains.ts";
 import type { TaskStatus } from "../../../../sdk/index.ts";
 
 export interface Orphan {

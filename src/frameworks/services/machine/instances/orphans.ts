@@ -7,7 +7,7 @@ import { HELD_LABEL, labelOf } from "../../../../core/model/labels.ts";
 import type { TaskStatus, TaskView } from "../../../../sdk/index.ts";
 import { keys, type OrphanRecord } from "../records.ts";
 import { backendsChangedFor, noteSurvivor } from "../routing/claims.ts";
-import { DRAIN_CHECK_MS, isAwaitingIngresses, isAwaitingTables, newDrain } from "../routing/ingresses.ts";
+import { DRAIN_CHECK_MS, isAwaitingIngresses, isAwaitingTables, newDrain } from "../routing/drains.ts";
 import { indexMember } from "../stable/members.ts";
 import type { State } from "../state.ts";
 import { orphanLaunchOf } from "./orphan-launches.ts";
