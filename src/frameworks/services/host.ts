@@ -4,7 +4,7 @@ import { hostPort } from "../../core/model/host-port.ts";
 import type { OutputStream } from "../../core/model/last-output.ts";
 import { NETWORK_POLICIES_PATH } from "../../core/model/network-policy.ts";
 import { DNS_SERVER_LABEL } from "../../core/model/service-dns.ts";
-import { ApiClient, MesarchError, OperatorClient, systemClock, type TaskView } from "../../sdk/index.ts";
+import { ApiClient, MesarchError, OperatorClient, type Status, systemClock, type TaskView } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
 import { readOutputEnd } from "../common/output-end.ts";
@@ -100,7 +100,7 @@ export async function hostServices(options: HostOptions, settings: ServicesHostO
   await hostFramework({ ...framework, labels: { ...framework.labels, ...announcement } }, { ...options, onListening });
 }
 
-function servicesFramework(
+export function servicesFramework(
   discovery: Discovery,
   current: CurrentTerm,
   operator: OperatorClient,
@@ -125,8 +125,10 @@ function servicesFramework(
       const findTask = (taskId: string): Promise<TaskView> => operator.task(taskId, { signal });
       const settings = { dnsServer, dnsDomain, volumeRetentionMs, imageWarning: images.warningFor.bind(images) };
       const clusterId = async (): Promise<string> => (await operator.status({ allowStale: true, signal })).clusterId;
-      const channels = await StoredChannels.load(term, { log, clock: systemClock, clusterId });
-      const services = await Services.start(term, { log, count, principal, findTask, settings });
+      const [channels, services] = await Promise.all([
+        StoredChannels.load(term, { log, clock: systemClock, clusterId, isEtcdFull: () => isEtcdFull(operator, signal) }),
+        Services.start(term, { log, count, principal, findTask, settings }),
+      ]);
       const usage = usageStore.lead(url, services, signal);
       const names = new ServiceNames(services);
       if (!signal.aborted) discovery.names = names;
@@ -169,6 +171,11 @@ function servicesFramework(
 async function isNetworkIsolated(operator: OperatorClient): Promise<boolean> {
   const status = await operator.status({ timeoutMs: LOOKUP_TIMEOUT_MS }).catch(() => undefined);
   return status?.network?.settings?.isIsolated === true;
+}
+
+async function isEtcdFull(operator: OperatorClient, signal: AbortSignal): Promise<boolean> {
+  const { answer } = await operator.call({ $case: "getStatus", value: { overview: true } }, { signal, timeoutMs: LOOKUP_TIMEOUT_MS });
+  return (answer!.value as Status).overview?.warnings.some(({ kind }) => kind === "storeFull") === true;
 }
 
 async function findAgentPrincipal(operator: OperatorClient, id: string): Promise<string | undefined> {

@@ -20,6 +20,8 @@ export interface ChannelsOptions {
   readonly clock: Clock;
   /** Asks the masters, for the test message. */
   readonly clusterId: () => Promise<string>;
+  /** Asks the masters whether etcd is nearly full. A write that adds bytes would then wait, and block the writes that free space. */
+  readonly isEtcdFull: () => Promise<boolean>;
 }
 
 interface ChannelRecord {
@@ -40,11 +42,18 @@ export class StoredChannels implements Channels {
   readonly #queue = new KeyedQueue();
   /** The records whose last delivery waits in the queue. */
   readonly #unsaved = new Set<ChannelRecord>();
+  /** The records whose last delivery could not be stored. */
+  readonly #outdated = new WeakSet<ChannelRecord>();
+  /** The sizes of the stored values, by name. */
+  readonly #storedBytes = new Map<string, number>();
 
   static async load(term: Pick<Term, "store" | "signal">, options: ChannelsOptions): Promise<StoredChannels> {
     const channels = new StoredChannels(term, options);
-    for await (const { key, value } of term.store.entries(PREFIX))
-      channels.#records.set(key.slice(PREFIX.length), JSON.parse(new TextDecoder().decode(value)) as ChannelRecord);
+    for await (const { key, value } of term.store.entries(PREFIX)) {
+      const name = key.slice(PREFIX.length);
+      channels.#records.set(name, JSON.parse(new TextDecoder().decode(value)) as ChannelRecord);
+      channels.#storedBytes.set(name, value.length);
+    }
     return channels;
   }
 
@@ -141,7 +150,7 @@ export class StoredChannels implements Channels {
       this.#options.log.warn("a notification channel has failed", { channel: name, reason: error.message });
     // A heartbeat's unchanged result is not written every minute.
     const isRepeated = previous !== undefined && previous.error === error?.message && (failures === 0 || failures > FAILURES_BEFORE_WARNING);
-    if (!isRepeated || record.channel.kind !== "heartbeat") this.#saveLater(name, record);
+    if (!isRepeated || record.channel.kind !== "heartbeat" || this.#outdated.has(record)) this.#saveLater(name, record);
   }
 
   /** Deliveries do not wait for the store, so they also work during an outage of etcd. A lost result only makes the list out of date. */
@@ -150,17 +159,25 @@ export class StoredChannels implements Channels {
     this.#unsaved.add(record);
     const save = async (): Promise<void> => {
       this.#unsaved.delete(record);
-      if (this.#records.get(name) === record) await this.#write(name, record);
+      if (this.#records.get(name) !== record) return;
+      this.#outdated.add(record);
+      // Another delivery may change the record while the masters are asked.
+      const snapshot = { ...record };
+      if (encode(snapshot).length > this.#storedBytes.get(name)! && (await this.#options.isEtcdFull())) return;
+      await this.#write(name, snapshot);
+      this.#outdated.delete(record);
     };
     this.#queue.run(WRITES, save).catch(() => {});
   }
 
   async #write(name: string, record: ChannelRecord | undefined): Promise<void> {
-    const change = record === undefined ? { value: null } : { value: JSON.stringify(record), secret: true };
+    const change = record === undefined ? { value: null } : { value: encode(record), secret: true };
     await this.#term.store.write([{ key: `${PREFIX}${name}`, ...change }]).catch((error: unknown) => {
       this.#requireActive();
       throw error;
     });
+    if (change.value === null) this.#storedBytes.delete(name);
+    else this.#storedBytes.set(name, change.value.length);
   }
 
   #find(name: string): ChannelRecord {
@@ -175,6 +192,10 @@ export class StoredChannels implements Channels {
       remedy: "Repeat the request. It may already have taken effect.",
     });
   }
+}
+
+function encode(record: ChannelRecord): Uint8Array {
+  return Buffer.from(JSON.stringify(record));
 }
 
 function viewOf(name: string, { channel, lastDelivery }: ChannelRecord): ChannelView {

@@ -35,7 +35,8 @@ async function start(t, store = new MemoryStore()) {
   const [clock, ending, logged] = [new ManualClock(), new AbortController(), []];
   t.teardown(() => ending.abort());
   const term = { store, signal: ending.signal };
-  const channels = await StoredChannels.load(term, { log: { warn: (...line) => logged.push(line) }, clock, clusterId: async () => "c1" });
+  const log = { warn: (...line) => logged.push(line) };
+  const channels = await StoredChannels.load(term, { log, clock, clusterId: async () => "c1", isEtcdFull: async () => false });
   context.channels = channels;
   const add = async (name: string, channel: object) => (await succeed(`PUT ${PATH}/${name}`, channel)).change;
   const failure = async (channel: object) => {
