@@ -51,6 +51,8 @@ type ReloadNeeds = Map<string, Set<string | number>>;
 
 /** No principal has this name. It is charged for the reloads that open the ingress's own ports. */
 const INGRESS_ITSELF = "\0";
+/** It differs from every response of /readyz. */
+const UNKNOWN_READINESS = "";
 
 /** Unavailable ports and failed reloads are tried again after this time. */
 export const RETRY_MS = 5_000;
@@ -151,6 +153,8 @@ export class Ingress {
       }
       this.#readiness = readiness;
       if (this.#workerReadiness === undefined || this.#workerReadiness === readiness) return;
+      // A stalled HAProxy executes the command even after it has timed out.
+      this.#workerReadiness = UNKNOWN_READINESS;
       await this.#haproxy.control.setReadiness(readiness);
       this.#workerReadiness = readiness;
     });

@@ -1,4 +1,5 @@
 /** The ports of the current HAProxy worker. Closing one, and opening it again, needs no reload. */
+import { MesarchError } from "../util/base/errors.ts";
 import type { Control } from "./haproxy/control.ts";
 import { FRONTEND_PREFIX } from "./haproxy/names.ts";
 
@@ -12,7 +13,7 @@ export class WorkerPorts {
     this.open = new Set(this.configured);
   }
 
-  /** Connections stay open. A port that another program has taken meanwhile stays closed. */
+  /** Connections stay open. A port that another program has taken meanwhile stays closed. After a rejection, the worker must be replaced. */
   async update(control: Pick<Control, "run">, wanted: ReadonlySet<number>, isFree: (port: number) => Promise<boolean>): Promise<void> {
     for (const port of this.open.difference(wanted)) {
       await control.run({ line: `disable frontend ${FRONTEND_PREFIX}${port}` });
@@ -20,11 +21,13 @@ export class WorkerPorts {
     }
     for (const port of this.configured.intersection(wanted).difference(this.open)) {
       if (!(await isFree(port))) continue;
-      // The next turn finds out whether the port was taken just now.
-      await control.run({ line: `enable frontend ${FRONTEND_PREFIX}${port}` }).then(
-        () => this.open.add(port),
-        () => {},
-      );
+      // A stalled HAProxy opens it even after a timeout. The next reload would then take it for the port of another program.
+      this.open.add(port);
+      await control.run({ line: `enable frontend ${FRONTEND_PREFIX}${port}` }).catch((error: unknown) => {
+        if (!(error instanceof MesarchError && error.code === "refused")) throw error;
+        // The next turn finds out whether the port was taken just now.
+        this.open.delete(port);
+      });
     }
   }
 }

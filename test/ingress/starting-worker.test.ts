@@ -5,8 +5,9 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
-import { Control, MASTER_SOCKET } from "../../src/ingress/haproxy/control.ts";
+import { COMMAND_TIMEOUT_MS, Control, MASTER_SOCKET } from "../../src/ingress/haproxy/control.ts";
 import { Haproxy } from "../../src/ingress/haproxy/process.ts";
+import { ManualClock } from "../support/manual-clock.ts";
 
 const WORKER = process.pid;
 const STARTING_REQUESTS = 4;
@@ -58,4 +59,38 @@ test("after a failed reload, an old worker that still accepts connections is the
   });
   await once(master.listen(join(directory, MASTER_SOCKET)), "listening");
   t.deepEqual(await new Control(directory).processes(), { reloads: 3, worker: WORKER, oldWorkers: [2] });
+});
+
+/** A master that lists `list(reloads)`. Its old worker lets one query time out, and then responds with each of `responses` in turn. */
+async function withStalledWorker(t, list, responses) {
+  const directory = mkdtempSync(join(tmpdir(), "mesarch-starting-"));
+  t.teardown(() => rmSync(directory, { recursive: true }));
+  const clock = new ManualClock();
+  let [reloads, isStalled] = [0, true];
+  function respond(socket, request) {
+    if (request === "reload") reloads++;
+    if (!request.startsWith(`@!${WORKER} `))
+      return socket.end(request === "show proc" ? list(reloads) : `Name: HAProxy\nPid: ${process.ppid}\nStopping: 0\n`);
+    if (!isStalled) return socket.end(responses.shift());
+    isStalled = false;
+    clock.advance(COMMAND_TIMEOUT_MS);
+  }
+  const master = createServer((socket) => socket.once("data", (data) => respond(socket, String(data).split("\n")[0])));
+  await once(master.listen(join(directory, MASTER_SOCKET)), "listening");
+  t.teardown(() => master.close());
+  return new Haproxy(directory, clock);
+}
+
+test("a reload ends only when the previous worker has stopped accepting, also if that was stalled", async (t) => {
+  const responses = ["Stopping: 0\n", "Stopping: 1\n"];
+  const list = (reloads) => `1 master ${reloads}\n# workers\n${reloads > 0 ? `${process.ppid} worker 0\n# old workers\n` : ""}${WORKER} worker 1\n`;
+  const haproxy = await withStalledWorker(t, list, responses);
+  t.like(await haproxy.load("haproxy", []), { worker: process.ppid });
+  t.deepEqual(responses, []);
+});
+
+test("after a failed reload, a stalled worker is not taken for one that has given up its ports", async (t) => {
+  const { control } = await withStalledWorker(t, () => `1 master 3 [failed: 1]\n# workers\n# old workers\n${WORKER} worker 1\n`, ["Stopping: 0\n"]);
+  await t.throwsAsync(control.processes(), { name: "AbortError" });
+  t.like(await control.processes(), { worker: WORKER });
 });

@@ -6,7 +6,7 @@ import { open } from "node:fs/promises";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { withDeadline } from "../../util/async/abort.ts";
-import { systemClock } from "../../util/async/clock.ts";
+import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { inTurns } from "../../util/async/in-turns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Command } from "./commands.ts";
@@ -17,7 +17,7 @@ export const MASTER_SOCKET = "master.sock";
 const CURRENT_WORKER = "@1";
 /** After this response, HAProxy 3.1 and newer ignore `quit` and keep the connection open. */
 const NO_WORKER = "Can't find the target PID";
-const TIMEOUT_MS = 30_000;
+export const COMMAND_TIMEOUT_MS = 30_000;
 export const MAX_SOCKET_PATH_BYTES = 103;
 const EXIT_CHECK_MS = 20;
 const TURN_MS = 5;
@@ -47,9 +47,11 @@ export type StatRow<Column extends string> = { readonly proxy: string; readonly 
 
 export class Control {
   readonly #directory: string;
+  readonly #clock: Clock;
 
-  constructor(directory: string) {
+  constructor(directory: string, clock: Clock = systemClock) {
     this.#directory = directory;
+    this.#clock = clock;
   }
 
   async run({ line, payload, success = /^$/ }: Command): Promise<void> {
@@ -113,9 +115,9 @@ export class Control {
     return info.includes(`\nPid: ${worker}\n`);
   }
 
-  /** False once the worker has begun to stop. */
+  /** False once the worker has begun to stop. Rejects if it does not respond, because a stalled worker may still have its ports. */
   async isAccepting(worker: number): Promise<boolean> {
-    return /^Stopping: 0$/m.test(await this.#sendToOld(worker, "show info").catch(() => ""));
+    return /^Stopping: 0$/m.test(await this.#sendToOld(worker, "show info"));
   }
 
   /** An old worker that has exited has no rows. */
@@ -150,7 +152,7 @@ export class Control {
   async #send(request: string, signal?: AbortSignal): Promise<string> {
     const path = join(this.#directory, MASTER_SOCKET);
     await using directory = Buffer.byteLength(path) > MAX_SOCKET_PATH_BYTES ? await open(this.#directory, "r") : undefined;
-    using deadline = withDeadline(signal, TIMEOUT_MS);
+    using deadline = withDeadline(signal, COMMAND_TIMEOUT_MS, this.#clock);
     const socket = connect({ path: directory === undefined ? path : `/proc/self/fd/${directory.fd}/${MASTER_SOCKET}`, signal: deadline.signal });
     socket.write(`${request}\nquit\n`);
     let response = "";

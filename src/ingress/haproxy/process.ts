@@ -17,6 +17,7 @@ import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { copyFile, mkdir, open, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { delay, withDeadline } from "../../util/async/abort.ts";
+import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { SYSTEM_PATH } from "../../util/programs/environment.ts";
 import { runProgramSync, TOOL_TIMEOUT_MS } from "../../util/programs/run-program.ts";
@@ -36,9 +37,9 @@ export class Haproxy {
   readonly control: Control;
   readonly #directory: string;
 
-  constructor(directory: string) {
+  constructor(directory: string, clock: Clock = systemClock) {
     this.#directory = existsSync(directory) ? realpathSync(directory) : directory;
-    this.control = new Control(this.#directory);
+    this.control = new Control(this.#directory, clock);
   }
 
   /** Returns undefined if HAProxy is not running. Waits while the master is starting or reloading. */
@@ -78,7 +79,7 @@ export class Haproxy {
     // Until it has handled the master's signal, the previous worker still sends requests to its own servers.
     using deadline = withDeadline(undefined, TOOL_TIMEOUT_MS);
     const previous = before?.worker;
-    if (previous !== undefined) while (await this.control.isAccepting(previous)) await delay(POLL_MS, deadline.signal);
+    if (previous !== undefined) while (await this.control.isAccepting(previous).catch(() => true)) await delay(POLL_MS, deadline.signal);
     return after;
   }
 

@@ -3,10 +3,12 @@ import { statSync, writeFileSync } from "node:fs";
 import { Agent } from "node:http";
 import { createServer } from "node:net";
 import { join } from "node:path";
+import { mock } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import ava from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { openDirectory, stopHaproxy } from "../../../src/ingress/directory.ts";
+import { Control } from "../../../src/ingress/haproxy/control.ts";
 import { RETRY_MS } from "../../../src/ingress/ingress.ts";
 import { MIN_SPARE_SLOTS } from "../../../src/ingress/plan.ts";
 import { NOT_READY } from "../../../src/ingress/readiness.ts";
@@ -347,4 +349,34 @@ test("/readyz gives the reason, which changes without a reload, and survives rel
     await rig.apply({});
     await (reason === undefined ? expect(200, "ok\n") : expect(503, `not ready: ${reason}\n`));
   }
+});
+
+/** The next command that matches takes effect, but its response comes too late. */
+function timeOutOnce(t, pattern) {
+  const { run } = Control.prototype;
+  const method = mock.method(Control.prototype, "run", async function (command) {
+    await run.call(this, command);
+    if (!pattern.test(command.line)) return;
+    method.mock.restore();
+    throw new DOMException("no answer", "TimeoutError");
+  });
+  t.teardown(() => method.mock.restore());
+}
+
+test("/readyz and a reopened port follow the daemon after a command has timed out and yet taken effect", async (t) => {
+  const rig = await openRig(t);
+  const [port] = await freePorts(1);
+  const services = { db: service([port], await rig.instance("db")) };
+  await rig.apply(services);
+  timeOutOnce(t, /readiness/);
+  await t.throwsAsync(rig.ingress.setReadiness(NOT_READY.unreachable), { name: "TimeoutError" });
+  await rig.ingress.setReadiness(undefined);
+  t.is(await readiness(rig), "ok\n");
+
+  await rig.apply({});
+  timeOutOnce(t, /^enable frontend/);
+  await rig.apply(services);
+  t.deepEqual(rig.ingress.status().failedPorts, []);
+  await rig.apply({ ...services, other: service(await freePorts(1)) });
+  t.is(await rig.get("any", { port }), "db");
 });
