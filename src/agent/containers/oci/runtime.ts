@@ -6,7 +6,6 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, readFile, rm, rmdir, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { makeDirectory } from "../../../util/files/make-directory.ts";
 import { replaceFile } from "../../../util/files/replace-file.ts";
@@ -32,6 +31,7 @@ import {
   processTerminal,
   processUser,
 } from "./configuration.ts";
+import { waitForStateFile } from "./creation.ts";
 import { readyDockerVolumes } from "./docker-volumes.ts";
 import { findRunUser } from "./granted-user.ts";
 import { findDeviceNodes } from "./host-devices.ts";
@@ -85,8 +85,6 @@ export interface ExecSpec extends Pick<RunSpec, "command" | "environment" | "ter
 
 /** The descriptor from which the runtime reads the process specification. */
 const PROCESS_FD = 9;
-const MAX_POLLS = 500;
-const POLL_MS = 10;
 
 /** Prints the path of runc, if it has the options used here. They exist since runc 1.1. */
 const PROBE = [
@@ -224,13 +222,13 @@ export class ContainerRuntime {
   }
 
   /**
-   * Waits a bounded time until the runtime has created the container and set its limits, which happens after the run becomes visible.
-   * Returns the bundle directory, or undefined if the run is not a container.
+   * Waits until the runtime has created the container and set its limits, which happens after the run becomes visible, or until the run
+   * has ended. Returns the bundle directory, or undefined if the run is not a container. Rejects with `timed_out` or a system error.
    */
   async waitUntilCreated(runId: string): Promise<string | undefined> {
     const bundle = this.#options.runs.map((directory) => join(directory, runId, BUNDLE)).find(existsSync);
     if (bundle === undefined) return undefined;
-    for (let attempt = 0; attempt < MAX_POLLS && !existsSync(join(bundle, STATE, runId, "state.json")); attempt += 1) await pause(POLL_MS);
+    await waitForStateFile(dirname(bundle), join(bundle, STATE, runId, "state.json"));
     return bundle;
   }
 
