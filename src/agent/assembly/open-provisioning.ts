@@ -66,8 +66,8 @@ export async function openProvisioning(
   });
   const resolves = async (joined: JoinedNetworks): Promise<boolean | undefined> => {
     if (!forwarder.isInUse) return undefined;
-    const server = await forwarder.addressFor(joined);
-    return server !== undefined && reachesForwarder(joined.namespace, server, scope.signal);
+    const address = await forwarder.addressFor(joined);
+    return address !== undefined && reachesForwarder({ namespace: joined.namespace, address, unboundDirectory: paths.unbound }, scope.signal);
   };
   agent.networkProbe = runtime && (await scope.start(async () => new NetworkProbe({ networks: isolated, resolves, isPeer: cluster.isPeer, clock })));
   const checks = new HostChecks({

@@ -3,11 +3,31 @@ import { networkInterfaces } from "node:os";
 import { searchPath } from "../../util/programs/environment.ts";
 import { runProgram, TOOL_TIMEOUT_MS } from "../../util/programs/run-program.ts";
 
-/** Unbound answers this query itself. */
+/** They leave time for at least two retransmissions of the query. */
+export const PROBE_ROUNDS = 7;
+const ROUND_MS = 1_000;
+
+/**
+ * Unbound answers this query itself. Each round of the wait begins when Unbound has responded on its control socket, so silence means
+ * that the query does not arrive, and not that Unbound is stalled.
+ */
 const PROBE = `
-  const resolver = new dns.Resolver({ timeout: 1000, tries: 3 });
-  resolver.setServers([process.argv[1]]);
-  resolver.resolve4("1.localhost", (error) => console.log(["ETIMEOUT", "ECONNREFUSED"].includes(error?.code) ? "blocked" : "reached"));`;
+  const [, address, roundMs] = process.argv;
+  const end = (result) => process.stdout.write(result, () => process.exit());
+  const resolver = new dns.Resolver({ timeout: Number(roundMs), tries: 100 });
+  resolver.setServers([address]);
+  resolver.resolve4("1.localhost", (error) => end(["ETIMEOUT", "ECONNREFUSED"].includes(error?.code) ? "blocked" : "reached"));
+  (function round(left) {
+    if (left === 0) return end("blocked");
+    const control = net.connect("control").on("error", () => {}).on("close", () => setTimeout(round, Number(roundMs), left - 1));
+    control.resume().write("UBCT1 status\\n");
+  })(${PROBE_ROUNDS});`;
+
+export interface ForwarderPath {
+  readonly namespace: string;
+  readonly address: string;
+  readonly unboundDirectory: string;
+}
 
 export async function runTool(signal: AbortSignal | undefined, program: string, ...args: readonly string[]): Promise<string> {
   return (await runProgram(program, args, { timeoutMs: TOOL_TIMEOUT_MS, env: { PATH: searchPath() }, signal })).stdout;
@@ -39,6 +59,8 @@ function hasLocalAddress(address: string): boolean {
 }
 
 /** False if the host's firewall drops the query, or the network has no route to the host. */
-export async function reachesForwarder(namespace: string, address: string, signal: AbortSignal): Promise<boolean> {
-  return (await runTool(signal, "nsenter", `--net=${namespace}`, process.execPath, "--eval", PROBE, address)).trim() === "reached";
+export async function reachesForwarder(path: ForwarderPath, signal: AbortSignal, roundMs: number = ROUND_MS): Promise<boolean> {
+  const args = [`--net=${path.namespace}`, process.execPath, "--eval", PROBE, path.address, String(roundMs)];
+  const options = { timeoutMs: TOOL_TIMEOUT_MS, env: { PATH: searchPath() }, cwd: path.unboundDirectory, signal };
+  return (await runProgram("nsenter", args, options)).stdout.startsWith("reached");
 }

@@ -207,12 +207,12 @@ export class Forwarder {
 
   /** A container that cannot reach the forwarder would resolve no name at all, so the path is tested. */
   async #admit(key: string, { namespace, hostAddress }: JoinedNetworks): Promise<void> {
-    const { addresses, signal } = this.#options;
+    const { addresses, paths, signal } = this.#options;
     const subnets = await subnetsOf(namespace, signal);
     // After a network has got a new subnet, containers may still run in the previous one.
     this.#state.subnets[key] = [...new Set([...subnets, ...(this.#state.subnets[key] ?? [])])].slice(0, subnets.length + 1);
     await this.#configure();
-    const isReached = await reachesForwarder(namespace, addresses.linkLocal, signal);
+    const isReached = await reachesForwarder({ namespace, address: addresses.linkLocal, unboundDirectory: paths.unbound }, signal);
     this.#recordStep(key, hostAddress);
     if (isReached) return;
     throw new MesarchError("unavailable", `containers on the ${key} cannot reach the forwarder`, {
