@@ -45,8 +45,8 @@ export class SnapshotFetcher {
   async fetch(task: CopyTask, wanted: Wanted, signal: AbortSignal): Promise<SnapshotId> {
     const { sets } = this.#options;
     const { key } = sets.get(task.key);
-    await sets.exclusively(key, () => sets.makeRoom(key));
     for (;;) {
+      await sets.exclusively(key, () => sets.makeRoom(key));
       try {
         return await task.withProgress((onProgress) => this.#attempt(task, key, wanted, signal, onProgress));
       } catch (error) {

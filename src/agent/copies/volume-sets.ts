@@ -9,6 +9,7 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { CopyError } from "./problems.ts";
 
 const RETRY_MS = 30_000;
+const STILL_FREEING = { code: "full", message: "the copy is short of space until its host has freed that of deleted snapshots" } as const;
 
 export interface VolumeSetsOptions {
   readonly store: SnapshotStore<SetRecord>;
@@ -94,13 +95,17 @@ export class VolumeSets {
     return unused.length > 0;
   }
 
-  /** Drops snapshots one by one while the set is short of space. A writer also ends the transfers and readers that are in the way. */
+  /**
+   * Drops snapshots one by one while the set is short of space. A writer also ends the transfers and readers that are in the way.
+   * A copy has no application that needs the room, so it rejects instead while the space of an earlier snapshot is still being freed.
+   */
   async makeRoom(key: SetKey): Promise<void> {
     for (;;) {
       const space = await this.store.space(key);
       const set = this.get(key);
       const [next] = expendableOf(set, space).toSorted((a, b) => this.#rank(set, a) - this.#rank(set, b));
       if (next === undefined) return;
+      if (set.state.role === "copy" && space.isFreeing === true) throw new CopyError(STILL_FREEING);
       if (set.state.role === "writer") this.#options.onShortage(key);
       if (await this.drop(key, [next])) continue;
       if (set.state.role === "writer") this.#revoke(set, next);

@@ -66,11 +66,12 @@ rm -rf "$path"`;
 /** The kernel frees a deleted subvolume in the background, and not while a task has it mounted, so the wait is limited to 10 s. */
 const AWAIT_FREED = `
 for attempt in $(seq 50); do
-  [ -n "$(btrfs subvolume list -d "$root")" ] || break
+  deleted=$(btrfs subvolume list -d "$root") || :
   btrfs -q filesystem sync "$root"
+  [ -n "$deleted" ] || exit 0
   sleep 0.2
 done
-btrfs -q filesystem sync "$root"`;
+echo pending`;
 
 export interface BtrfsProcess {
   readonly stdin: Writable;
@@ -147,8 +148,13 @@ export async function removeSubvolumes(path: string): Promise<void> {
   await run(REMOVE, { path });
 }
 
-export async function awaitFreedSpace(root: string): Promise<void> {
-  await run(AWAIT_FREED, { root });
+/** Returns false if the kernel has not finished in time. */
+export async function awaitFreedSpace(root: string): Promise<boolean> {
+  return (await run(AWAIT_FREED, { root })) === "";
+}
+
+export async function hasDeletedSubvolumes(root: string): Promise<boolean> {
+  return (await run('[ -z "$(btrfs subvolume list -d "$root")" ] || echo yes', { root })) !== "";
 }
 
 /** The kernel gives free blocks back to the host's disk only after minutes. Not every file system can take them back. */

@@ -44,6 +44,8 @@ export class SetImage {
   readonly #transfers = new Set<Transfer>();
   readonly #onProblem: (problem: unknown) => void;
   #hasUnfreedSpace = false;
+  /** The last wait for the kernel ended before that had freed the space. */
+  #isFreeing = false;
 
   constructor(root: string, onProblem: (problem: unknown) => void) {
     this.file = `${root}.btrfs`;
@@ -206,16 +208,17 @@ export class SetImage {
   }
 
   /** The image is sparse, so room that the host's disk lacks counts neither as free nor towards its size. */
-  async space(): Promise<{ freeBytes: number; totalBytes: number }> {
+  async space(): Promise<{ freeBytes: number; totalBytes: number; isFreeing: boolean }> {
+    if (this.#isFreeing && !(await btrfs.hasDeletedSubvolumes(this.#root))) [this.#isFreeing, this.#hasUnfreedSpace] = [false, true];
     const before = await this.#measure();
     // Waiting commits transactions, which slows the application, so a set with plenty of room does not wait.
     if (this.#hasUnfreedSpace && before.freeBytes < before.totalBytes / 2) {
       this.#hasUnfreedSpace = false;
-      await btrfs.awaitFreedSpace(this.#root);
+      this.#isFreeing = !(await btrfs.awaitFreedSpace(this.#root));
       if (before.isLimitedByHost) await btrfs.returnFreedSpace(this.#root);
     }
     const { freeBytes, totalBytes } = await this.#measure();
-    return { freeBytes, totalBytes };
+    return { freeBytes, totalBytes, isFreeing: this.#isFreeing };
   }
 
   async usedBytes(): Promise<number> {

@@ -54,7 +54,8 @@ export interface SnapshotStore<State extends SetState = SetState> {
   /** The snapshot exists only if this resolves. A stream that ends early rejects, and leaves nothing. */
   receive(set: SetKey, id: SnapshotId, stream: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void>;
 
-  space(set: SetKey): Promise<{ readonly freeBytes: number; readonly totalBytes: number }>;
+  /** `isFreeing`: the space of deleted data is not part of `freeBytes` yet. */
+  space(set: SetKey): Promise<{ readonly freeBytes: number; readonly totalBytes: number; readonly isFreeing?: boolean }>;
   /** The read-only directories of a snapshot, one for each volume. */
   directoriesOf(set: SetKey, id: SnapshotId): readonly string[];
 }

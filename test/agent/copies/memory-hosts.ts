@@ -34,6 +34,8 @@ export class MemoryHost extends CopyLeader {
   /** Other agents are refused, or get no answer. */
   network: "up" | "refusing" | "silent" = "up";
   beforeCall: (call: StoreCall) => Promise<void> | void = () => {};
+  /** The kernel has not freed the space of deleted snapshots yet. */
+  isFreeing = false;
   agent: Agent | undefined;
   readonly #world: MemoryHosts;
   readonly #leases = new Map<string, number>();
@@ -100,6 +102,8 @@ export class MemoryHost extends CopyLeader {
       bootId: "boot",
       incarnation,
     };
+    const store = this.snapshots.open((call) => this.beforeCall(call));
+    const space = async (key) => ({ ...(await store.space(key)), isFreeing: this.isFreeing });
     this.agent = await Agent.start(settings, ["master:1"], {
       checkpoint,
       containers: this.runs.open(),
@@ -107,7 +111,7 @@ export class MemoryHost extends CopyLeader {
       fetcher: { fetch: async () => {} },
       sandboxes: { path: (id) => `/sandboxes/${id}`, forgotten: async () => {}, showTask: async () => {}, collect: async () => {} },
       volumes: this.#volumes,
-      copies: { store: this.snapshots.open((call) => this.beforeCall(call)), transport, watchdog: this.#watchdog() },
+      copies: { store: { ...store, space }, transport, watchdog: this.#watchdog() },
       dialer: this.#dialer(checkpoint.starts),
       clock,
       random: seededRandom(checkpoint.starts),

@@ -158,6 +158,33 @@ test("a copy without room drops its history, but never its newest snapshot (21.3
   t.deepEqual(b.stored, [newest]);
 });
 
+for (const shortage of ["before", "during"]) {
+  test(`a copy that runs short ${shortage} a round keeps its history while the kernel frees deleted snapshots (21.3)`, async (t) => {
+    await using world = new MemoryHosts();
+    const { b, follower } = await copiedPair(world);
+    for (let hour = 0; hour < 2; hour++) {
+      world.clock.setWall(world.clock.wall() + HOUR);
+      await world.pass(2 * MINUTE);
+    }
+    const before = b.stored;
+    t.is(before.length, 4);
+    if (shortage === "before") b.snapshots.freeBytes = 1;
+    b.beforeCall = (call) => {
+      if (call === "deleteSnapshot") b.isFreeing = true;
+      if (call !== "receive") return;
+      b.snapshots.freeBytes = 1;
+      throw new MesarchError("exhausted", "no room");
+    };
+    await world.pass(2 * MINUTE);
+    t.deepEqual(b.stored, before.slice(shortage === "before" ? 1 : 2));
+    t.like(follower.report, { problem: { code: "full" } });
+    [b.isFreeing, b.snapshots.freeBytes, b.beforeCall] = [false, 2 ** 29, () => {}];
+    await world.pass(MINUTE);
+    t.is(follower.report!.problem, undefined);
+    t.not(b.stored.at(-1), before.at(-1));
+  });
+}
+
 test("a writer whose clock is set back still sends snapshots that count as newer (21.3)", async (t) => {
   await using world = new MemoryHosts();
   const { a, b, follower } = await copiedPair(world);
