@@ -24,10 +24,20 @@ export class Routing {
   /** Records the ingress's report, and waits until the table differs from the one that it has, for at most `POLL_MS`. */
   async poll(request: FeedRequest, signal: AbortSignal): Promise<FeedPage> {
     const { received } = request;
-    this.machine.read((state) => reportIngress(state, request));
-    this.notify();
+    await this.report(request, signal);
     await this.until(({ settings, routing }) => received?.feed !== settings.idPrefix || received.revision !== routing.log.revision, POLL_MS, signal);
     return this.machine.read((state) => feedPage(state, received, request.sharesCertificates));
+  }
+
+  /** For a new ingress, it waits until the next term would know it too. An outage of etcd delays the ingress by at most `POLL_MS`. */
+  async report(request: FeedRequest, signal: AbortSignal): Promise<void> {
+    const isNew = this.machine.read((state) => reportIngress(state, request));
+    this.notify();
+    if (!isNew) return;
+    const stored = new AbortController();
+    const endWait = (): void => stored.abort();
+    this.machine.command(() => {}).then(endWait, endWait);
+    await this.until(() => false, POLL_MS, AbortSignal.any([signal, stored.signal]));
   }
 
   /** Resolves when the condition holds, the time is over, or the signal fires. */

@@ -20,9 +20,9 @@ export class TableFeed {
   }
 
   /** Waits until one of the tables differs, and returns a `TablesResponse` as JSON. It ends the follower's earlier poll. */
-  async poll(followerId: string, tables: TablesRequest["tables"], signal: AbortSignal): Promise<string> {
+  async poll(followerId: string, tables: TablesRequest["tables"], signal: AbortSignal, agentId: string = followerId): Promise<string> {
     const { clock, read } = this.#machine;
-    const follower = read((state) => reportFollower(state, followerId, tables));
+    const follower = read((state) => reportFollower(state, followerId, tables, agentId));
     this.#polls.get(followerId)?.();
     if (!signal.aborted && !read((state) => isBehind(state, follower))) {
       const { promise, resolve } = Promise.withResolvers<void>();

@@ -4,7 +4,7 @@ import { type GroupTable, STABLE_ADDRESSES_LABEL, type StableTarget, type Tables
 import { labelOf } from "../../../src/core/model/labels.ts";
 import { searchDomain } from "../../../src/frameworks/common/search-domain.ts";
 import { oneOffAppOf } from "../../../src/frameworks/services/launch/one-off.ts";
-import { remove, restart } from "../../../src/frameworks/services/machine/commands.ts";
+import { kill, remove, restart } from "../../../src/frameworks/services/machine/commands.ts";
 import { startOneOff } from "../../../src/frameworks/services/machine/instances/one-offs.ts";
 import { stableAddressOf } from "../../../src/frameworks/services/machine/stable/addresses.ts";
 import { isAwaitingAgents, reportFollower, respondTo } from "../../../src/frameworks/services/machine/stable/followers.ts";
@@ -200,6 +200,40 @@ test("22.6 an old instance is killed only after the agents have a table without 
   project.isStuck = false;
   project.run(2_000);
   t.deepEqual([project.killedBackends, project.liveTasks().length, project.target().backends], [0, 1, project.liveAddresses()]);
+});
+
+/** Stops an instance while the agent of the other one does not poll for 20 s. Returns whether it was killed before and after the next poll. */
+function killsAroundLatePoll(interrupt: (project: Project, agentId: string) => void): boolean[] {
+  const project = Project.running({ instances: 2, constraints: [["hostname", "UNIQUE"]] });
+  const [stopped, client] = project.liveTasks();
+  const follow = ({ agent }: SimulatedTask): void => {
+    project.poll(agent.id, domainOf("/shop"), project.poll(agent.id, domainOf("/shop"))[0]!.revision);
+  };
+  follow(client!);
+  interrupt(project, client!.agent.id);
+  project.run(0);
+  project.command((state) => kill(state, [stopped!.id], false));
+  follow(stopped!);
+  project.run(20_000);
+  const wasKilled = stopped!.killedAt !== undefined;
+  for (const task of [stopped!, client!]) follow(task);
+  project.run(500);
+  return [wasKilled, stopped!.killedAt !== undefined];
+}
+
+test("22.6 a kill waits for an agent that is 20 s late, also in a new term, unless its host is silent", (t) => {
+  t.deepEqual(
+    killsAroundLatePoll(() => {}),
+    [false, true],
+  );
+  t.deepEqual(
+    killsAroundLatePoll((project) => project.takeOver()),
+    [false, true],
+  );
+  t.deepEqual(
+    killsAroundLatePoll((project, agentId) => project.cutOff(agentId)),
+    [true, true],
+  );
 });
 
 test("22.6 an agent that applies no table delays a kill only for a bounded time", (t) => {

@@ -15,7 +15,7 @@ export async function groupTables(active: Services | undefined, { method, user, 
   if (active === undefined || active.isCutOff) throw notActive();
   const { agentId, tables } = new Field(runToEnd(parseDocumentInSteps(body))).object(readRequest);
   const ended = AbortSignal.any([active.signal, signal]);
-  const response = await active.tables.poll(JSON.stringify([user.principal, agentId]), tables, ended);
+  const response = await active.tables.poll(JSON.stringify([user.principal, agentId]), tables, ended, agentId);
   // An instance without a master may have been replaced, and its tables would undo the changes of its successor.
   if (ended.aborted || active.isCutOff) throw notActive();
   return { status: 200, body: response };

@@ -1,6 +1,7 @@
 /** Rebuilds the state from the stored records. The store may hold only a prefix of the last change, so leftovers are deleted. */
 import { type LaunchOrigin, MesarchError } from "../../../sdk/index.ts";
 import { earliestOrigin } from "../../common/tracking.ts";
+import { routesOf } from "../definitions/routes.ts";
 import type { Failure } from "../views.ts";
 import type { BackupRecord } from "./backups/backup-state.ts";
 import { loadBackups } from "./backups/backup-tasks.ts";
@@ -26,6 +27,7 @@ import type {
   GroupRecord,
   HistoryRecord,
   HostRecord,
+  IngressesRecord,
   InstanceRecord,
   OrphanRecord,
   RemovalRecord,
@@ -41,9 +43,11 @@ import { rememberCertificate } from "./routing/acme-orders.ts";
 import { rememberStandby } from "./routing/standbys.ts";
 import { indexRoutes, noteSurvivor } from "./routing/claims.ts";
 import { beginDrain } from "./routing/drains.ts";
+import { loadIngresses } from "./routing/known-ingresses.ts";
 import { loadRestore } from "./routing/restores.ts";
 import { withOriginalRoutes } from "./routing/stored-routes.ts";
 import { readdressDisplaced } from "./stable/addresses.ts";
+import { expectFollower } from "./stable/followers.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
 import { loadHistory } from "./views/history.ts";
 import { loadPage, type PastPage } from "./views/past-instances.ts";
@@ -80,6 +84,9 @@ const loaders = {
     const record = readVersion(stored, service);
     if (service === undefined || record.version > service.record.version) return undefined;
     addVersion(state, service, record, storedBytes(record.app));
+    // A late ingress may still have a route that the current version has dropped.
+    service.wasRouted ||= routesOf(record.app).length > 0;
+    state.routing.known.hadRoutes ||= service.wasRouted;
     if (record.version === service.record.version) {
       countCurrent(state, service, 1);
       indexRoutes(state, service);
@@ -114,6 +121,7 @@ const loaders = {
     if (service?.versions.has(record.runVersion) !== true) return undefined;
     const instance = addInstance(state, service, record);
     state.instances.unconfirmed.add(instance);
+    expectFollower(state, instance);
     if (predatesRestore(state, parseTaskId(record.taskId).uuid)) noteSurvivor(state, record.serviceId);
     const { taskId, launch, startedAt, stopReason, isDisplaced } = record;
     state.tracker.adopt(taskId, { taskId, agentId: launch!.agentId, origin: originOf(state, record), hasStarted: startedAt !== undefined });
@@ -133,6 +141,10 @@ const loaders = {
     return "";
   },
   "restore/": (state, value): Loaded => (loadRestore(state, parse<RestoreRecord>(value)) ? "" : undefined),
+  "ingresses/": (state, value): Loaded => {
+    loadIngresses(state, parse<IngressesRecord>(value), value.length);
+    return "";
+  },
   "removed/": (state, value): Loaded => {
     const record = parse<RemovalRecord>(value);
     return addRemoval(state, { ...record, app: withOriginalRoutes(record.app) }).record.owner.principal;

@@ -31,9 +31,11 @@ import {
 import { rebalance, reviewDestination, scheduleSearch } from "./placement/rebalance.ts";
 import { converge } from "./rollout/converge.ts";
 import { pruneCertificates } from "./routing/acme-orders.ts";
+import { reviewIngresses } from "./routing/known-ingresses.ts";
 import { reviewStandbys } from "./routing/standbys.ts";
 import { isSettling, settleRestore } from "./routing/restores.ts";
 import type { Settings } from "./settings.ts";
+import { nextFollowerReview } from "./stable/followers.ts";
 import { type DeadlineKey, State } from "./state.ts";
 import { reviewHealth, scheduleReview } from "./views/health-review.ts";
 import { Queries } from "./views/queries.ts";
@@ -57,6 +59,8 @@ export interface Output {
 
 /** One `take` handles services until it has looked at about this many instances. The rest is due immediately. */
 const INSTANCES_PER_TAKE = 100;
+/** If a `take` is later than this, the process was paused or starved. */
+const MAX_LATENESS_MS = 1_000;
 
 const deadlineHandlers: Readonly<Record<DeadlineKey extends `${infer Kind}:${string}` ? Kind : never, (state: State, id: string) => void>> = {
   instance: (state, taskId) => reviewInstance(state, state.instances.byTaskId.get(taskId)!),
@@ -181,7 +185,10 @@ export class ServicesMachine {
     }
     const hasWork = state.dirty.size > 0 || state.instances.changedHosts.size > 0;
     const dueTimes = [state.deadlines.next(), state.reviews.next(), state.instances.silentHosts.expiresAt, this.#trackerWakeAt, settledAt];
+    dueTimes.push(reviewIngresses(state), nextFollowerReview(state));
     const wakeAt = hasWork ? now : Math.min(...dueTimes.filter((time) => time !== undefined));
+    const isServing = state.routing.servingSince !== undefined && state.subscribedAt !== undefined;
+    state.routing.contact.run(now, isServing ? Math.max(now, wakeAt) + MAX_LATENESS_MS : now);
     const output = {
       writes: state.writes,
       calls: holdDrains(state, state.calls),

@@ -19,6 +19,7 @@
  *     failure/<id>               Failure, encrypted because its message can quote the definition
  *     history/<id>               HistoryRecord, encrypted for the same reason; release 0.2.0 ignores it
  *     past/<id>@<number>         PastPage, written before the history that no longer has its instances; releases up to 0.3.0 ignore it
+ *     ingresses/known            IngressesRecord; releases up to 0.4.0 ignore it
  *     joined/@<owner>            JoinedRecord; releases up to 0.3.0 ignore it
  *     secret/<owner>/<name>      the value, encrypted
  *     changed/<owner>/<name>     SecretHistory, encrypted; releases up to 0.3.0 ignore this key and the next
@@ -403,6 +404,12 @@ export function secretName(source: string): string {
   return source.startsWith("/") ? source.slice(1) : source;
 }
 
+export interface IngressesRecord {
+  /** The lineage in which the list has all ingresses, if any. */
+  readonly completeIn?: string | undefined;
+  readonly ingresses: readonly { readonly key: string; readonly leftAt?: number | undefined }[];
+}
+
 export const keys = {
   format: "format",
   group: (id: string): string => `group${id}`,
@@ -416,6 +423,7 @@ export const keys = {
   backups: (id: string, index: number): string => `backup${id}@${index}`,
   orphan: (taskId: string): string => `orphan/${taskId}`,
   restore: "restore/state",
+  ingresses: "ingresses/known",
   host: (id: string, agentId: string): string => `host${id}@${agentId}`,
   silence: (agentId: string): string => `silent/${agentId}`,
   failure: (id: string): string => `failure${id}`,

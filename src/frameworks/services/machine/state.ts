@@ -54,7 +54,7 @@ export interface Service extends VolumeHolder {
   /** By index; see stability.ts. */
   failureSeries: Map<number, FailureSeries>;
   history: History;
-  /** It has had routes during this term, so an ingress may have connections to its instances. */
+  /** It has had routes during this term or in a stored version, so an ingress may have connections to its instances. */
   wasRouted?: boolean;
   /** For a holder: the task beside which its guests could start at its last convergence. */
   sharedTaskId?: string | undefined;
@@ -167,6 +167,11 @@ export class State {
     this.usage.deleteRecord(key);
     this.writes.push({ key, value: null });
   }
+}
+
+/** The time on the term's `ContactClock`. */
+export function contactTime({ routing, now }: State): number {
+  return routing.contact.read(now);
 }
 
 export function currentVersion({ record, versions }: Service): VersionRecord {

@@ -4,7 +4,7 @@ export interface ServiceLoad {
   readonly cpus: ReadonlyMap<string, number>;
   /** The sum over all ingresses. Absent unless each live ingress has reported recently. */
   readonly requestsPerSecond?: number | undefined;
-  /** The host of an ingress that served the service and has recently left. Its HAProxy may still serve requests that the sum lacks. */
+  /** The host of an ingress that may have served the service and has recently left. Its HAProxy may still serve requests that the sum lacks. */
   readonly departedIngress?: string | undefined;
 }
 

@@ -10,6 +10,7 @@ import {
 } from "../../../core/model/usage-reports.ts";
 import type { Instance } from "../machine/instances/instance-state.ts";
 import { areIngressesKnown, liveIngresses } from "../machine/routing/ingresses.ts";
+import { DEPARTED_MS, departedEarlier, ingressKey } from "../machine/routing/known-ingresses.ts";
 import type { Service, State } from "../machine/state.ts";
 import type { Sample } from "./history.ts";
 import type { ServiceLoad } from "./load.ts";
@@ -27,8 +28,6 @@ const ENTRIES_PER_SECOND = 4_000;
 const GRACE_MS = 10_000;
 /** A total over the instances is unknown if a larger share of them lacks a report. */
 const MAX_MISSING_SHARE = 0.1;
-/** HAProxy outlives the ingress's daemon, so the last report of an ingress that has left is remembered for this long. */
-const DEPARTED_MS = 3_600_000;
 const MAX_DEPARTED = 16;
 
 export class Meter {
@@ -72,7 +71,8 @@ export class Meter {
     const requestsPerSecond = totalRate(state, this.currentTraffic(state), serviceId, "requestsPerSecond");
     const live = liveIngressKeys(state);
     const departed = this.#traffic.entries().find(([key, { rates }]) => !live.has(key) && (rates.get(serviceId)?.requestsPerSecond ?? 0) > 0);
-    return { cpus, requestsPerSecond, ...(departed && { departedIngress: departed[1].host }) };
+    const departedIngress = departed?.[1].host ?? departedEarlier(state);
+    return { cpus, requestsPerSecond, ...(departedIngress !== undefined && { departedIngress }) };
   }
 
   /** Returns the rates of each live ingress, or undefined if no ingress is live or one has not reported recently. */
@@ -124,10 +124,6 @@ function totalRate(
 ): number | undefined {
   const hasRoutes = state.routing.claimsByService.has(id);
   return hasRoutes ? traffic?.reduce((sum, rates) => sum + (rates.get(id)?.[field] ?? 0), 0) : undefined;
-}
-
-function ingressKey({ host, httpPort, httpsPort }: Omit<TrafficReport, "services">): string {
-  return `${host} ${httpPort} ${httpsPort}`;
 }
 
 /** A daemon that has restarted is listed twice for a while, with one key. */

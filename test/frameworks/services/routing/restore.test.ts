@@ -9,10 +9,13 @@ import { backendId, reportIngress } from "../../../../src/frameworks/services/ma
 import { acceptRestore, restoreView } from "../../../../src/frameworks/services/machine/routing/restores.ts";
 import { accept } from "../../../../src/frameworks/services/machine/volumes/volume-commands.ts";
 import { SimulatedCluster } from "../driver.ts";
+import { SilentCluster } from "../silent-cluster.ts";
 
 const SECOND = 1_000;
 const SHOP = { instances: 3, healthChecks: [{ protocol: "TCP" }], routes: [{ host: "shop.example" }] };
 const VOLUME = { container: { volumes: [{ containerPath: "data", persistent: { size: 16 } }] } };
+/** The backup may lack an ingress, so nothing with a route is killed for this long. */
+const INGRESS_WAIT = 30 * SECOND;
 const PINNED = { constraints: [["hostname", "IS", "gone"]] };
 const as = (principal: string) => ({ owner: { principal }, isAdmin: true });
 
@@ -84,7 +87,7 @@ function restored(first: object | undefined, second: object, agents: number = 3)
 
 test("I63: instances of a newer version keep their traffic until the backup's version is ready", (t) => {
   const cluster = restored({ cmd: "v1" }, { cmd: "v2" });
-  cluster.run(30 * SECOND);
+  cluster.run(INGRESS_WAIT + 30 * SECOND);
   t.deepEqual([cluster.fewest, cluster.served(), cluster.commands()], [3, ["v1", "v1", "v1"], ["v1", "v1", "v1"]]);
   t.is(cluster.table.kept, undefined);
   t.false([...cluster.store.keys()].some((key) => key.startsWith("orphan/")));
@@ -118,6 +121,24 @@ test("nothing is served until the agents have had time to report", (t) => {
   t.true(cluster.machine.isReconciled);
 });
 
+test("nothing is served while an agent on a running host has yet to report, for at most 60 s", (t) => {
+  const secondsUntilServing = (state: string, later: string): number => {
+    const cluster = new SilentCluster();
+    const agentId = cluster.agents[0].id;
+    cluster.backUp()();
+    cluster.send([{ agentId, state, seconds: 0 }], true);
+    let seconds = 0;
+    for (; !cluster.machine.isReconciled; seconds++) {
+      if (seconds === 20) cluster.send([{ agentId, state: later, seconds: 0 }]);
+      cluster.run(SECOND);
+    }
+    return seconds;
+  };
+  t.is(secondsUntilServing("unconfirmed", "responding"), 21);
+  t.is(secondsUntilServing("overdue", "overdue"), 60);
+  t.is(secondsUntilServing("silent", "silent"), 10);
+});
+
 test("orphans that hold the ports of their replacements stop one at a time", (t) => {
   const fixedPort = { ports: [31_000], requirePorts: true, upgradeStrategy: { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 } };
   const cluster = restored({ cmd: "v1", ...fixedPort }, { cmd: "v2", ...fixedPort });
@@ -134,7 +155,7 @@ test("orphans on volumes stop one at a time", (t) => {
 test("I64: an orphan is killed only after the ingress has drained it", (t) => {
   const cluster = restored({ cmd: "v1" }, { cmd: "v2" });
   cluster.draining = [cluster.backends()[0].id];
-  cluster.run(30 * SECOND);
+  cluster.run(INGRESS_WAIT + 30 * SECOND);
   t.deepEqual(cluster.commands(), ["v1", "v1", "v1", "v2"]);
   cluster.draining = [];
   cluster.run(2 * SECOND);
@@ -162,7 +183,7 @@ test("a service that the backup lacks keeps its route and its names, and an inst
 
 test("a route that was added after the backup stays, and follows its service", (t) => {
   const cluster = restored({ cmd: "v1", routes: [{ host: "old.example" }] }, { cmd: "v2" });
-  cluster.run(30 * SECOND);
+  cluster.run(INGRESS_WAIT + 30 * SECOND);
   t.deepEqual([cluster.fewest, cluster.served()], [3, ["v1", "v1", "v1"]]);
 });
 
@@ -218,7 +239,7 @@ test("an orphan whose task cannot be looked up keeps only the traffic that the i
 
 test("removing a service stops its orphans", (t) => {
   const cluster = restored({ cmd: "sick" }, { cmd: "v2" });
-  cluster.run(20 * SECOND);
+  cluster.run(INGRESS_WAIT + 20 * SECOND);
   cluster.command((state) => remove(state, "/web", { force: true }));
   cluster.run(10 * SECOND);
   t.deepEqual([cluster.commands(), cluster.backends()], [[], undefined]);
@@ -276,7 +297,7 @@ for (const [instances, name, decide] of [
 ] as const) {
   test(`orphans beyond the backup's ${instances} instances stay until that is ${name}`, (t) => {
     const cluster = restored({ cmd: "v1", instances }, { cmd: "v1" });
-    cluster.run(30 * SECOND);
+    cluster.run(INGRESS_WAIT + 30 * SECOND);
     t.deepEqual([cluster.fewest, cluster.command(restoreView).services], [3, [{ id: "/web", instances: 3 - instances }]]);
     decide(cluster);
     cluster.run(10 * SECOND);

@@ -155,7 +155,7 @@ test("a drain continues after a takeover", (t) => {
 test("a kill stops waiting for an ingress that no longer reports", (t) => {
   t.is(
     secondsUntilKill(() => {}),
-    15,
+    30,
   );
 });
 

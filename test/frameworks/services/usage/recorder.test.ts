@@ -109,6 +109,18 @@ test("an ingress that has left with traffic is remembered for an hour", async (t
   t.is(recorder.loadOf("/web").departedIngress, undefined);
 });
 
+test("an ingress that has left is remembered through takeovers, for an hour in all", (t) => {
+  const { cluster, recorder, poll } = start(t, ROUTED);
+  const departedAfter = (ms) => [cluster.takeOver(), cluster.run(ms), recorder.loadOf("/web").departedIngress].at(-1);
+  poll("gone");
+  cluster.run(0);
+  t.is(departedAfter(31_000), "gone");
+  cluster.skip(3_500_000);
+  t.is(departedAfter(0), "gone");
+  cluster.skip(200_000);
+  t.is(departedAfter(0), undefined);
+});
+
 test("updates, restarts and rollbacks are marked, and scalings are not", async (t) => {
   const { cluster, recorder, pass } = start(t, { constraints: [] });
   const force = { force: true };

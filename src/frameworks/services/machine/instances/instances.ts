@@ -10,7 +10,7 @@ import { uncountLocations } from "../placement/placement.ts";
 import { type InstanceRecord, keys } from "../records.ts";
 import { availableAt } from "../rollout/rollout-rules.ts";
 import { backendsChanged } from "../routing/claims.ts";
-import { beginDrain, DRAIN_CHECK_MS, isDraining } from "../routing/drains.ts";
+import { beginDrain, DRAIN_CHECK_MS, isDraining, mayBeInEarlierTable } from "../routing/drains.ts";
 import { reviewPrimary } from "../routing/primary.ts";
 import { membersChanged } from "../stable/members.ts";
 import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
@@ -100,7 +100,8 @@ export function stopInstance(state: State, instance: Instance, stopReason: StopR
   stopGuests(state, instance);
   // No other instance becomes primary before this one has ended, so waiting for its clients would only prolong the outage.
   const handsOver = instance === instance.service.primary && stopReason !== "removed" && instance.service.record.indexes.length > 0;
-  const mayHaveClients = !handsOver && (instance.wasReady || instance.isPassing || instance.phase === "unconfirmed");
+  const mayHaveClients =
+    !handsOver && (instance.wasReady || instance.isPassing || instance.phase === "unconfirmed" || mayBeInEarlierTable(state, instance));
   if (earlier === undefined) instance.killAt = state.now + (mayHaveClients ? state.settings.deregistrationMs : 0);
   updateInstance(state, instance, { stopReason });
   state.dirty.add(instance.service);

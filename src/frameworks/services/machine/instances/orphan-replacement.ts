@@ -5,7 +5,7 @@ import { holdsUpGuest } from "../guests/guest-orphans.ts";
 import { siblingsOf } from "../placement/placement.ts";
 import { acceptsAgent } from "../placement/rules.ts";
 import { backendId, isAppliedEverywhere, liveIngresses } from "../routing/ingresses.ts";
-import { currentVersion, isRemoving, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";
+import { contactTime, currentVersion, isRemoving, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";
 import { isHeld } from "../volumes/losses.ts";
 import { holdReplacements } from "../volumes/orphan-volumes.ts";
 import type { Instance } from "./instance-state.ts";
@@ -81,7 +81,7 @@ function noteKeptRoutes(state: State, orphans: readonly Orphan[]): boolean {
     const { taskId, hasKeptRoute } = orphan.record;
     if (hasKeptRoute !== true && (isCutOff || kept.has(backendId(taskId)))) saveOrphan(state, orphan, { hasKeptRoute: true });
   }
-  return isAppliedEverywhere(state, 0) || state.now >= state.routing.servingSince! + state.settings.drainMs;
+  return isAppliedEverywhere(state, 0) || contactTime(state) >= state.settings.drainMs;
 }
 
 /** Orphans stop one at a time, and the next one only when another instance is ready. */

@@ -1,33 +1,40 @@
 /** Tracks what the ingresses report. */
 import { type FeedRequest, POLL_MS } from "../../../routing/feed.ts";
 import { parseTaskId } from "../instances/task-ids.ts";
-import type { State } from "../state.ts";
+import { contactTime, type State } from "../state.ts";
+import { awaitedIngresses, ingressKey, MAX_INGRESSES, mayLackIngresses, noteIngress } from "./known-ingresses.ts";
 import type { Ingress } from "./routing-state.ts";
 
-/** An ingress that has not polled for this long is no longer waited for. */
+/** The report of a process that has not polled for this long is out of date. */
 const EXPIRY_MS = 3 * POLL_MS;
-/** The time that ingresses get to find a new term. */
+/** The least time that ingresses get to find a new term. The stored list lacks those that only an earlier release has seen. */
 const RECONNECT_MS = 3_000;
-const MAX_INGRESSES = 256;
 
-export function reportIngress(state: State, { id, applied, received: _received, sharesCertificates: _shares, ...status }: FeedRequest): void {
+/** Returns whether the ingress is new. It should then get no table before the machine's next output is stored. */
+export function reportIngress(state: State, { id, applied, received: _received, sharesCertificates: _shares, ...status }: FeedRequest): boolean {
   const { ingresses } = state.routing;
   const appliedRevision = applied?.feed === state.settings.idPrefix ? applied.revision : -1;
   ingresses.delete(id);
   ingresses.set(id, { ...status, appliedRevision, seenAt: state.now });
   if (ingresses.size > MAX_INGRESSES) ingresses.delete(ingresses.keys().next().value!);
+  return noteIngress(state, ingressKey(status));
 }
 
 export function liveIngresses({ routing, now }: State): Ingress[] {
   return [...routing.ingresses.values()].filter(({ seenAt }) => seenAt > now - EXPIRY_MS);
 }
 
-export function areIngressesKnown({ routing: { servingSince = Infinity }, now }: State): boolean {
-  return now >= servingSince + RECONNECT_MS;
+/** Whether each ingress of the earlier terms has reached this one, or has been given up. */
+export function areIngressesKnown(state: State): boolean {
+  if (contactTime(state) < RECONNECT_MS || mayLackIngresses(state)) return false;
+  return awaitedIngresses(state).every((key) => state.routing.known.byKey.get(key)!.hasReported);
 }
 
 export function isAppliedEverywhere(state: State, revision: number): boolean {
-  return areIngressesKnown(state) && liveIngresses(state).every(({ appliedRevision }) => appliedRevision >= revision);
+  const live = liveIngresses(state);
+  if (!areIngressesKnown(state) || live.some(({ appliedRevision }) => appliedRevision < revision)) return false;
+  const liveKeys = new Set(live.map(ingressKey));
+  return awaitedIngresses(state).every((key) => liveKeys.has(key));
 }
 
 export function backendId(taskId: string): string {

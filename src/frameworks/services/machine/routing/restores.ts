@@ -8,10 +8,11 @@ import { keys, type RestoreRecord } from "../records.ts";
 import type { State } from "../state.ts";
 import { liveIngresses } from "./ingresses.ts";
 
-/** Agents try to connect at least every 3 s. Until they have, the masters report the backup's tasks, and lack the newer ones. */
+/** Until an agent has connected, the masters report the backup's tasks, and lack the newer ones. Agents that the backup lacks get this long. */
 const SETTLE_MS = 10_000;
-/** Lookups that hang must not keep the framework from serving. */
+/** An agent that stays down, or lookups that hang, must not keep the framework from serving. */
 const MAX_SETTLE_MS = 60_000;
+const AGENT_CHECK_MS = 1_000;
 const MAX_SHOWN_SERVICES = 100;
 
 /** Returns false if the record is of an earlier lineage. */
@@ -30,9 +31,21 @@ export function isSettling({ settings, routing }: State): boolean {
 export function settleRestore(state: State): number | undefined {
   if (!isSettling(state) || state.subscribedAt === undefined) return undefined;
   const settledAt = state.subscribedAt + (state.orphans.undescribed.size === 0 ? SETTLE_MS : MAX_SETTLE_MS);
-  if (state.now < settledAt) return settledAt;
+  const dueAt = Math.max(settledAt, state.routing.agentCheckAt);
+  if (state.now < dueAt) return dueAt;
+  if (state.now < state.subscribedAt + MAX_SETTLE_MS && lacksAgent(state)) {
+    state.routing.agentCheckAt = state.now + AGENT_CHECK_MS;
+    return state.routing.agentCheckAt;
+  }
   save(state, false);
   return undefined;
+}
+
+/** Whether a registered agent has yet to report, although its host may be running. */
+function lacksAgent({ roster, instances: { silentHosts } }: State): boolean {
+  return roster
+    .agents()
+    .some(({ agentId, state }) => state !== "removed" && !silentHosts.isResponding(agentId) && silentHosts.get(agentId)?.state !== "silent");
 }
 
 export function restoreView(state: State): RestoreView {

@@ -4,6 +4,7 @@ import type { Route } from "../../definitions/routes.ts";
 import { Counter, MultiMap } from "../indexes.ts";
 import type { AcmeRecord, CertificateRecord, GrantRecord, OrderBudgetRecord, RestoreRecord, StandbyRecord } from "../records.ts";
 import { ChangeLog } from "./change-log.ts";
+import { ContactClock } from "./contact-clock.ts";
 
 export interface Claim {
   readonly serviceId: string;
@@ -26,6 +27,29 @@ export interface Ingress extends IngressStatus {
   readonly seenAt: number;
   /** -1 until it has applied a table of this term. */
   readonly appliedRevision: number;
+}
+
+export interface KnownIngress {
+  /** On the contact clock. It is 0 for one that only the stored list has. */
+  readonly seenAt: number;
+  /** It has reached this term. */
+  readonly hasReported: boolean;
+  /** When it had been silent for the limit of a drain. */
+  leftAt: number | undefined;
+}
+
+/** See known-ingresses.ts. */
+export class KnownIngresses {
+  /** By `ingressKey`, least recently seen first. */
+  readonly byKey = new Map<string, KnownIngress>();
+  /** This term began with a complete list. */
+  wasLoaded: boolean = false;
+  /** This term began with a service that has or had routes. */
+  hadRoutes: boolean = false;
+  /** It differs from the stored list. */
+  isChanged: boolean = true;
+  /** The size of the stored record with its padding, or 0. */
+  recordBytes: number = 0;
 }
 
 export class RoutingState {
@@ -61,10 +85,14 @@ export class RoutingState {
   readonly withdrawals = new Set<(principal: string, route: Route) => boolean>();
   /** By the id of the process, least recently seen first. */
   readonly ingresses = new Map<string, Ingress>();
+  readonly known: KnownIngresses = new KnownIngresses();
+  readonly contact: ContactClock = new ContactClock();
   /** Since when ingresses have been able to reach this term. */
   servingSince: number | undefined;
   /** The ids of the services of which this term has seen an instance from before a restore. */
   readonly survivingServices = new Set<string>();
+  /** After a restore: when to check again whether all agents have reported. */
+  agentCheckAt: number = 0;
   restore: RestoreRecord | undefined;
   acme: AcmeRecord | undefined;
 }

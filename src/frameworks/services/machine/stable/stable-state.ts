@@ -1,5 +1,6 @@
 /** The part of the machine's state that concerns stable addresses, and the agents that follow their tables (22). */
 import { MultiMap } from "../indexes.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import type { Service } from "../state.ts";
 
 /** A table that at least one agent follows. Its key is its search domain up to the tenant's label. */
@@ -14,9 +15,11 @@ export interface FollowedTable {
 
 export interface Follower {
   readonly id: string;
+  readonly agentId: string;
   /** The revisions that are in effect on the agent. */
   readonly tables: ReadonlyMap<FollowedTable, readonly { readonly domain: string; readonly revision?: string | undefined }[]>;
-  expiresAt: number;
+  /** When its next poll is due, on the contact clock. */
+  dueAt: number;
 }
 
 export class StableState {
@@ -31,6 +34,10 @@ export class StableState {
   readonly tables = new Map<string, FollowedTable>();
   /** By id, least recently seen first. */
   readonly followers = new Map<string, Follower>();
+  /** The instances that used stable addresses when this term began, by the key of a table. Their agents have an earlier term's tables. */
+  earlierClients = new MultiMap<string, Instance>();
+  /** The agents that have polled while this term waited for those. */
+  readonly returnedAgents = new Set<string>();
   /** The number of pairs of a follower and a table. */
   follows: number = 0;
   /** Counts the events that may have changed a table. */
