@@ -7,8 +7,6 @@ type Table = EventOf<"ingressTable">["value"];
 
 /** The bounds that I64 states. */
 const MAX_WAIT_MS = 30_000;
-const INGRESS_EXPIRY_MS = 15_000;
-const RECONNECT_MS = 3_000;
 /** The framework measures its term with its own clock. */
 const CLOCK_TOLERANCE_MS = 1_000;
 
@@ -66,8 +64,9 @@ function isFromEndedTerm(evidence: Evidence, at: number, termMs: number): boolea
 function drains(evidence: Evidence): Verdict {
   const tally = new Tally("I64");
   for (const kill of evidence.of("serviceKill")) {
-    const { task, isUnreachable, isServiceDown, waitedMs, termMs, polledMsAgo = Infinity } = kill.value;
-    const isIngressAwaited = polledMsAgo < INGRESS_EXPIRY_MS || termMs < RECONNECT_MS;
+    const { task, isUnreachable, isServiceDown, waitedMs, termMs, polledMsAgo = termMs, pausedMs = 0 } = kill.value;
+    // An earlier term may have given up a paused ingress.
+    const isIngressAwaited = polledMsAgo < MAX_WAIT_MS && pausedMs < MAX_WAIT_MS - CLOCK_TOLERANCE_MS;
     if (isUnreachable || isServiceDown || waitedMs >= MAX_WAIT_MS || !isIngressAwaited) continue;
     if (isFromEndedTerm(evidence, kill.t, termMs)) continue;
     // A recovery kills an instance whose host is off, or whose lease has ended.

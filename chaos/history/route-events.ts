@@ -22,7 +22,7 @@ export interface RouteObservations {
   readonly serviceKill: {
     readonly task: string;
     readonly isUnreachable: boolean;
-    /** The task's service should have instances, and none is ready. */
+    /** The task's service should have instances, and none is listed. */
     readonly isServiceDown: boolean;
     /** How long the kill has waited for the ingress. */
     readonly waitedMs: number;
@@ -30,5 +30,7 @@ export interface RouteObservations {
     readonly termMs: number;
     /** Absent if the ingress has never reached this term. */
     readonly polledMsAgo?: number | undefined;
+    /** The time since the ingress last reached any term, if it has been paused since then. */
+    readonly pausedMs?: number;
   };
 }

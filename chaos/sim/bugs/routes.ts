@@ -3,6 +3,8 @@ import type { PlantedBug } from "./planted-bug.ts";
 
 /** In this plan, a service is removed before a backup and created again after it. */
 const SEEDS = { plan: "restored-routes", seeds: 10 } as const;
+/** In this plan, the ingress is paused during two updates. The first one follows a takeover. */
+const LATE_INGRESS = { plan: "late-ingress", seeds: 3 } as const;
 
 export const routeBugs: readonly PlantedBug[] = [
   {
@@ -28,5 +30,21 @@ export const routeBugs: readonly PlantedBug[] = [
     replace: "",
     breaks: ["I64"],
     ...SEEDS,
+  },
+  {
+    name: "routes: a new term does not wait for the ingresses of the previous one",
+    file: "src/frameworks/services/machine/routing/known-ingresses.ts",
+    find: "{ key, leftAt } of ingresses)",
+    replace: "{ key, leftAt } of ingresses.slice(0, 0))",
+    breaks: ["I64"],
+    ...LATE_INGRESS,
+  },
+  {
+    name: "routes: a kill does not wait for an ingress whose report is out of date",
+    file: "src/frameworks/services/machine/routing/ingresses.ts",
+    find: "liveKeys.has(key)",
+    replace: "true",
+    breaks: ["I64"],
+    ...LATE_INGRESS,
   },
 ];

@@ -43,6 +43,7 @@ export const builtInStrikes: Readonly<Record<BuiltInFaultName, Strike>> = {
     for (const path of paths) network.cut(...path);
     return { targets: paths.map((path) => path.join(">")), undo: () => paths.forEach((path) => network.heal(...path)) };
   },
+  pauseIngress: ({ builtIn }) => ({ targets: ["ingress"], undo: builtIn!.ingress.pause() }),
   storeNearlyFull: ({ server }) => {
     server.quotaBytes = LARGE_QUOTA_BYTES;
     server.foreignBytes = 0.9 * LARGE_QUOTA_BYTES;

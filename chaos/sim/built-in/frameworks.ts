@@ -8,6 +8,7 @@ import { healAt } from "../plan.ts";
 import type { OperatorsWorld } from "../watchers.ts";
 import { CronWorkload } from "./cron-workload.ts";
 import { EveryHostWorkload } from "./every-host-workload.ts";
+import type { SimIngress } from "./ingress.ts";
 import type { Instance, Instances } from "./instances.ts";
 import type { BuiltInPlan, UserCommand } from "./plan.ts";
 import { processesOf } from "./processes.ts";
@@ -52,6 +53,10 @@ export class BuiltInFrameworks {
     this.#workloads = [this.#releases ?? this.#services, this.#copies ?? this.#cron, ...everyHost];
     this.frameworks = [...new Set(this.#workloads.map(({ framework }) => framework))];
     this.instances = this.frameworks.flatMap(({ all }) => all);
+  }
+
+  get ingress(): SimIngress {
+    return this.#services.ingress;
   }
 
   start(): void {

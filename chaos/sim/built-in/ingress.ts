@@ -3,9 +3,10 @@ import { FeedCopy } from "../../../src/frameworks/routing/feed-copy.ts";
 import type { FeedPosition } from "../../../src/frameworks/routing/feed.ts";
 import { keptBackendsOf, type ServedTable, tableToServe } from "../../../src/frameworks/routing/kept-routes.ts";
 import { routeKey } from "../../../src/frameworks/services/definitions/routes.ts";
+import { isListed } from "../../../src/frameworks/services/machine/instances/listing.ts";
 import { feedPage } from "../../../src/frameworks/services/machine/routing/feed-pages.ts";
 import { backendId, reportIngress } from "../../../src/frameworks/services/machine/routing/ingresses.ts";
-import { currentVersion, isRemoving, type State } from "../../../src/frameworks/services/machine/state.ts";
+import { contactTime, currentVersion, isRemoving, type State } from "../../../src/frameworks/services/machine/state.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import type { RouteObservations, TasksByRoute } from "../../history/route-events.ts";
@@ -35,6 +36,8 @@ export class SimIngress {
   #received: FeedPosition | undefined;
   #applied: FeedPosition | undefined;
   #recorded = { json: "", at: 0 };
+  #pauses = 0;
+  #lastPoll = { at: 0, wasPausedSince: false };
   #cancel = (): void => {};
 
   constructor(framework: Instances<Services>) {
@@ -43,7 +46,13 @@ export class SimIngress {
   }
 
   start(): void {
-    this.#cancel = this.#framework.world.time.after(PAUSE_MS, () => this.#poll());
+    this.#after(PAUSE_MS, () => this.#poll());
+  }
+
+  /** Stops the daemon, while its last table stays in effect. Returns a function that ends the pause. */
+  pause(): () => void {
+    this.#pauses += 1;
+    return () => void (this.#pauses -= 1);
   }
 
   stop(): void {
@@ -64,18 +73,27 @@ export class SimIngress {
     });
   }
 
+  #after(ms: number, run: () => void): void {
+    this.#cancel = this.#framework.world.time.after(ms, () => {
+      if (this.#pauses === 0) return run();
+      this.#lastPoll.wasPausedSince = true;
+      this.#after(PAUSE_MS, run);
+    });
+  }
+
   #recordKill(state: State, task: string, servingSince: number): void {
-    const { now, instances, orphans, tracker, settings } = state;
+    const { now, instances, orphans, tracker } = state;
     const instance = instances.byTaskId.get(task);
     const drain = (instance ?? orphans.byTaskId.get(task))?.drain;
     const polledAt = this.#polledAt.get(state);
     this.#framework.observe("serviceKill", {
       task,
       isUnreachable: tracker.get(task)!.status?.state === TaskState.TASK_UNREACHABLE,
-      isServiceDown: instance?.service.readyCount === 0 && instance.service.record.indexes.length > 0,
-      waitedMs: drain === undefined ? 0 : now - (drain.until - settings.drainMs),
+      isServiceDown: instance?.service.instances.values().some(isListed) === false && instance.service.record.indexes.length > 0,
+      waitedMs: drain === undefined ? 0 : Math.min(contactTime(state) - drain.since, now - servingSince),
       termMs: now - servingSince,
       polledMsAgo: polledAt === undefined ? undefined : now - polledAt,
+      pausedMs: this.#lastPoll.wasPausedSince ? this.#framework.world.time.now - this.#lastPoll.at : 0,
     });
   }
 
@@ -91,7 +109,7 @@ export class SimIngress {
     const before = this.#received;
     const facts = active.routing.machine.read((state) => this.#fetch(state, term.generation));
     const isChanged = before?.feed !== this.#received!.feed || before.revision !== this.#received!.revision;
-    this.#cancel = world.time.after(isChanged ? this.#chance.pick(LAGS_MS) : 0, () => {
+    this.#after(isChanged ? this.#chance.pick(LAGS_MS) : 0, () => {
       this.#apply(facts);
       this.start();
     });
@@ -99,7 +117,8 @@ export class SimIngress {
 
   #fetch(state: State, generation: number): FrameworkFacts {
     this.#polledAt.set(state, state.now);
-    reportIngress(state, {
+    this.#lastPoll = { at: this.#framework.world.time.now, wasPausedSince: false };
+    const isNew = reportIngress(state, {
       id: "ingress",
       host: "ingress",
       httpPort: 80,
@@ -107,6 +126,7 @@ export class SimIngress {
       draining: [...this.#draining.keys()].map(backendId),
       keptBackends: this.#table && keptBackendsOf(this.#table),
     });
+    if (isNew) this.#framework.newest.request(({ routing }) => routing.machine.command(() => {}));
     for (let isComplete = false; !isComplete;) {
       const page = feedPage(state, this.#received);
       this.#copy.add(page);

@@ -19,7 +19,7 @@ export const builtInFaultNames = [
   "storeNearlyFull",
   "frameworkStoreFull",
 ] as const;
-export type BuiltInFaultName = (typeof builtInFaultNames)[number] | "loseInstanceHost";
+export type BuiltInFaultName = (typeof builtInFaultNames)[number] | "loseInstanceHost" | "pauseIngress";
 
 const serviceCommandNames = [
   "update",
@@ -101,7 +101,13 @@ function withBuiltIn({ broken: _broken, ...drawn }: Plan): Plan {
     heartbeatMs: SIZE.heartbeatMs,
     frameworks: [{ ...other, services: 1, jobs: Math.min(other.jobs, 3) }],
     actions: plan.actions.filter(isDuringFaults).filter(({ framework }) => framework === 0),
-    faults: byTime([...clusterFaults.filter(isDuringFaults), ...drawFaults(plan), ...drawRestore(plan), ...drawPartitions(plan)]),
+    faults: byTime([
+      ...clusterFaults.filter(isDuringFaults),
+      ...drawFaults(plan),
+      ...drawRestore(plan),
+      ...drawPartitions(plan),
+      ...drawIngressPauses(plan),
+    ]),
     orders: byTime([...plan.orders.filter(isDuringFaults).map(withEndOfWindow), ...drawDrains(plan)]),
     builtIn: { volumeRetentionMs: chance.pick([30_000, 86_400_000]), commands: byTime(drawCommands(plan)) },
   };
@@ -148,6 +154,15 @@ function drawPartitions(plan: Plan): Fault[] {
   const chance = new Chance(plan.seed, "builtIn/partition");
   const times = drawTimes(plan, chance, 0.3, [50_000]);
   return times.map((at) => ({ at, name: "cutAgentFromAll", target: chance.integer(0, 9), forMs: chance.integer(12_000, 30_000) }));
+}
+
+/** Most begin with a fault of the services framework, so that the ingress is late for the next term. Some outlast the limit of a drain. */
+function drawIngressPauses(plan: Plan): Fault[] {
+  if (plan.seed < FIRST_MIXED_SEED) return [];
+  const chance = new Chance(plan.seed, "builtIn/pauseIngress");
+  const takeovers = drawFaults(plan).filter(({ name, target }) => name.includes("Instance") && target % 2 === 0 && chance.happens(0.5));
+  const times = [...takeovers.map(({ at }) => at), ...drawTimes(plan, chance, 0.3, [70_000])];
+  return times.map((at) => ({ at, name: "pauseIngress", target: 0, forMs: chance.integer(5_000, 40_000) }));
 }
 
 function drawRestore(plan: Plan): Fault[] {

@@ -44,6 +44,8 @@ test("I64: a kill before the ingress has drained the instance is a violation", (
   t.is(outcome("I64", ...serving, table([]), killed()), "violated");
   t.is(outcome("I64", ...serving, table([]), drained, table(["a"]), killed()), "violated");
   t.is(outcome("I64", ...serving, killed({ termMs: 2_999, polledMsAgo: undefined })), "violated");
+  t.is(outcome("I64", ...serving, killed({ termMs: 29_000, polledMsAgo: undefined, pausedMs: 28_000 })), "violated");
+  t.is(outcome("I64", ...serving, killed({ polledMsAgo: 29_000 })), "violated");
 });
 
 test("I64: a kill that a replaced framework has decided on is not tested", (t) => {
@@ -52,7 +54,14 @@ test("I64: a kill that a replaced framework has decided on is not tested", (t) =
 });
 
 test("I64: a kill beyond its bounds is not tested", (t) => {
-  for (const facts of [{ waitedMs: 30_000 }, { polledMsAgo: 15_000 }, { polledMsAgo: undefined }, { isServiceDown: true }, { isUnreachable: true }]) {
+  for (const facts of [
+    { waitedMs: 30_000 },
+    { polledMsAgo: 30_000 },
+    { polledMsAgo: undefined },
+    { pausedMs: 30_000 },
+    { isServiceDown: true },
+    { isUnreachable: true },
+  ]) {
     t.is(outcome("I64", ...serving, killed(facts)), "untested");
   }
 });

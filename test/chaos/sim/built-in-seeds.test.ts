@@ -73,3 +73,9 @@ test.serial("I63 and I64: a service that a restored backup lacks keeps its route
   t.deepEqual(flaws, []);
   for (const invariant of ["I63", "I64"]) t.true(tested[invariant] > 0, invariant);
 });
+
+test.serial("I64: updates wait for an ingress that is paused, with and without a takeover", async (t) => {
+  const { flaws, tested } = await judge(JSON.parse(readFileSync(new URL("../../../chaos/sim/plans/late-ingress.json", import.meta.url), "utf8")));
+  t.deepEqual(flaws, []);
+  t.true(tested["I64"] >= 4);
+});
