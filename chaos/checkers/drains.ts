@@ -52,7 +52,9 @@ function carriedOut(tally: Tally, evidence: Evidence, faults: FaultWindows, call
   }
   const overAt =
     versions.find((each) => each.revision >= acknowledged.revision && (each.drain !== "draining" || each.standing !== "in"))?.commit.t ?? Infinity;
-  const isOverdue = (due: number): boolean => due < Math.min(overAt, horizon);
+  // The backup may have an earlier drain of the agent, with other terms.
+  const restore = evidence.of("restored").find(({ revision, value }) => value.to < acknowledged.revision && acknowledged.revision < revision!);
+  const isOverdue = (due: number): boolean => due < Math.min(overAt, horizon, restore?.t ?? Infinity);
   const launches = registry.byAgent.get(agent) ?? [];
   const killDue = faults.deadline(call.endedAt, deadlineMs + settleMs);
   for (const launch of isOverdue(killDue) ? launches : []) {

@@ -2,7 +2,7 @@
 import test from "ava";
 import type { OperationRow, RowChange } from "../../../chaos/history/event.ts";
 import { calm, SMALL, type Story, TOTAL } from "../history-builder.ts";
-import { accepted, rejected, untested } from "../verdicts.ts";
+import { accepted, rejected, untested, verdictOn } from "../verdicts.ts";
 
 const ADMIN = "operator/admin";
 const DISK = { "disk db r1 ": 16_000 };
@@ -132,6 +132,13 @@ test("I46: a drain kills at its deadline, and finishes", (t) => {
   accepted(t, evicted.commit(agentRow({ drain: "drained", active: false })), "I46");
   rejected(t, draining(calm().running("t1")).failsOver("m2", "1-40").beats("t1", 20_000), "I46", /t1 was not killed at the deadline/);
   rejected(t, draining(calm()).after(20_000).commit(), "I46", /its drain did not finish/);
+});
+
+test("I46: a drain that a restore has lost has no deadline, even if the backup has an earlier one", (t) => {
+  const first = (): Story => draining(calm().running("t1"), 600_000);
+  const restoredTo = ({ revision }: Story): Story => draining(first()).restored(revision).failsOver("m2", "2-40").beats("t1", 20_000);
+  t.is(verdictOn(restoredTo(first()).events, "I46").outcome, "held");
+  rejected(t, restoredTo(draining(first())), "I46", /t1 was not killed at the deadline/);
 });
 
 test("I46: a drain does not disappear, evict early, or finish while a task runs", (t) => {
