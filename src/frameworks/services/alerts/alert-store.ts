@@ -16,6 +16,8 @@ export interface AlertState {
   readonly outbox: Outbox;
 }
 
+export type TermStore = Pick<FrameworkStore, "usage" | "entries" | "write">;
+
 export const NO_ALERTS: AlertState = { incidents: new Map(), budgets: FULL_BUDGETS, outbox: EMPTY_OUTBOX };
 
 const INCIDENTS_KEY = "alerts/incidents";
@@ -24,11 +26,11 @@ const OUTBOX_KEY = "alerts/outbox";
 const USABLE_SHARE_OF_STORE = 0.9;
 
 export class AlertStore {
-  readonly #store: FrameworkStore;
+  readonly #store: TermStore;
   /** The stored values, by key. */
   readonly #stored = new Map<string, Buffer>();
 
-  constructor(store: FrameworkStore) {
+  constructor(store: TermStore) {
     this.#store = store;
   }
 

@@ -1,12 +1,12 @@
 /** Runs during one term: checks the cluster, stores the resulting notifications, and delivers them. */
 import { randomUUID } from "node:crypto";
-import type { Clock, Term } from "../../../sdk/index.ts";
+import type { Clock } from "../../../sdk/index.ts";
 import { delay } from "../../../util/async/abort.ts";
 import { backoffMs } from "../../../util/base/backoff.ts";
 import type { Log } from "../../common/framework.ts";
 import { pacer } from "../../common/machine-runner.ts";
 import type { Channels } from "../notifications/notification.ts";
-import { type AlertState, AlertStore, NO_ALERTS } from "./alert-store.ts";
+import { type AlertState, AlertStore, NO_ALERTS, type TermStore } from "./alert-store.ts";
 import { announce } from "./announce.ts";
 import type { Incidents } from "./incident.ts";
 import { delivered, nextFor, post, type Stamp } from "./outbox.ts";
@@ -22,12 +22,19 @@ export interface Check {
   readonly busyMs: number;
 }
 
+export interface AlertsTerm {
+  readonly store: TermStore;
+  readonly signal: AbortSignal;
+}
+
 export interface AlertsDeps {
   readonly channels: Channels;
   /** Resolves with undefined while no leader answers. */
   readonly check: (incidents: Incidents) => Promise<Check | undefined>;
   readonly clock: Clock;
   readonly log: Pick<Log, "warn">;
+  /** Returns the id of a new notification. For simulations. */
+  readonly newId?: (() => string) | undefined;
 }
 
 /** The pause between two checks is 20 times as long as the last one took, within these bounds. */
@@ -50,7 +57,7 @@ export class Alerts {
   /** The channels that have a running delivery loop. */
   readonly #busy = new Set<string>();
 
-  constructor({ store, signal }: Pick<Term, "store" | "signal">, deps: AlertsDeps) {
+  constructor({ store, signal }: AlertsTerm, deps: AlertsDeps) {
     this.#deps = deps;
     this.#signal = signal;
     this.#store = new AlertStore(store);
@@ -80,7 +87,7 @@ export class Alerts {
 
   /** Returns the `busyMs` of its check. */
   async #step(): Promise<number> {
-    const { channels, check, clock } = this.#deps;
+    const { channels, check, clock, newId = randomUUID } = this.#deps;
     if (channels.names().length === 0) {
       if (this.#state === NO_ALERTS) return 0;
       [this.#state, this.#tracker] = [NO_ALERTS, new Tracker()];
@@ -98,7 +105,7 @@ export class Alerts {
     const tracked = this.#tracker.update(this.#state.incidents, shares.result(), findings, clock.now());
     if (result === undefined) return 0;
     const { incidents, budgets, drafts } = announce(tracked, this.#state.budgets, Math.floor(clock.wall()));
-    const stamp: Stamp = (draft) => ({ id: randomUUID(), time: new Date(clock.wall()).toISOString(), cluster: result.cluster, ...draft });
+    const stamp: Stamp = (draft) => ({ id: newId(), time: new Date(clock.wall()).toISOString(), cluster: result.cluster, ...draft });
     this.#state = { incidents, budgets, outbox: post(this.#state.outbox, channels.names(), drafts, incidents, stamp) };
     this.#isEtcdFull = result.isEtcdFull;
     await this.#save();

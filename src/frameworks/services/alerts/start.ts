@@ -1,7 +1,6 @@
 /** Starts the notifications of one term. */
-import type { Term } from "../../../sdk/index.ts";
 import { digestOf, type FailingJob, type JobReportRequest } from "../../common/failing-jobs.ts";
-import { Alerts, type AlertsDeps } from "./alerts.ts";
+import { Alerts, type AlertsDeps, type AlertsTerm } from "./alerts.ts";
 import { type CheckDeps, ClusterCheck } from "./cluster-check.ts";
 
 export interface JobReports {
@@ -9,7 +8,7 @@ export interface JobReports {
   receive(jobs: readonly FailingJob[]): void;
 }
 
-export function startAlerts(term: Term, deps: CheckDeps & Omit<AlertsDeps, "check">): JobReports {
+export function startAlerts(term: AlertsTerm, deps: CheckDeps & Omit<AlertsDeps, "check">): JobReports {
   const cluster = new ClusterCheck(deps);
   const alerts = new Alerts(term, { ...deps, check: (incidents) => cluster.check(incidents) });
   void alerts.run();
