@@ -1,6 +1,8 @@
 /** All checkers over one history, and what to make of their verdicts. */
 import type { HistoryEvent } from "../history/event.ts";
+import { alerts } from "./alerts.ts";
 import { assumptions } from "./assumptions.ts";
+import { autoscaling } from "./autoscaling.ts";
 import { belongings } from "./belongings.ts";
 import { bounds } from "./bounds.ts";
 import { core } from "./core.ts";
@@ -92,6 +94,8 @@ const CHECKERS: readonly Checker[] = [
   releaseSteps,
   everyHost,
   routes,
+  alerts,
+  autoscaling,
   cron,
   hostDetection,
   discovery,
@@ -151,6 +155,8 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I60",
   "I61",
   "I66",
+  "I76",
+  "I77",
   ...Array.from({ length: 9 }, (_, index) => `I${index + 67}`),
 ]);
 

@@ -12,6 +12,7 @@ import type { OperationState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import type { CopyObservations } from "./copy-events.ts";
 import type { FrameworkObservations } from "./framework-events.ts";
 import type { HostObservations } from "./host-events.ts";
+import type { MonitoringObservations } from "./monitoring-events.ts";
 import type { RouteObservations } from "./route-events.ts";
 
 /** Quantities by resource name in thousandths; ports and other sets stand as `name:item` with 1000 each. */
@@ -61,7 +62,7 @@ interface Calls {
 export type CallName = keyof Calls;
 export type CallValue<K extends CallName> = Calls[K];
 
-interface Observations extends CopyObservations, FrameworkObservations, HostObservations, RouteObservations {
+interface Observations extends CopyObservations, FrameworkObservations, HostObservations, MonitoringObservations, RouteObservations {
   /** A framework's stream: what it was told. */
   readonly subscribed: { readonly framework: string };
   readonly disconnected: { readonly framework: string };

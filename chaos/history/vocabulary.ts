@@ -123,6 +123,15 @@ const observations: Readonly<Record<ObservationName, true>> = {
   transferShown: true,
   copiesWanted: true,
   copyExpected: true,
+  alertReceived: true,
+  serviceOutage: true,
+  alertsSettled: true,
+  autoscaleRange: true,
+  autoscaleTerm: true,
+  autoscaleReview: true,
+  autoscaleResize: true,
+  autoscaleResizeStored: true,
+  autoscaleSettled: true,
 };
 
 const outcomes: Readonly<Record<Outcome, true>> = { invoke: true, ok: true, fail: true, unknown: true };

@@ -10,6 +10,7 @@ import { copyBugs } from "./bugs/copies.ts";
 import { everyHostBugs } from "./bugs/every-host.ts";
 import { executorBugs } from "./bugs/executors.ts";
 import { hostBugs } from "./bugs/hosts.ts";
+import { monitoringBugs } from "./bugs/monitoring.ts";
 import { releaseBugs } from "./bugs/releases.ts";
 import { leadershipBugs } from "./bugs/leadership.ts";
 import type { PlantedBug } from "./bugs/planted-bug.ts";
@@ -32,6 +33,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...everyHostBugs,
   ...routeBugs,
   ...copyBugs,
+  ...monitoringBugs,
   { ...resourceBugs.reservationLost, plan: "volumes", seeds: 5 },
   { ...resourceBugs.operationAppliedTwice, plan: "volumes", seeds: 5, inRotation: true },
   { ...resourceBugs.volumeDestroyedInUse, plan: "volumes", seeds: 5 },

@@ -49,7 +49,7 @@ export class SimStoreServer extends MemoryStoreServer {
   }
 
   override get usedBytes(): number {
-    return super.usedBytes + this.foreignBytes;
+    return super.usedBytes + Math.round(this.foreignBytes);
   }
 
   /** Takes backups until the run ends. */

@@ -19,6 +19,7 @@ export const USAGE = `usage:
   --priorities fills the cluster with batch tasks in every seed, instead of in every eighth from 256 on
   --releases runs services with release steps in every seed, instead of in every sixteenth from 256 on
   --copies runs services with standby copies in every seed, instead of in every 32nd from 256 on
+  --monitoring runs notifications and autoscaling in every seed, instead of in every sixteenth from 256 on
 
 Exit code 0: all is well. 1: a seed is red, or the simulation failed. 2: usage.`;
 
@@ -72,6 +73,7 @@ export function parseSimulation(args: readonly string[]): Simulation {
       priorities: { type: "boolean", default: false },
       releases: { type: "boolean", default: false },
       copies: { type: "boolean", default: false },
+      monitoring: { type: "boolean", default: false },
       "tasks-only": { type: "boolean", default: false },
       help: { type: "boolean", short: "h", default: false },
     },
@@ -91,7 +93,10 @@ export function parseSimulation(args: readonly string[]): Simulation {
   if (values.copies && (values.priorities || values.releases || values.hosts || values.frameworks || values["tasks-only"] || values.plan !== undefined)) {
     throw new Error("--copies cannot be combined with --priorities, --releases, --hosts, --frameworks, --tasks-only or --plan");
   }
-  const planKind = values.copies ? "copies" : values.priorities ? "priorities" : values.releases ? "releases" : values.hosts ? "hosts" : values.frameworks ? "builtIn" : values["tasks-only"] ? "tasksOnly" : "mixed";
+  if (values.monitoring && (values.copies || values.priorities || values.releases || values.hosts || values.frameworks || values["tasks-only"] || values.plan !== undefined)) {
+    throw new Error("--monitoring cannot be combined with --copies, --priorities, --releases, --hosts, --frameworks, --tasks-only or --plan");
+  }
+  const planKind = values.monitoring ? "monitoring" : values.copies ? "copies" : values.priorities ? "priorities" : values.releases ? "releases" : values.hosts ? "hosts" : values.frameworks ? "builtIn" : values["tasks-only"] ? "tasksOnly" : "mixed";
   if (values.seed !== undefined) return { kind: "one", plan: planOfSeed(whole("seed", values.seed, 0), planKind, durationMs), trace: values.trace };
   return {
     kind: "many",

@@ -4,6 +4,8 @@ import type { SimCluster } from "../cluster.ts";
 import { COPY_SERVICES, GUEST_SERVICES } from "../copies/services.ts";
 import { CopiesWorkload } from "../copies/workload.ts";
 import { HOST_SERVICES, HostServices } from "../hosts/services.ts";
+import { AlertsWorkload } from "../monitoring/alerts-workload.ts";
+import { AutoscaleWorkload } from "../monitoring/autoscale-workload.ts";
 import { healAt } from "../plan.ts";
 import type { OperatorsWorld } from "../watchers.ts";
 import { CronWorkload } from "./cron-workload.ts";
@@ -50,7 +52,10 @@ export class BuiltInFrameworks {
     this.#releases = plan.releases && new ReleasesWorkload(this.#services.framework, cluster);
     const hasEveryHost = definitions === SERVICES && plan.releases === undefined && cluster.plan.seed % 3 === 2;
     const everyHost = hasEveryHost ? [new EveryHostWorkload(this.#services.framework, cluster)] : [];
-    this.#workloads = [this.#releases ?? this.#services, this.#copies ?? this.#cron, ...everyHost];
+    const alerts = plan.alerts === undefined ? [] : [new AlertsWorkload(this.#services.framework, cluster, plan.alerts)];
+    const autoscale = plan.autoscale && new AutoscaleWorkload(this.#services.framework, cluster, plan.autoscale);
+    const main = autoscale === undefined ? [this.#releases ?? this.#services, this.#copies ?? this.#cron, ...everyHost] : [autoscale];
+    this.#workloads = [...main, ...alerts];
     this.frameworks = [...new Set(this.#workloads.map(({ framework }) => framework))];
     this.instances = this.frameworks.flatMap(({ all }) => all);
   }

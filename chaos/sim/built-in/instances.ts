@@ -16,6 +16,14 @@ import { type CrashPoint, recordedTerm } from "./recorded-term.ts";
 type Running = Pick<ActiveFramework, "done">;
 type Start<Active> = (term: Term, outside: { readonly log: Log; readonly clock: Clock; readonly random: Random }) => Promise<Active>;
 
+/** A term whose framework has loaded its state. */
+export interface ActiveTerm<Active> {
+  readonly framework: Active;
+  readonly term: Term;
+  readonly process: SimProcess;
+  readonly random: Random;
+}
+
 const FAILOVER_TIMEOUT_S = 7 * 86_400;
 
 export class Instances<Active extends Running = Running> {
@@ -25,6 +33,7 @@ export class Instances<Active extends Running = Running> {
   readonly startTerm: Start<Active>;
   readonly recorder: Recorder;
   readonly all: readonly Instance<Active>[];
+  readonly #listeners: ((active: ActiveTerm<never>) => void)[] = [];
 
   constructor(world: OperatorsWorld, info: Omit<Framework, "start">, startTerm: Start<Active>) {
     this.name = info.name;
@@ -38,6 +47,15 @@ export class Instances<Active extends Running = Running> {
   /** The instance that has had the latest term. It may have failed since. */
   get newest(): Instance<Active> {
     return this.all.toSorted((a, b) => b.term.generation - a.term.generation || b.term.number - a.term.number)[0]!;
+  }
+
+  /** Calls the listener in each term, so that it can start the loops that the product's host runs beside the framework. */
+  onActive(listener: (active: ActiveTerm<Active>) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  announce(active: ActiveTerm<Active>): void {
+    for (const listener of this.#listeners) listener(active as ActiveTerm<never>);
   }
 
   observe<K extends ObservationName>(op: K, value: EventOf<K>["value"], t?: number): void {
@@ -133,7 +151,9 @@ export class Instance<Active extends Running = Running> {
         reached: (point) => point === this.crashPoint && this.kill(),
       });
       const setActive = (active?: Active): void => {
-        if (process.alive) this.active = active;
+        if (!process.alive) return;
+        this.active = active;
+        if (active !== undefined) this.#framework.announce({ framework: active, term: recorded, process, random });
       };
       await runTerm(recorded, { log, clock, start: () => startTerm(recorded, { log, clock, random }), setActive });
     }

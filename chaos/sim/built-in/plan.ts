@@ -2,6 +2,7 @@
 import { Chance } from "../chance.ts";
 import { type CopyCommand, withCopies } from "../copies/plan.ts";
 import { withHostEpisodes } from "../hosts/plan.ts";
+import { type AlertsPlan, type AutoscalePlan, withHostAlerts, withMonitoring } from "../monitoring/plan.ts";
 import type { Order } from "../orders.ts";
 import { drawPlan, type Fault, healAt, type Plan, QUIET_MS, tasksOnly } from "../plan.ts";
 import { withBatchLoad, withClaimants } from "../priority-plans.ts";
@@ -60,12 +61,16 @@ export interface BuiltInPlan {
   readonly copies?: readonly CopyCommand[];
   /** Further services share the volumes of two of those. */
   readonly hasGuests?: boolean;
+  /** If this is set, the services framework has notification channels. */
+  readonly alerts?: AlertsPlan;
+  /** If this is set, an autoscaled service takes the place of the others, and of cron. */
+  readonly autoscale?: AutoscalePlan;
   readonly volumeRetentionMs: number;
   readonly commands: readonly UserCommand[];
 }
 
 /** `mixed` leaves it to the seed whether services and cron run, and whether hosts are checked. */
-export type PlanKind = "mixed" | "tasksOnly" | "builtIn" | "hosts" | "releases" | "priorities" | "copies";
+export type PlanKind = "mixed" | "tasksOnly" | "builtIn" | "hosts" | "releases" | "priorities" | "copies" | "monitoring";
 
 /** The tests pin lower seeds for what they do without these frameworks. */
 const FIRST_MIXED_SEED = 256;
@@ -78,7 +83,10 @@ export function planOfSeed(seed: number, kind: PlanKind = "mixed", durationMs?: 
   const isMixed = kind === "mixed" && seed >= FIRST_MIXED_SEED;
   if (isMixed && seed % 8 === 1) return withClaimants(plan);
   if (kind === "priorities") return seed % 3 === 0 ? withBatchLoad(withBuiltIn(plan)) : withClaimants(plan);
-  if (kind === "hosts" || (isMixed && seed % 8 === 5)) return withHostEpisodes(plan);
+  if (kind === "hosts" || (isMixed && seed % 8 === 5)) return withHostAlerts(withHostEpisodes(plan));
+  // These have few tasks, and their delays need the whole time.
+  if (kind === "monitoring" || (isMixed && seed % 16 === 14))
+    return withMonitoring(withBuiltIn({ ...plan, durationMs: plan.durationMs / SIZE.durationShare }));
   if (kind === "releases" || (isMixed && seed % 16 === 11)) return withReleases(withBuiltIn(plan));
   if (kind === "copies" || (isMixed && seed % 32 === 7)) return withCopies(withBuiltIn(plan));
   if (kind === "builtIn" || (isMixed && seed % 4 === 3)) return withBuiltIn(plan);

@@ -1,0 +1,58 @@
+/** Bugs of notifications and of autoscaling. */
+import type { PlantedBug } from "./planted-bug.ts";
+
+const ALERTS = "src/frameworks/services/alerts";
+const AUTOSCALE = "src/frameworks/services/machine/autoscale";
+/** In this plan, a standby takes over while a problem is open, a channel fails, and the reports of the load are lost. */
+const SEEDS = { plan: "monitoring", seeds: 5 } as const;
+
+export const monitoringBugs: readonly PlantedBug[] = [
+  {
+    name: "alerts: a takeover forgets the open incidents",
+    file: `${ALERTS}/alert-store.ts`,
+    find: "new Map(incidents.map((each) => [each.key, each]))",
+    replace: "new Map()",
+    breaks: ["I76"],
+    ...SEEDS,
+  },
+  {
+    name: "alerts: a failed delivery is not repeated",
+    file: `${ALERTS}/alerts.ts`,
+    find: "await channels.deliver(channel, notification);",
+    replace: "await channels.deliver(channel, notification).catch(() => {});",
+    breaks: ["I76"],
+    ...SEEDS,
+  },
+  {
+    name: "alerts: a notification is sent before it is stored",
+    file: `${ALERTS}/alerts.ts`,
+    find: "this.#isEtcdFull = result.isEtcdFull;",
+    replace: "this.#isEtcdFull = result.isEtcdFull; this.#release(this.#state);",
+    breaks: ["I76"],
+    ...SEEDS,
+  },
+  {
+    name: "autoscaling: a missing report counts as no load",
+    file: `${AUTOSCALE}/measurement.ts`,
+    find: "isComplete: gap === undefined && ",
+    replace: "isComplete: ",
+    breaks: ["I77"],
+    ...SEEDS,
+  },
+  {
+    name: "autoscaling: a service shrinks without the delay",
+    file: `${AUTOSCALE}/decision.ts`,
+    find: "Math.min(needed, highest) : needs[0]!.count",
+    replace: "Math.min(needed, highest) : latest.count",
+    breaks: ["I77"],
+    ...SEEDS,
+  },
+  {
+    name: "autoscaling: a takeover loses the count",
+    file: `${AUTOSCALE}/resize.ts`,
+    find: "writeVersion(state, service, record, needsStep(service));",
+    replace: "",
+    breaks: ["I77"],
+    ...SEEDS,
+  },
+];
