@@ -130,7 +130,7 @@ function forgot(state: MasterState, tx: Tx, { agentId, phase, session }: AgentSt
   } else {
     // A restore may have lost the record of an end that was sent, and that the framework has acknowledged only now (13.2).
     const isAdopted = row.seq === 0;
-    const mayHaveBeenSent = isTerminal(row.latestState) && (isAdopted || row.generation < state.epoch.generation);
+    const mayHaveBeenSent = row.generation < state.epoch.generation || (isAdopted && isTerminal(row.latestState));
     if (!mayHaveBeenSent) alarm(tx, row, `agent ${row.agentId} has forgotten launch ${launchId} before its framework was told how it ended`);
     end(state, tx, row, {
       state: isTerminal(row.latestState) ? (row.latestState as TaskState) : TaskState.TASK_GONE,

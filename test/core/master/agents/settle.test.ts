@@ -201,22 +201,24 @@ test("13.2, 7.1 of a task adopted after its end the framework still hears what i
   t.deepEqual(framework.receivedStates("t1").slice(-2), ["RUNNING", "FINISHED"]);
 });
 
-for (const kind of ["adopted", "in the backup"]) {
+for (const kind of ["adopted", "in the backup", "running in the backup"]) {
   test(`13.2, 7.3 an end that was sent before a restore may be acknowledged after it, for a task that is ${kind}`, (t) => {
     const { s, agent, framework } = running();
     const end = { ...framework.receivedUpdates("t1").at(-1)!, state: TASK_FINISHED, uuid: new Uint8Array(16).fill(9) };
-    agent.resendUpdate(TASK_FINISHED);
+    if (kind === "running in the backup") agent.byTask("t1").state = TASK_FINISHED;
+    else agent.resendUpdate(TASK_FINISHED);
     if (kind === "adopted") loseRows(s, "t1", framework.id);
     s.failover(OLD_BACKUP);
     agent.connect();
     agent.report();
     agent.report({ listed: true }, true);
     framework.resubscribe();
-    t.like(s.taskRow("t1"), { state: TASK_RUNNING, latestState: TASK_FINISHED });
+    const knowsEnd = kind !== "running in the backup";
+    t.like(s.taskRow("t1"), { state: TASK_RUNNING, latestState: knowsEnd ? TASK_FINISHED : TASK_RUNNING });
     framework.acknowledge(end);
     t.deepEqual(agent.received("acknowledge").at(-1)!.uuid, end.uuid);
     agent.forget("t1");
-    t.is(framework.receivedStates("t1").at(-1), "FINISHED");
+    t.is(framework.receivedStates("t1").at(-1), knowsEnd ? "FINISHED" : "GONE");
     t.deepEqual(s.alarms, []);
   });
 }
