@@ -146,12 +146,17 @@ export class MachineRunner<Event> {
   /** Passes the result of background work to the machine. Unlike a command, it is never refused, and an error stops the framework. */
   input(run: () => void): void {
     if (this.#isStopped) return;
+    this.guard(run);
+    void this.flush();
+  }
+
+  /** Runs work that has no caller to receive an error, such as a timer's. An error stops the framework instead of the process. */
+  guard(run: () => void): void {
     try {
       run();
     } catch (error) {
-      return this.#stop({ error });
+      this.#stop({ error });
     }
-    void this.flush();
   }
 
   /** Takes the machine's output in the next turn of the event loop. Resolves with whether it was stored. */
@@ -233,8 +238,7 @@ export class MachineRunner<Event> {
       await makeCall(this.#term.session, call);
     } catch (error) {
       if (!this.#isStopped) this.#options.log.warn("a call to the masters failed", { call: call.type, error });
-      this.#machine.callFailed(call, error);
-      void this.flush();
+      this.input(() => this.#machine.callFailed(call, error));
     }
     this.#callsInFlight -= 1;
     this.#onCallSettled();

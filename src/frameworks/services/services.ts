@@ -120,7 +120,7 @@ export class Services {
     this.queries = machine.queries;
     this.#term = term;
     this.routing = new Routing({
-      clock: this.#clock,
+      clock: guardedClock(this.#clock, (run) => this.#runner.guard(run)),
       read: (run) => machine.command(now(), run),
       command: (run, needsSpace) => this.#command(run, needsSpace),
     });
@@ -324,6 +324,11 @@ export class Services {
       }
     }
   }
+}
+
+/** The timers of the feeds and of the ACME issuer call the machine. */
+function guardedClock(clock: Clock, guard: (run: () => void) => void): Clock {
+  return { ...clock, now: () => clock.now(), wall: () => clock.wall(), after: (ms, run) => clock.after(ms, () => guard(run)) };
 }
 
 /** Returns a source of milliseconds since 1970 that never goes back, even if the host's clock is set. */

@@ -55,7 +55,7 @@ async function start(t: ExecutionContext, store: GatedStore = new GatedStore(), 
   const resources = [scalarResource("cpus", 4), scalarResource("mem", 1_024)];
   const offer = (): boolean =>
     emitter.emit("event", { type: "offers", offers: [{ id: { value: "o" }, agentId: { value: "a" }, resources, attributes: [], executorIds: [] }] });
-  return { services, store, calls, warnings, offer, term, emitter };
+  return { services, store, calls, warnings, offer, term, emitter, session };
 }
 
 test("a task is launched and reported only after its instance is stored", async (t) => {
@@ -171,4 +171,31 @@ test("an error in handling the lookup of an orphan stops the framework", async (
   services.done.catch((error) => (failure = error));
   await eventually("the framework has stopped", () => failure !== undefined);
   t.true(failure instanceof TypeError);
+});
+
+test("an error in a timer of the policies' feed stops the framework", async (t) => {
+  const { services, term } = await start(t);
+  await services.apply(web(), OWNER);
+  const bug = new Error("a bug");
+  services.routing.machine.read(({ network }) => {
+    network.changedOwners.add("bob");
+    network.joined.get = () => {
+      throw bug;
+    };
+  });
+  void services.policies.poll({ agentId: "a" }, term.signal);
+  await t.throwsAsync(services.done, { is: bug });
+});
+
+test("an error in handling a failed call stops the framework", async (t) => {
+  const { services, session } = await start(t);
+  const bug = new Error("a bug");
+  session.revive = () => Promise.reject(new MesarchError("refused", "not allowed"));
+  services.routing.machine.read(({ tracker }) => {
+    tracker.callFailed = () => {
+      throw bug;
+    };
+  });
+  await services.apply(web(), OWNER);
+  await t.throwsAsync(services.done, { is: bug });
 });
