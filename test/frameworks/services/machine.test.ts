@@ -362,19 +362,22 @@ test("an unreachable instance is replaced after its inactive time, and one of th
   t.deepEqual([cluster.liveTasks().length, readyCount(cluster)], [1, 1]);
 });
 
-for (const [clock, skewMs, isReady] of [
-  ["is right", 0, true],
-  ["is behind", -60 * MINUTE, false],
-  ["is ahead", 60 * MINUTE, false],
+for (const [clock, skewMs, ranMs, isReady] of [
+  ["is right", 0, 10 * SECOND, true],
+  ["is behind", -60 * MINUTE, 10 * SECOND, true],
+  ["is ahead", 60 * MINUTE, 10 * SECOND, true],
+  ["is right", 0, SECOND, false],
+  ["is behind", -60 * MINUTE, SECOND, false],
+  ["is ahead", 60 * MINUTE, SECOND, false],
 ] as const) {
-  test(`a takeover that finds no stored start ${isReady ? "trusts" : "ignores"} the time of a host whose clock ${clock}`, (t) => {
+  test(`a takeover that finds no stored start keeps the readiness after ${ranMs} ms on a host whose clock ${clock}`, (t) => {
     const cluster = new SimulatedCluster();
     cluster.apply({});
     cluster.run(0);
     const beforeStart = new Map(cluster.store);
     cluster.report(cluster.liveTasks()[0]!, { state: TaskState.TASK_RUNNING, timestamp: (cluster.now + skewMs) / SECOND });
-    cluster.run(10 * SECOND);
-    t.like(cluster.instances(), [{ isReady: true }]);
+    cluster.run(ranMs);
+    t.like(cluster.instances(), [{ isReady }]);
     // A full store has refused every write since the launch.
     for (const [key, value] of beforeStart) cluster.store.set(key, value);
     cluster.takeOver();

@@ -223,6 +223,20 @@ test("a host that has rebooted does not cost the replacement, even if that is no
   t.deepEqual([live(cluster), cluster.tasks.size], [agents(1, 2), 3]);
 });
 
+for (const isReplaced of [true, false]) {
+  test(`an instance that ends with a reboot counts as a restart only if it had no replacement (${isReplaced})`, (t) => {
+    const cluster = running(2, isReplaced ? 1 : 0);
+    cluster.cutOff("agent0");
+    cluster.run(15 * SECOND);
+    const task = taskOn(cluster, "agent0");
+    cluster.reconnect("agent0");
+    cluster.report(task, { state: TaskState.TASK_GONE });
+    cluster.run(3 * SECOND);
+    const restarts = cluster.instances().reduce((sum, each) => sum + each.restarts, 0);
+    t.deepEqual([cluster.listed().length, restarts, cluster.service().lastFailure?.taskId], isReplaced ? [2, 0, undefined] : [2, 1, task.id]);
+  });
+}
+
 test("an unreachable instance that returns for a moment after a reboot does not cost its replacement", (t) => {
   const cluster = running(1, 1, { unreachableStrategy: { inactiveAfterSeconds: 5, expungeAfterSeconds: 60 } });
   cluster.declareUnreachable("agent0");

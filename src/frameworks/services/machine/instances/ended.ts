@@ -45,8 +45,8 @@ function mayStayEnded(state: State, service: Service): boolean {
   return currentVersion(service).app.restartPolicy !== undefined && guestsOf(state, id, owner.principal).length === 0;
 }
 
-/** A replacement that has been launched already is not interrupted. Its own exit then decides. */
-function hasSuccessor(instance: Instance): boolean {
+/** Whether its replacement has been launched already. That is not interrupted, and its own exit then decides. */
+export function hasSuccessor(instance: Instance): boolean {
   const { index, runVersion } = instance.record;
   const isSuccessor = (other: Instance): boolean =>
     other !== instance && other.record.index === index && other.record.runVersion === runVersion && holdsIndex(other);

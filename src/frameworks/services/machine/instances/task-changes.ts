@@ -24,7 +24,7 @@ import { recordFailedChecks, recordFailure, recordInstanceEvent, recordRestart }
 import { healthOf, stateName } from "../views/instance-view.ts";
 import { isCreated } from "../volumes/lifecycle.ts";
 import { confirmVolume, saveVolume } from "../volumes/volumes.ts";
-import { acceptExit } from "./ended.ts";
+import { acceptExit, hasSuccessor } from "./ended.ts";
 import { addImageVolumes, recordImage, replaceIfOtherImage } from "./images.ts";
 import type { Instance } from "./instance-state.ts";
 import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
@@ -131,11 +131,13 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
 
 /**
  * The previous term may have sent traffic to an instance whose start it could not store, so the time to become ready must not begin again.
- * The host's clock may be wrong, so it moves the start by no more than that time.
+ * The host's clock may be wrong, so it moves the start by no more than that time. If it is certainly wrong, the launch counts as the start.
  */
 function recoveredStart({ now, settings }: State, { record }: Instance, { timestamp = 0 }: TaskStatus): number {
   const reportedAt = Math.round(timestamp * 1_000);
-  return reportedAt < record.launch!.stagedAt ? now : Math.min(now, Math.max(reportedAt, now - settings.startupMs));
+  const { stagedAt } = record.launch!;
+  const startedAt = reportedAt < stagedAt || reportedAt > now ? stagedAt : reportedAt;
+  return Math.min(now, Math.max(startedAt, now - settings.startupMs));
 }
 
 /** Names, routes and the templates of later launches get the host's new address. */
@@ -158,6 +160,7 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   instance.silence = undefined;
   if (isArriving(instance) || noteEndWithHolder(state, instance, status)) return forgetInstance(state, instance);
   if (!EVICTIONS.has(status?.reason) && acceptExit(state, instance, status)) return forgetInstance(state, instance);
+  if (wasReplaced(instance)) return forgetInstance(state, instance);
   const hasFailed =
     record.stopReason === "reserving" ? !isCreated(service.volumes.get(record.index)) : (record.stopReason ?? "unhealthy") === "unhealthy";
   const wasIntended = !hasFailed || EVICTIONS.has(status?.reason);
@@ -166,6 +169,12 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   else if (hasFailed || record.stopReason === "drained")
     recordInstanceEvent(state, instance, "move", `left ${record.launch?.host} for a drain or maintenance`);
   forgetInstance(state, instance);
+}
+
+/** Its host was out of contact, and may have rebooted. The event of the replacement has reported that, and nothing restarts now. */
+function wasReplaced(instance: Instance): boolean {
+  const { isReplaced, stopReason } = instance.record;
+  return (isReplaced === true || instance.isLost) && stopReason === undefined && hasSuccessor(instance);
 }
 
 function healthFailureOf(instance: Instance): string {
