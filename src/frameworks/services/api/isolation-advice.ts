@@ -8,7 +8,7 @@ import { hasOwnAddress } from "../definitions/isolation.ts";
 import { memberOf, type ServiceMember } from "../machine/network/members.ts";
 import { currentVersion, type State } from "../machine/state.ts";
 import { backupClientOf, foreignDependenciesOf, idOfShortName, namesIn, textsOfApp } from "../network/mentions.ts";
-import { admits, identityOfMember, type NetworkMember, networkPolicies, PeerIndex } from "../network/policies.ts";
+import { admits, identityOfMember, type NetworkMember, networkPolicies } from "../network/policies.ts";
 import type { ServiceChange } from "../views.ts";
 import type { ApiContext } from "./access.ts";
 
@@ -18,7 +18,6 @@ const MAX_WARNINGS = 20;
 interface Members {
   readonly changed: ReadonlyMap<string, ServiceMember | undefined>;
   readonly get: (id: string) => NetworkMember | undefined;
-  readonly storedIds: () => string[];
 }
 
 /** `creator` owns the new services. */
@@ -29,11 +28,12 @@ export async function isolationWarnings(context: ApiContext, changes: readonly S
   const members: Members = {
     changed,
     get: (id) => (changed.has(id) ? changed.get(id) : read((state) => storedMember(state, id))),
-    storedIds: () => read(({ services }) => [...services.keys()]),
   };
   const domains = [read(({ settings }) => settings.dnsDomain) ?? [], "marathon.mesos"].flat();
-  const warnings = [...(await inTurns(excessWarnings(members))), ...(await inTurns(refusalWarnings(members, domains)))];
-  return warnings.length > 0 && (await context.isIsolated()) ? warnings.slice(0, MAX_WARNINGS) : [];
+  const selecting = [...changed.values()].flatMap((member) => ((member?.app.networkGroups ?? member?.app.allowFrom) ? [member!] : []));
+  const refusals = await inTurns(refusalWarnings(members, domains));
+  if (selecting.length + refusals.length === 0 || !(await context.isIsolated())) return [];
+  return [...(await excessWarnings(context, members, selecting)), ...refusals].slice(0, MAX_WARNINGS);
 }
 
 function storedMember(state: State, id: string): NetworkMember | undefined {
@@ -41,22 +41,12 @@ function storedMember(state: State, id: string): NetworkMember | undefined {
   return service && memberOf(state, currentVersion(service).app, service.record.owner);
 }
 
-function* excessWarnings({ changed, get, storedIds }: Members): Steps<string[]> {
-  const selecting = [...changed.values()].flatMap((member) => ((member?.app.networkGroups ?? member?.app.allowFrom) ? [member!] : []));
+async function excessWarnings({ services }: ApiContext, { changed }: Members, selecting: readonly NetworkMember[]): Promise<string[]> {
   if (selecting.length === 0) return [];
-  const index = new PeerIndex();
-  for (const id of new Set([...storedIds(), ...changed.keys()])) {
-    const member = get(id);
-    if (member !== undefined) index.count(member, 1);
-    yield;
-  }
-  const incomplete: string[] = [];
-  for (const member of selecting) {
-    if (!index.policyOf(member).isComplete) incomplete.push(member.app.id);
-    yield;
-  }
+  const policies = await services.policies.current();
+  const incomplete = await inTurns(policies.findIncomplete(changed, selecting));
   const problem = `its clients have more than ${MAX_PEERS} combinations of network groups, so some of them cannot connect`;
-  return incomplete.map((id) => `${id}: ${problem}. Use fewer groups, or allowFrom: ["*"].`);
+  return incomplete.map(({ app }) => `${app.id}: ${problem}. Use fewer groups, or allowFrom: ["*"].`);
 }
 
 function* refusalWarnings({ changed, get }: Members, domains: readonly string[]): Steps<string[]> {

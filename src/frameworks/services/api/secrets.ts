@@ -34,7 +34,7 @@ export async function storeSecret(context: ApiContext, request: ApiRequest, owne
 
 async function viewsOf(context: ApiContext, user: User, owner: string, names: readonly string[]): Promise<SecretView[]> {
   const { read } = context.services.routing.machine;
-  const outdated = await inTurns(read((state) => findOutdatedServices(state, owner)));
+  const outdated = await inTurns(read((state) => findOutdatedServices(state, owner, names)));
   const ids = new Set(names.flatMap((name) => [...(outdated.get(name) ?? [])]));
   const visible = new Set((await visibleServices(context, user, [...ids])).map(({ id }) => id));
   return names.map((name) => {

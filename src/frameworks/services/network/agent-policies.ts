@@ -67,6 +67,26 @@ export class AgentPolicies {
     this.#outdated.clear();
   }
 
+  /** Returns those of `wanted` whose policies would lack peers if these sources had these members. It changes nothing. */
+  *findIncomplete(changed: ReadonlyMap<string, NetworkMember | undefined>, wanted: readonly NetworkMember[]): Steps<NetworkMember[]> {
+    const [trial, removed] = [new PeerIndex(), new PeerIndex()];
+    for (const [source, member] of changed) {
+      for (const old of this.#sources.get(source)?.members ?? []) removed.count(old, 1);
+      if (member !== undefined) trial.count(member, 1);
+      yield;
+    }
+    for (const key of new Set(wanted.flatMap(selectionKeysOf))) {
+      trial.addSelection(key, this.#index, removed);
+      yield;
+    }
+    const incomplete: NetworkMember[] = [];
+    for (const member of wanted) {
+      if (!trial.policyOf(member).isComplete) incomplete.push(member);
+      yield;
+    }
+    return incomplete;
+  }
+
   /** A revision is a hash of the content, so a takeover resends nothing. */
   responseFor(agentId: string): Required<PoliciesResponse> {
     const byDigest = Map.groupBy(this.#byAgent.get(agentId), ({ result }) => result!.digest);

@@ -58,6 +58,17 @@ export function selectionKeysOf(member: NetworkMember): string[] {
 export class PeerIndex {
   readonly #selections = new Map<string, Selection>();
 
+  /**
+   * Adds the identities that `other` has in one selection, without those of `removed`. It takes only as many as a policy needs to notice
+   * an excess, so the result of `policyOf` has the right `isComplete`, but may have other peers.
+   */
+  addSelection(key: string, other: PeerIndex, removed: PeerIndex): void {
+    const removedCounts = removed.#selections.get(key)?.identities;
+    const all = other.#selections.get(key)?.identities.entries() ?? [].values();
+    const remaining = all.filter(([each, { count }]) => count > (removedCounts?.get(each)?.count ?? 0));
+    for (const [, { identity }] of remaining.take(MAX_CANDIDATES)) this.#count(key, identity, 1);
+  }
+
   /** Adds or removes a member. Returns the keys of the selections that have changed. */
   count(member: NetworkMember, sign: 1 | -1): string[] {
     const identity = identityOfMember(member);

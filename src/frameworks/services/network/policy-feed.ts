@@ -1,4 +1,4 @@
-/** Holds the long polls of agents for the network policies of their tasks (25). It does no work before the first poll of a term. */
+/** Holds the long polls of agents for the network policies of their tasks (25). It does no work before the first request of a term. */
 import type { PoliciesRequest, PoliciesResponse } from "../../../core/model/network-policy.ts";
 import { onAbort } from "../../../util/async/abort.ts";
 import { type Steps, TURN_MS } from "../../common/steps.ts";
@@ -24,6 +24,8 @@ export class PolicyFeed {
   readonly #policies = new AgentPolicies();
   /** By agent. */
   readonly #polls = new MultiMap<string, Poll>();
+  /** The callers of `current` that wait for the next update. */
+  readonly #waiting: (() => void)[] = [];
   #isUpdating = false;
 
   constructor(machine: Pick<MachineAccess, "clock" | "read">) {
@@ -32,7 +34,7 @@ export class PolicyFeed {
 
   /** Waits until the agent's policies differ from those of the revision. */
   async poll({ agentId, revision }: PoliciesRequest, signal: AbortSignal): Promise<PoliciesResponse> {
-    const { clock, read } = this.#machine;
+    const { clock } = this.#machine;
     const { promise, resolve } = Promise.withResolvers<PoliciesResponse>();
     const poll: Poll = { revision, resolve };
     const endUnchanged = (): void => resolve({ revision: revision ?? "" });
@@ -40,8 +42,7 @@ export class PolicyFeed {
     const stopListening = onAbort(signal, endUnchanged);
     this.#polls.add(agentId, poll);
     this.#policies.changedAgents.add(agentId);
-    read(({ network, services }) => (network.changed ??= new Set(services.keys())));
-    this.notify();
+    this.#start();
     const response = await promise;
     this.#polls.delete(agentId, poll);
     cancelTimer();
@@ -49,13 +50,26 @@ export class PolicyFeed {
     return response;
   }
 
+  /** Resolves when the policies include the members of every change so far. */
+  async current(): Promise<Pick<AgentPolicies, "findIncomplete">> {
+    const updated = new Promise<void>((resolve) => this.#waiting.push(resolve));
+    this.#start();
+    await updated;
+    return this.#policies;
+  }
+
   /** Call it when the state may have changed. */
   notify(): void {
     const { clock, read } = this.#machine;
     const hasChanges = read(({ network: { changed, changedOwners } }) => changed !== undefined && changed.size + changedOwners.size > 0);
-    if (this.#isUpdating || (!hasChanges && this.#policies.changedAgents.size === 0)) return;
+    if (this.#isUpdating || (!hasChanges && this.#policies.changedAgents.size + this.#waiting.length === 0)) return;
     this.#isUpdating = true;
     clock.after(UPDATE_DELAY_MS, () => this.#continue(this.#update()));
+  }
+
+  #start(): void {
+    this.#machine.read(({ network, services }) => (network.changed ??= new Set(services.keys())));
+    this.notify();
   }
 
   #continue(steps: Steps<void>): void {
@@ -73,6 +87,7 @@ export class PolicyFeed {
   *#update(): Steps<void> {
     const { read } = this.#machine;
     const policies = this.#policies;
+    const waiting = this.#waiting.splice(0);
     for (const id of read(({ network }) => takeAll(network.changed!))) {
       const members = read((state) => (state.services.has(id) ? membersOf(state, state.services.get(id)!) : []));
       policies.set(id, members);
@@ -83,6 +98,7 @@ export class PolicyFeed {
       policies.set(`@${owner}`, members);
       yield;
     }
+    for (const resolve of waiting) resolve();
     yield* policies.refresh();
     for (const agentId of takeAll(policies.changedAgents)) {
       const polls = this.#polls.get(agentId);

@@ -73,6 +73,19 @@ test("apply warns if a service has more kinds of clients than its policy holds",
   t.regex(warnings.join(), /^\/shop\/db: its clients have more than 256 combinations/);
 });
 
+test("a dry run judges the number of clients as it would be after its changes", async (t) => {
+  const call = await startShop(t);
+  const apps = Array.from({ length: 260 }, (_, i) => contained(`/p${i}/web`));
+  const server = contained("/hub/db", { allowFrom: [{ owner: "bob" }] });
+  const warningsOf = async (clients): Promise<string> => (await call(`${APPLY}?dryRun=true`, [server, ...clients], "bob")).warnings.join();
+  await call(APPLY, apps.slice(0, 250), "bob");
+  t.is(await warningsOf([]), "");
+  t.regex(await warningsOf(apps.slice(250)), /^\/hub\/db: its clients have more than/);
+  await call(APPLY, apps.slice(250), "bob");
+  t.is(await warningsOf(apps.slice(250).map((app) => ({ ...app, networkGroups: ["shared"] }))), "");
+  t.regex(await warningsOf([]), /^\/hub\/db: its clients have more than/);
+});
+
 test("apply also warns about templates, nested groups, dependencies and backup repositories", async (t) => {
   const call = await startShop(t);
   await call(APPLY, [contained("/blog/data/db"), contained("/store/s3")], "admin");

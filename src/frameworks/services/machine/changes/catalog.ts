@@ -1,5 +1,5 @@
 /** Adds and removes services, versions and groups, and keeps the indexes and the usage in step with them. */
-import type { App } from "../../definitions/app.ts";
+import { type App, roleOf } from "../../definitions/app.ts";
 import { claimedInstances } from "../../definitions/autoscale.ts";
 import { ROOT } from "../../definitions/ids.ts";
 import { raiseFormat } from "../copies/store-format.ts";
@@ -31,6 +31,7 @@ export function addService(state: State, record: ServiceRecord): Service {
   state.services.set(record.id, service);
   state.tree.add(record.id);
   state.usage.add(record.owner.principal, { objects: 1 });
+  state.usage.owners.add(record.owner, record.id);
   state.dirty.add(service);
   claimAddress(state, service);
   indexMember(state, record.id);
@@ -47,6 +48,7 @@ export function deleteService(state: State, service: Service): void {
   indexMember(state, id);
   state.tree.delete(id);
   state.usage.add(owner.principal, { objects: -1 });
+  state.usage.owners.delete(owner, id);
   state.deadlines.clear(`service:${id}`);
   state.reviews.clear(id);
   state.dirty.delete(service);
@@ -57,10 +59,11 @@ export function deleteService(state: State, service: Service): void {
   for (const each of service.versions.keys()) deleteVersion(state, service, each);
 }
 
-/** Counts or uncounts the instances and service ports of the current version. */
+/** Counts or uncounts the instances, role and service ports of the current version. */
 export function countCurrent(state: State, service: Service, sign: 1 | -1): void {
   const { app } = currentVersion(service);
   state.usage.add(service.record.owner.principal, { instances: sign * claimedInstances(app), everyHost: app.everyHost ? sign : 0 });
+  state.usage.owners.countRole(service.record.owner.principal, roleOf(app), sign);
   if (sign > 0 && app.autoscale !== undefined) state.autoscaled.add(app.id);
   else state.autoscaled.delete(app.id);
   for (const { servicePort } of app.ports) state.servicePorts.add(servicePort, sign);

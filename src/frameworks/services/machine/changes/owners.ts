@@ -2,7 +2,7 @@
 import { MesarchError, type Owner } from "../../../../sdk/index.ts";
 import { roleOf } from "../../definitions/app.ts";
 import type { ServiceChange } from "../../views.ts";
-import { currentVersion, type State, updateService } from "../state.ts";
+import { type State, updateService } from "../state.ts";
 
 /** The masters let a framework have 1,000 roles, and the services of all owners need a part of them. */
 const MAX_ROLES_PER_OWNER = 100;
@@ -15,10 +15,8 @@ export function checkRoles(state: State, changes: readonly ServiceChange[], crea
     if (principal === "" || after === undefined || roleOf(after) === (before === undefined ? "*" : roleOf(before))) continue;
     roles.set(principal, (roles.get(principal) ?? new Set<string>()).add(roleOf(after)));
   }
-  if (roles.size === 0) return;
-  for (const service of state.services.values()) roles.get(service.record.owner.principal)?.add(roleOf(currentVersion(service).app));
-  for (const [principal, { size }] of roles) {
-    if (size <= MAX_ROLES_PER_OWNER) continue;
+  for (const [principal, added] of roles) {
+    if (new Set([...added, ...state.usage.owners.rolesOf(principal)]).size <= MAX_ROLES_PER_OWNER) continue;
     throw new MesarchError("exhausted", `the services of principal '${principal}' may have at most ${MAX_ROLES_PER_OWNER} roles`, {
       remedy: "Let services share a role.",
     });
@@ -27,8 +25,11 @@ export function checkRoles(state: State, changes: readonly ServiceChange[], crea
 
 /** The masters judge all launches of an owner by its latest credential, which may no longer list the earlier default user. */
 export function renewOwner(state: State, owner: Owner): void {
-  for (const service of state.services.values()) {
-    const { principal, defaultUser } = service.record.owner;
-    if (principal === owner.principal && defaultUser !== owner.defaultUser) updateService(state, service, { owner });
+  const { owners } = state.usage;
+  for (const id of owners.withOtherUser(owner)) {
+    const service = state.services.get(id)!;
+    owners.delete(service.record.owner, id);
+    owners.add(owner, id);
+    updateService(state, service, { owner });
   }
 }

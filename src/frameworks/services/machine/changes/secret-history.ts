@@ -9,7 +9,7 @@
  */
 import { hash } from "node:crypto";
 import type { Steps } from "../../../common/steps.ts";
-import type { App } from "../../definitions/app.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { keys, secretName } from "../records.ts";
 import type { State } from "../state.ts";
 
@@ -51,27 +51,26 @@ export function secretChangedAt(state: State, principal: string, name: string): 
 }
 
 /** Returns the ids of the services that have an outdated instance, by the name of the secret. */
-export function* findOutdatedServices(state: State, principal: string): Steps<Map<string, Set<string>>> {
+export function* findOutdatedServices(state: State, principal: string, names: readonly string[]): Steps<Map<string, Set<string>>> {
   const outdated = new Map<string, Set<string>>();
-  for (const { record: service, instances } of state.services.values()) {
-    if (service.owner.principal !== principal) continue;
-    for (const { app, record } of instances.values()) {
-      const { launch, stopReason } = record;
+  for (const name of names) {
+    const values = state.secretHistories.get(keys.secretHistory(principal, name))?.values ?? [];
+    const ids = new Set<string>();
+    for (const { record } of state.instances.bySecret.get(keys.secret(principal, name))) {
+      const { launch, stopReason, serviceId } = record;
       if (launch === undefined || stopReason !== undefined) continue;
-      for (const name of secretsInUse(app)) {
-        const values = state.secretHistories.get(keys.secretHistory(principal, name))?.values ?? [];
-        const atLaunch = values.findLast(({ since }) => since < launch.stagedAt);
-        if (atLaunch?.digest !== values.at(-1)?.digest) outdated.set(name, (outdated.get(name) ?? new Set<string>()).add(service.id));
-      }
+      if (values.findLast(({ since }) => since < launch.stagedAt)?.digest !== values.at(-1)?.digest) ids.add(serviceId);
       yield;
     }
+    outdated.set(name, ids);
   }
   return outdated;
 }
 
-/** A running instance no longer needs the credentials with which its image was pulled. */
-function secretsInUse({ secrets, container }: App): string[] {
-  return Object.entries(secrets).flatMap(([key, { source }]) => (key === container?.docker?.pullConfig?.secret ? [] : [secretName(source)]));
+/** The secrets that the instance uses while it runs. It then no longer needs the credentials with which its image was pulled. */
+export function secretKeysOf({ app: { secrets, container }, service }: Instance): string[] {
+  const inUse = Object.entries(secrets).filter(([key]) => key !== container?.docker?.pullConfig?.secret);
+  return inUse.map(([, { source }]) => keys.secret(service.record.owner.principal, secretName(source)));
 }
 
 function digestOf(value: Uint8Array): string {

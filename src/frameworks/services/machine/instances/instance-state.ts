@@ -86,6 +86,8 @@ export interface OneOff {
 export class InstanceState {
   readonly byTaskId = new Map<string, Instance>();
   readonly byAgent = new MultiMap<string, Instance>();
+  /** By the key of each secret that they use. */
+  readonly bySecret = new MultiMap<string, Instance>();
   /** The loaded instances whose tasks have not been reconciled yet. */
   readonly unconfirmed = new Set<Instance>();
   /** Task ids by service id. */

@@ -4,6 +4,7 @@ import { isStateful } from "../../definitions/app.ts";
 import { healthChecksOf } from "../../launch/checks.ts";
 import { withImageCheck } from "../../launch/image.ts";
 import type { InstanceChange, StopReason } from "../../views.ts";
+import { secretKeysOf } from "../changes/secret-history.ts";
 import { isReplacedWriter } from "../copies/sets.ts";
 import { guestInstancesOf, hasDrainingGuests, recordHolderEnd } from "../guests/guest-instances.ts";
 import { uncountLocations } from "../placement/placement.ts";
@@ -57,6 +58,7 @@ export function addInstance(state: State, service: Service, record: InstanceReco
   if (digest !== undefined) state.instances.imageHosts.add(service.record.owner.principal, digest, hosts);
   service.instances.set(record.taskId, instance);
   state.instances.byTaskId.set(record.taskId, instance);
+  for (const key of secretKeysOf(instance)) state.instances.bySecret.add(key, instance);
   if (record.holderTaskId !== undefined) state.guests.instances.add(record.holderTaskId, instance);
   if (record.launch !== undefined) state.instances.byAgent.add(record.launch.agentId, instance);
   return instance;
@@ -76,6 +78,7 @@ export function forgetInstance(state: State, instance: Instance): void {
   service.instances.delete(record.taskId);
   membersChanged(state, record.serviceId);
   state.instances.byTaskId.delete(record.taskId);
+  for (const key of secretKeysOf(instance)) state.instances.bySecret.delete(key, instance);
   state.instances.unconfirmed.delete(instance);
   if (record.holderTaskId !== undefined) state.guests.instances.delete(record.holderTaskId, instance);
   state.deadlines.clear(`instance:${record.taskId}`);

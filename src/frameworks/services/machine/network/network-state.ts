@@ -2,7 +2,7 @@
 import type { JoinedRecord } from "./joined-groups.ts";
 
 export class NetworkState {
-  /** Output: the ids of the services whose definitions or tasks may have changed. Undefined until an agent asks for policies. */
+  /** Output: the ids of the services whose definitions or tasks may have changed. Undefined until policies are first needed. */
   changed: Set<string> | undefined;
   /** By owner. */
   readonly joined = new Map<string, JoinedRecord>();
