@@ -1,6 +1,11 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { PassThrough } from "node:stream";
 import test from "ava";
 import { currentSources } from "../../src/cli/services/log-sources.ts";
+import { printServiceLogs } from "../../src/cli/services/logs.ts";
 import { followRollout } from "../../src/cli/services/rollout.ts";
+import { parseTail } from "../../src/cli/task/tail.ts";
 import { SimulatedCluster } from "../frameworks/services/driver.ts";
 
 const operator = {
@@ -40,14 +45,32 @@ test("apply waits for an automatic rollback, and then fails with the cause", asy
   t.regex(output, /stderr of an instance[^]*conflict: .*was rolled back: no progress for 14 s/);
 });
 
-test("the logs of a step of a group are those of its last run", (t) => {
+test("the logs of a step of a group are those of its last run", async (t) => {
   const cluster = new SimulatedCluster(1);
   cluster.apply({ cmd: "exit 0", releaseStep: true });
   cluster.run(1_000);
-  const sources = currentSources({ ...cluster.service(), instances: [] });
+  const details = { ...cluster.service(), instances: [] };
+  const sources = currentSources(details);
   t.deepEqual(
     sources.map(({ index, taskId }) => [index, taskId]),
     [["step", [...cluster.tasks.keys()].at(-1)]],
   );
   t.regex(sources[0].taskId, /\.release-/);
+
+  await using api = createServer((_request, response) => response.writeHead(200, { connection: "close" }).end(JSON.stringify(details)));
+  await once(api.listen(0, "127.0.0.1"), "listening");
+  const masters = {
+    findFramework: async () => ({ url: `http://127.0.0.1:${api.address().port}`, isConnected: true }),
+    task: async (taskId) => ({ record: { launchId: taskId }, agentAddress: "agent0", finished: true }),
+    async *searchAgents() {
+      yield [];
+    },
+    async *logsAt({ launchId }, options) {
+      for await (const part of operator.logs(launchId, options)) yield { ...part, offset: 0 };
+    },
+  };
+  const stdout = new PassThrough();
+  const options = { streams: ["stdout"], tail: parseTail("all"), follow: false, signal: new AbortController().signal };
+  await printServiceLogs({ operator: masters, config: { timeout: 60_000 }, io: { stdout, env: {} }, note: t.fail }, "/web", options);
+  t.is(String(stdout.read()), "step | stdout of the step\n");
 });
