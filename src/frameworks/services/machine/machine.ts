@@ -14,7 +14,7 @@ import { fillOfferedHost } from "./every-host/launches.ts";
 import { receiveAgents, selectHosts } from "./every-host/selection.ts";
 import { reviewInstance } from "./instances/instances.ts";
 import { expireOneOff } from "./instances/one-offs.ts";
-import { killWhenDrained } from "./instances/orphans.ts";
+import { killWhenDrained, noteUnknownEnd } from "./instances/orphans.ts";
 import { replaceBatch } from "./instances/replacements.ts";
 import { declineIfSilent, followHosts, reviewHosts } from "./instances/silent-hosts.ts";
 import { applyTaskChange } from "./instances/task-changes.ts";
@@ -130,6 +130,7 @@ export class ServicesMachine {
     if (event.type === "agents") receiveAgents(state, event);
     if (event.type === "agents") for (const { agentId } of event.agents) reviewDestination(state, agentId);
     if (event.type === "update") noteRenewal(state, event.status);
+    if (event.type === "update") noteUnknownEnd(state, event.status);
     followSetHosts(state, event);
     if (event.type === "inverseOffers") for (const offer of event.offers) receiveInverseOffer(state, offer);
     else if (event.type === "inverseOfferRescinded") rescindInverseOffer(state, event.offerId);

@@ -7,7 +7,7 @@ import { acceptsAgent } from "../placement/rules.ts";
 import { backendId, isAppliedEverywhere, liveIngresses } from "../routing/ingresses.ts";
 import { contactTime, currentVersion, isRemoving, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";
 import { isHeld } from "../volumes/losses.ts";
-import { holdReplacements } from "../volumes/orphan-volumes.ts";
+import { holdAfterEnded, holdReplacements } from "../volumes/orphan-volumes.ts";
 import type { Instance } from "./instance-state.ts";
 import type { DescribedOrphan, Orphan } from "./orphan-state.ts";
 import { mayServe, ownedOrphans } from "./orphan-traffic.ts";
@@ -22,6 +22,7 @@ const REVIEW_MS = 2_000;
 /** Stops the service's orphans when each of its indexes is ready, and earlier only as far as the replacements need their place. */
 export function replaceOrphans(state: State, service: Service): void {
   const { id, owner, indexes } = service.record;
+  holdAfterEnded(state, service);
   if (!state.orphans.byService.has(id)) return;
   const owned = ownedOrphans(state, id, owner.principal).filter(({ record }) => record.isStopping !== true);
   if (!isRemoving(service)) holdReplacements(state, service, owned);

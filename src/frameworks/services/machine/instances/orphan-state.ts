@@ -1,4 +1,5 @@
 /** The part of the machine's state that concerns orphans: instances whose records were lost with a restore of etcd. */
+import { MultiMap } from "../indexes.ts";
 import type { OrphanLaunch, OrphanRecord } from "../records.ts";
 import type { Drain } from "../routing/drains.ts";
 import type { TaskStatus } from "../../../../sdk/index.ts";
@@ -23,9 +24,12 @@ export class OrphanState {
   readonly byService = new Map<string, Set<Orphan>>();
   /** Changes whenever `byService` gets another key. */
   revision: number = 0;
+  /** By task id: those that have ended, and may have left a volume that no service has taken into account yet. */
+  readonly ended = new Map<string, Orphan>();
+  readonly endedByService = new MultiMap<string, Orphan>();
   /** The stored orphans whose tasks have not been reconciled yet. */
   readonly unconfirmed = new Set<Orphan>();
-  /** The orphans whose first lookup has not finished. */
+  /** The orphans whose first lookup has not finished, or whose failed lookup prolongs the wait after a restore. */
   readonly undescribed = new Set<Orphan>();
   /** Output: the task ids to look up. */
   readonly lookups: string[] = [];

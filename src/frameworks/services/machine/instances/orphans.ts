@@ -1,24 +1,26 @@
 /**
  * Handles live tasks that have no record. One that this store launched was given up deliberately, and is killed. Any other lost its
  * record when etcd was restored or lost. Such an orphan keeps its traffic until its service has replaced it, or an admin stops it.
+ * One that ends is remembered if it leaves a volume without a record; see volumes/orphan-volumes.ts.
  */
 import { imageFactsIn } from "../../../../core/model/image-facts.ts";
 import { HELD_LABEL, labelOf } from "../../../../core/model/labels.ts";
-import type { TaskStatus, TaskView } from "../../../../sdk/index.ts";
-import { keys, type OrphanRecord } from "../records.ts";
+import { isTerminal, type TaskStatus, type TaskView } from "../../../../sdk/index.ts";
+import { isStateful } from "../../definitions/app.ts";
+import { keys, type OrphanLaunch, type OrphanRecord } from "../records.ts";
 import { backendsChangedFor, noteSurvivor } from "../routing/claims.ts";
 import { DRAIN_CHECK_MS, isAwaitingIngresses, isAwaitingTables, newDrain } from "../routing/drains.ts";
 import { indexMember } from "../stable/members.ts";
-import type { State } from "../state.ts";
+import { currentVersion, type State } from "../state.ts";
 import { orphanLaunchOf } from "./orphan-launches.ts";
 import type { Orphan } from "./orphan-state.ts";
-import { parseTaskId, predatesRestore } from "./task-ids.ts";
+import { parseTaskId, predatesRestore, serviceIdOfTask } from "./task-ids.ts";
 
 const LOOKUP_RETRY_MS = 5_000;
 
 export function addOrphan(state: State, status: TaskStatus): void {
   const taskId = status.taskId?.value ?? "";
-  if (state.tracker.get(taskId) !== undefined) return;
+  if (state.tracker.get(taskId) !== undefined || state.orphans.ended.has(taskId)) return;
   state.tracker.adopt(taskId, { taskId });
   if (!predatesRestore(state, parseTaskId(taskId).uuid)) return state.tracker.remove(taskId);
   const orphan = register(state, { taskId });
@@ -27,6 +29,7 @@ export function addOrphan(state: State, status: TaskStatus): void {
 }
 
 export function loadOrphan(state: State, record: OrphanRecord): void {
+  if (record.hasEnded === true) return void registerEnded(state, record);
   const orphan = register(state, record);
   state.orphans.unconfirmed.add(orphan);
   state.tracker.adopt(record.taskId, { taskId: record.taskId, agentId: record.launch?.agentId ?? "", hasStarted: true });
@@ -44,21 +47,83 @@ function register(state: State, record: OrphanRecord): Orphan {
   }
   orphans.byService.get(serviceId)!.add(orphan);
   noteSurvivor(state, serviceId);
-  if (record.launch === undefined) {
-    orphans.undescribed.add(orphan);
-    orphans.lookups.push(record.taskId);
-  }
+  requestLookup(state, orphan);
   return orphan;
+}
+
+function registerEnded(state: State, record: OrphanRecord): Orphan {
+  const { serviceId } = parseTaskId(record.taskId);
+  const orphan = { record, serviceId, status: {}, addresses: [] };
+  state.orphans.ended.set(record.taskId, orphan);
+  state.orphans.endedByService.add(serviceId, orphan);
+  requestLookup(state, orphan);
+  return orphan;
+}
+
+function requestLookup({ orphans }: State, orphan: Orphan): void {
+  if (orphan.record.launch !== undefined) return;
+  orphans.undescribed.add(orphan);
+  orphans.lookups.push(orphan.record.taskId);
 }
 
 /** Takes the result of a lookup, which is undefined if that failed. */
 export function describeOrphan(state: State, taskId: string, task: Pick<TaskView, "record" | "agentAddress"> | undefined): void {
+  const ended = state.orphans.ended.get(taskId);
+  if (ended !== undefined) return describeEnded(state, ended, task && orphanLaunchOf(task));
   const orphan = state.orphans.byTaskId.get(taskId);
   if (orphan === undefined) return;
-  state.orphans.undescribed.delete(orphan);
+  if (task !== undefined || !prolongsSettling(state, orphan)) state.orphans.undescribed.delete(orphan);
   if (task === undefined) state.deadlines.set(`orphanLookup:${taskId}`, state.now + LOOKUP_RETRY_MS);
   else saveOrphan(state, orphan, { launch: orphanLaunchOf(task) });
   noteChange(state, orphan);
+}
+
+/** Its service may have created an empty volume in place of the orphan's already, and must not serve clients from that. */
+function prolongsSettling({ settings, routing, services }: State, { serviceId }: Orphan): boolean {
+  const service = services.get(serviceId);
+  return settings.isRestored === true && routing.restore === undefined && service !== undefined && isStateful(currentVersion(service).app);
+}
+
+/** A failed lookup is not repeated, because the masters soon forget a task that has ended. */
+function describeEnded(state: State, orphan: Orphan, launch: OrphanLaunch | undefined): void {
+  if (orphan.record.launch !== undefined) return;
+  state.orphans.undescribed.delete(orphan);
+  if (launch !== undefined && hasUnrecordedVolume(state, launch)) saveOrphan(state, orphan, { launch });
+  else dropEndedOrphan(state, orphan);
+  const service = state.services.get(orphan.serviceId);
+  if (service !== undefined) state.dirty.add(service);
+}
+
+/** Call it before the tracker gets the status. An instance can end before any term has seen it running, as after a reboot of all hosts. */
+export function noteUnknownEnd(state: State, status: TaskStatus): void {
+  const taskId = status.taskId?.value ?? "";
+  // An end without a uuid comes from the masters, which may repeat it at every subscription.
+  if (!isTerminal(status.state) || !status.uuid?.length) return;
+  if (state.tracker.get(taskId) !== undefined || state.orphans.ended.has(taskId)) return;
+  const { serviceId, uuid } = parseTaskId(taskId);
+  if (predatesRestore(state, uuid) && serviceId === serviceIdOfTask(taskId)) keepEnded(state, { taskId });
+}
+
+/** Returns false if it has left no volume that matters. */
+function keepEnded(state: State, { taskId, launch, isStopping, isLossRecorded }: OrphanRecord): boolean {
+  const isDecided = isStopping === true || isLossRecorded === true || state.routing.restore?.isAccepted === true;
+  if (isDecided || (launch !== undefined && !hasUnrecordedVolume(state, launch))) return false;
+  saveOrphan(state, registerEnded(state, { taskId, launch, hasEnded: true }), {});
+  return true;
+}
+
+export function dropEndedOrphan(state: State, orphan: Orphan): void {
+  const { taskId } = orphan.record;
+  state.orphans.ended.delete(taskId);
+  state.orphans.endedByService.delete(orphan.serviceId, orphan);
+  state.orphans.undescribed.delete(orphan);
+  state.delete(keys.orphan(taskId));
+}
+
+/** The end of a known instance can be repeated after that was forgotten. Its volume then has a record, even if it is being destroyed. */
+function hasUnrecordedVolume({ volumes }: State, { agentId, volumeToken }: OrphanLaunch): boolean {
+  if (volumeToken === undefined || volumes.releases.has(volumeToken)) return false;
+  return [...volumes.byAgent.get(agentId)].every(({ token }) => token !== volumeToken);
 }
 
 export function updateOrphan(state: State, taskId: string, status: TaskStatus): void {
@@ -86,7 +151,7 @@ export function forgetOrphan(state: State, taskId: string): void {
   if (members.size === 0) orphans.byService.delete(orphan.serviceId);
   deadlines.clear(`orphanLookup:${taskId}`);
   deadlines.clear(`orphan:${taskId}`);
-  state.delete(keys.orphan(taskId));
+  if (!keepEnded(state, orphan.record)) state.delete(keys.orphan(taskId));
   noteChange(state, orphan);
 }
 

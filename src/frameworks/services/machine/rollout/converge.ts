@@ -30,6 +30,7 @@ import { backoffKey, currentVersion, isDeploying, isRemoving, runsOnEveryHost, t
 import { recordEvent } from "../views/history.ts";
 import { stageOf } from "../volumes/lifecycle.ts";
 import { indexesAwaitingOwner } from "../volumes/losses.ts";
+import { awaitsLookup } from "../volumes/orphan-volumes.ts";
 import { unplacedPeers } from "../volumes/peers.ts";
 import { transferVolumes } from "../volumes/removals.ts";
 import { awaitDependencies, leaveDeployment, wakeDependentsAfterStart } from "./deployments.ts";
@@ -91,7 +92,9 @@ function convergeIndexes(state: State, service: Service, mode: Mode): boolean {
   let [wakeAt, launched] = [Infinity, 0];
   const lastNewIndex = app.startOrder === "SEQUENTIAL" ? firstUnreadyIndex(service) : Infinity;
   const unplaced = launches.length === 0 ? new Set<number>() : unplacedPeers(service, app);
+  const mayCreateVolumes = launches.length > 0 && !awaitsLookup(state, service);
   for (const launch of launches) {
+    if (!mayCreateVolumes && !service.volumes.has(launch.index)) continue;
     const step = nextStep(state, service, launch.index, launch.runVersion === runVersion ? unplaced : new Set(), lastNewIndex);
     if (step === "wait" || isLaunchHeld(state, service, launch.index)) continue;
     if (awaitsHolder(state, service, launch.runVersion) || awaitsOrphan(state, service, launch.index, isSettling(state))) continue;

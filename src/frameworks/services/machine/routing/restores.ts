@@ -1,7 +1,7 @@
 /** The steps after a restore of etcd: the wait for the agents, the report of what is left over, and the admin's decision. */
 import type { RestoreView } from "../../views.ts";
 import { undecidedOrphans } from "../instances/orphan-replacement.ts";
-import { stopOrphan } from "../instances/orphans.ts";
+import { dropEndedOrphan, stopOrphan } from "../instances/orphans.ts";
 import type { Orphan } from "../instances/orphan-state.ts";
 import { currentLineage } from "../instances/task-ids.ts";
 import { keys, type RestoreRecord } from "../records.ts";
@@ -75,7 +75,10 @@ export function acceptRestore(state: State): void {
   save(state, true);
   // The acceptance has left only those that no service replaces.
   for (const orphan of leftovers(state)) stopOrphan(state, orphan);
-  for (const id of state.orphans.byService.keys()) if (state.services.has(id)) state.dirty.add(state.services.get(id)!);
+  const ended = [...state.orphans.ended.values()];
+  for (const orphan of ended) dropEndedOrphan(state, orphan);
+  const ids = [...state.orphans.byService.keys(), ...ended.map(({ serviceId }) => serviceId)];
+  for (const id of ids) if (state.services.has(id)) state.dirty.add(state.services.get(id)!);
 }
 
 function leftovers(state: State): Orphan[] {

@@ -1,12 +1,12 @@
-/** A restore of etcd can lose the record of a volume that an orphan still uses. Its index then gets an empty one, and is held as after a loss. */
+/** A restore of etcd can lose the record of a volume that an orphan uses, or has used. Its index then gets an empty one, and is held as after a loss. */
 import { isStateful, roleOf } from "../../definitions/app.ts";
 import type { ServiceChange } from "../../views.ts";
 import { reviewInstance } from "../instances/instances.ts";
 import type { DescribedOrphan } from "../instances/orphan-state.ts";
 import { ownedOrphans } from "../instances/orphan-traffic.ts";
-import { saveOrphan } from "../instances/orphans.ts";
+import { dropEndedOrphan, saveOrphan } from "../instances/orphans.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
-import { currentVersion, type Service, type State } from "../state.ts";
+import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { recordLoss } from "./losses.ts";
 
 const MAX_WARNINGS = 50;
@@ -26,18 +26,40 @@ export function holdReplacements(state: State, service: Service, orphans: readon
   if (unrecorded.length > 0) for (const instance of service.instances.values()) if (instance.phase !== "waiting") reviewInstance(state, instance);
 }
 
+/** As `holdReplacements`, for the orphans that have ended. They wait for a definition with volumes, and are then no longer needed. */
+export function holdAfterEnded(state: State, service: Service): void {
+  const { id, owner } = service.record;
+  if (!isRemoving(service) && !isStateful(currentVersion(service).app)) return;
+  const ended = endedOrphans(state, id, owner.principal);
+  if (!isRemoving(service)) holdReplacements(state, service, ended);
+  for (const orphan of ended) dropEndedOrphan(state, orphan);
+}
+
+/** Whether the service must not create volumes yet, because an orphan that has not been looked up may have the data of their index. */
+export function awaitsLookup({ orphans }: State, service: Service): boolean {
+  const { id } = service.record;
+  if (!isStateful(currentVersion(service).app)) return false;
+  const all = [...(orphans.byService.get(id) ?? []), ...orphans.endedByService.get(id)];
+  return all.some(({ record }) => record.launch === undefined && record.isStopping !== true);
+}
+
 export function orphanVolumeWarnings(state: State, changes: readonly ServiceChange[], creator: string | undefined): string[] {
   const affected = changes.filter(({ id, after, owner }) => {
     if (after === undefined || !isStateful(after)) return false;
     const service = state.services.get(id);
-    return ownedOrphans(state, id, owner?.principal ?? creator ?? "").some((orphan) => {
+    const principal = owner?.principal ?? creator ?? "";
+    return [...ownedOrphans(state, id, principal), ...endedOrphans(state, id, principal)].some((orphan) => {
       const { index } = orphan.record.launch;
       return index < after.instances && (isNewLoss(state, service, orphan) || service?.lostVolumes.get(index)?.isUnrecorded === true);
     });
   });
   return affected
     .slice(0, MAX_WARNINGS)
-    .map(({ id }) => `${id} gets empty volumes, because the restored backup lacks those of its running instances; see mesarch service status ${id}`);
+    .map(({ id }) => `${id} gets empty volumes, because the restored backup lacks those of its earlier instances; see mesarch service status ${id}`);
+}
+
+function endedOrphans({ orphans }: State, id: string, principal: string): DescribedOrphan[] {
+  return [...orphans.endedByService.get(id)].filter((orphan): orphan is DescribedOrphan => orphan.record.launch?.owner === principal);
 }
 
 function isNewLoss(state: State, service: Service | undefined, { record }: DescribedOrphan): boolean {

@@ -28,7 +28,7 @@ function ownerNotices(service: Service): Notice[] {
     const cause =
       volume.isUnrecorded === true
         ? `instance ${index} gets no traffic, because the restored backup lacks its volume ${persistenceId(volume, 0)} on ${host}. ` +
-          "Stop the earlier instance with mesarch task kill, and copy that volume with"
+          "If the earlier instance still runs, stop it with mesarch task kill. Copy that volume with"
         : `the data of instance ${index} was lost with ${host}, so it gets no traffic. Restore a backup into it, or copy the old disk with`;
     const message = `${cause} mesarch service import. To serve clients with the data that it has then, run mesarch service accept ${id} ${index}`;
     notices.push({ code: "volume_lost", message, indexes: lost });

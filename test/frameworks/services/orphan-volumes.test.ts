@@ -1,0 +1,129 @@
+/** After a restore of etcd, the volumes of instances that have ended, or that cannot be looked up. */
+import test from "ava";
+import { scale } from "../../../src/frameworks/services/machine/commands.ts";
+import { acceptRestore } from "../../../src/frameworks/services/machine/routing/restores.ts";
+import { accept, wipe } from "../../../src/frameworks/services/machine/volumes/volume-commands.ts";
+import { TaskState } from "../../../src/sdk/index.ts";
+import { taskView } from "../../../src/core/views/records.ts";
+import { SimulatedCluster } from "./driver.ts";
+
+const SECOND = 1_000;
+const DATABASE = { container: { volumes: [{ containerPath: "data", persistent: { size: 16 } }] } };
+
+class RestoredCluster extends SimulatedCluster {
+  failsLookups = false;
+
+  /** Like the masters, it also finds the tasks in their history. */
+  override findTask(taskId: string) {
+    if (this.failsLookups) return undefined;
+    const { tables } = this.scenario;
+    const past = tables.history.ofLaunch(this.tasks.get(taskId)!.launchId)?.task;
+    return past === undefined ? super.findTask(taskId) : taskView(tables, past, true);
+  }
+
+  /** Of the instance with index 0. */
+  outcome(): "none" | "held" | "ready" | "starting" {
+    const [instance] = this.instances();
+    return instance === undefined ? "none" : instance.isReady ? "ready" : instance.hold === "ready" ? "held" : "starting";
+  }
+
+  orphanKeys(): string[] {
+    return [...this.store.keys()].filter((key) => key.startsWith("orphan/"));
+  }
+}
+
+/** The service starts after the backup. Its instance ends before the restore if `endsFirst` is set, without an acknowledgement. */
+function restored(fields: object = DATABASE, endsFirst: boolean = false): RestoredCluster {
+  const cluster = new RestoredCluster(2);
+  const restore = cluster.backUp();
+  cluster.apply(fields);
+  cluster.run(5 * SECOND);
+  if (endsFirst) cluster.report(cluster.liveTasks()[0], { state: TaskState.TASK_GONE });
+  restore();
+  return cluster;
+}
+
+for (const endsFirst of [false, true]) {
+  test(`I65: the replacement of an instance that ended ${endsFirst ? "before" : "after"} the restore is held until it is accepted`, (t) => {
+    const cluster = restored(DATABASE, endsFirst);
+    cluster.run(12 * SECOND);
+    if (!endsFirst) cluster.crash(cluster.liveTasks()[0]);
+    cluster.run(SECOND);
+    cluster.takeOver();
+    t.regex(cluster.apply(DATABASE).warnings.join(), /\/web gets empty volumes/);
+    cluster.run(5 * SECOND);
+    t.deepEqual([cluster.outcome(), cluster.orphanKeys()], ["held", []]);
+    cluster.command((state) => accept(state, "/web", 0, {}));
+    cluster.takeOver();
+    cluster.run(5 * SECOND);
+    t.is(cluster.outcome(), "ready");
+  });
+}
+
+test("an ended instance without volumes leaves no record", (t) => {
+  const cluster = restored({}, true);
+  cluster.run(12 * SECOND);
+  t.deepEqual(cluster.orphanKeys(), []);
+});
+
+test("the volume of an ended instance holds no service of another owner, and none after the restore is accepted", (t) => {
+  const [other, accepted] = [restored(DATABASE, true), restored(DATABASE, true)];
+  for (const cluster of [other, accepted]) cluster.run(12 * SECOND);
+  other.apply(DATABASE, { owner: { principal: "bob" } });
+  accepted.command(acceptRestore);
+  accepted.apply(DATABASE);
+  for (const cluster of [other, accepted]) cluster.run(5 * SECOND);
+  t.deepEqual([other.outcome(), accepted.outcome(), accepted.orphanKeys()], ["ready", "ready", []]);
+});
+
+test("a repeated end of a wiped instance from before the restore holds nothing", (t) => {
+  const cluster = new RestoredCluster(1);
+  cluster.apply(DATABASE);
+  cluster.run(5 * SECOND);
+  cluster.backUp()();
+  cluster.run(12 * SECOND);
+  const [task] = cluster.liveTasks();
+  cluster.command((state) => wipe(state, "/web", cluster.machine.queries.volumes("/web")[0].persistenceId));
+  cluster.command((state) => scale(state, "/web", 0, { force: true }));
+  cluster.run(4 * SECOND);
+  t.is(task.status.state, TaskState.TASK_KILLED);
+  cluster.connection.inbox.push({ type: "update", status: { ...task.status, taskId: { value: task.id }, agentId: { value: task.agent.id } } });
+  cluster.run(SECOND);
+  cluster.command((state) => scale(state, "/web", 1, { force: true }));
+  cluster.run(10 * SECOND);
+  t.is(cluster.outcome(), "ready");
+});
+
+test("I65: a service creates no volume while its earlier instance cannot be looked up", (t) => {
+  const cluster = restored();
+  cluster.failsLookups = true;
+  cluster.run(12 * SECOND);
+  cluster.apply(DATABASE);
+  cluster.run(10 * SECOND);
+  t.is(cluster.outcome(), "none");
+  cluster.failsLookups = false;
+  cluster.run(10 * SECOND);
+  t.is(cluster.outcome(), "held");
+});
+
+test("I65: a volume that is created before the agents have reported is held after a lookup that fails at first", (t) => {
+  const cluster = new RestoredCluster(2);
+  cluster.apply({ ...DATABASE, instances: 0 });
+  cluster.run(SECOND);
+  const restore = cluster.backUp();
+  cluster.command((state) => scale(state, "/web", 1, {}));
+  cluster.run(5 * SECOND);
+  const [{ agent }] = cluster.liveTasks();
+  agent.isReachable = false;
+  restore();
+  cluster.failsLookups = true;
+  cluster.command((state) => scale(state, "/web", 1, {}));
+  cluster.run(3 * SECOND);
+  t.is(cluster.liveTasks().length, 2);
+  cluster.setReachable(agent, true);
+  cluster.run(15 * SECOND);
+  t.false(cluster.machine.isReconciled);
+  cluster.failsLookups = false;
+  cluster.run(6 * SECOND);
+  t.deepEqual([cluster.machine.isReconciled, cluster.outcome()], [true, "held"]);
+});
