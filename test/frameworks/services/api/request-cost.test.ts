@@ -1,13 +1,21 @@
 /** Compares the number of services that a request visits in a small cluster and in a larger one. */
 import test from "ava";
+import { systemClock } from "../../../../src/sdk/index.ts";
 import { clientOf, idle, startApi } from "./in-process.ts";
 
 const APPLY = "PUT /mesarch/v1/services";
 const contained = (id: string, fields: object = {}) => idle(id, { networks: [{ name: "cluster" }], ...fields });
 
+/** Time stands still, so that no periodic work visits the services. Only the short delays that batch work end. */
+const clock = {
+  now: () => 0,
+  wall: () => Date.UTC(2030, 0),
+  after: (ms: number, callback: () => void) => (ms <= 100 ? systemClock.after(0, callback) : () => {}),
+};
+
 /** Returns how many of the admin's other services have their records read by the request. */
 async function visitsOf(t, count: number, route: string, body?: unknown): Promise<number> {
-  const { context, succeed } = await startApi(t);
+  const { context, succeed } = await startApi(t, { clock });
   const call = clientOf({ ...context, isIsolated: async () => true });
   await succeed(
     APPLY,
