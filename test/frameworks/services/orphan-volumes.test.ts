@@ -21,7 +21,7 @@ class RestoredCluster extends SimulatedCluster {
     return past === undefined ? super.findTask(taskId) : taskView(tables, past, true);
   }
 
-  /** Of the instance with index 0. */
+  /** Returns the state of the first instance. */
   outcome(): "none" | "held" | "ready" | "starting" {
     const [instance] = this.instances();
     return instance === undefined ? "none" : instance.isReady ? "ready" : instance.hold === "ready" ? "held" : "starting";
@@ -59,6 +59,20 @@ for (const endsFirst of [false, true]) {
     t.is(cluster.outcome(), "ready");
   });
 }
+
+test("an orphan that was unknown to the masters is an orphan again when it is reported as running", (t) => {
+  const cluster = restored();
+  cluster.run(12 * SECOND);
+  const taskId = { value: cluster.liveTasks()[0].id };
+  cluster.connection.inbox.push({ type: "update", status: { taskId, state: TaskState.TASK_UNKNOWN } });
+  cluster.run(SECOND);
+  const counts = () => cluster.command(({ orphans }) => [orphans.byTaskId.size, orphans.ended.size]);
+  t.deepEqual(counts(), [0, 1]);
+  cluster.takeOver();
+  cluster.report(cluster.liveTasks()[0], {});
+  cluster.run(SECOND);
+  t.deepEqual(counts(), [1, 0]);
+});
 
 test("an ended instance without volumes leaves no record", (t) => {
   const cluster = restored({}, true);

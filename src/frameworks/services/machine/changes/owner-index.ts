@@ -1,4 +1,4 @@
-/** What a change needs to know about all services of an owner, so that it need not visit them. */
+/** Indexes the default users and the roles of each owner's services, so that a change need not visit every service. */
 import type { Owner } from "../../../../sdk/index.ts";
 import { Counter } from "../indexes.ts";
 

@@ -20,7 +20,10 @@ const LOOKUP_RETRY_MS = 5_000;
 
 export function addOrphan(state: State, status: TaskStatus): void {
   const taskId = status.taskId?.value ?? "";
-  if (state.tracker.get(taskId) !== undefined || state.orphans.ended.has(taskId)) return;
+  if (state.tracker.get(taskId) !== undefined) return;
+  // A task that was unknown to the masters can return with its agent.
+  const ended = state.orphans.ended.get(taskId);
+  if (ended !== undefined) dropEndedOrphan(state, ended);
   state.tracker.adopt(taskId, { taskId });
   if (!predatesRestore(state, parseTaskId(taskId).uuid)) return state.tracker.remove(taskId);
   const orphan = register(state, { taskId });
