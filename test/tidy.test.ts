@@ -1,8 +1,9 @@
 /** The checks of `scripts/check` find what they should, and nothing in the source as it is. */
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import test from "ava";
+import { runtimeCycles } from "../scripts/check/cycles.ts";
 import { layers } from "../scripts/check/layers.ts";
 import { anchorsIn, deadEnds, linksIn, pathsIn, unlinkedIn } from "../scripts/check/pages.ts";
 import { citedIn, readCitations, readRules, ruleIndex, ruleText, rulesIn } from "../scripts/check/rules-cited.ts";
@@ -87,7 +88,6 @@ const badImports: readonly (readonly [file: string, text: string, rule: string])
   ["src/agent/spawn.ts", 'import { spawn } from "node:child_process"; export const s = spawn;', "only-in processes"],
   ["src/agent/containers/tool.ts", 'import { spawn } from "node:child_process"; export const s = spawn;', "only-in processes"],
   ["src/core/agent/os.ts", 'import { hostname } from "node:os"; export const s = hostname;', "pure"],
-  ["src/api/grpc/one.ts", 'import { two } from "./two.ts"; export const one = () => two;', "no-cycles"],
   ["src/api/grpc/none.ts", 'import "./nothing.ts";', "resolvable"],
   ["src/sdk/checks.ts", 'import "fast-check";', "declared-packages"],
 ];
@@ -95,7 +95,6 @@ const badImports: readonly (readonly [file: string, text: string, rule: string])
 test("the lint rejects what is not allowed, by the rule's name", async (t) => {
   const tree = plant([
     ...badImports,
-    ["src/api/grpc/two.ts", 'import { one } from "./one.ts"; export const two = () => one;'],
     // What is imported above and not itself in the list.
     ...["util/base/b", "core/agent/b", "agent/containers/b", "wire/a", "wire/gen/a", "api/b", "master/b", "master/etcd/b", "core/deadlines", "core/interfaces/a"].map(
       (name) => [`src/${name}.ts`, "export type X = number;"] as const,
@@ -124,8 +123,24 @@ test("the lint allows what the layers may do", async (t) => {
     ["src/api/grpc/two.ts", 'import type { One } from "./one.ts"; export type Two = One | 2;'],
   ]);
   t.teardown(() => rmSync(tree, { recursive: true }));
-  const { summary } = await cruiseTree(tree);
+  const { modules, summary } = await cruiseTree(tree);
   t.deepEqual(summary.violations, []);
+  t.deepEqual(runtimeCycles(modules), []);
+});
+
+test("no-cycles finds a cycle at run time, even if each of its imports is also in a cycle through types", async (t) => {
+  const ring = { a: "b", b: "c", c: "a" };
+  const tree = plant([
+    ...Object.entries(ring).map(([name, next]) => [`src/api/${name}.ts`, `import type { All } from "./_state.ts"; import "./${next}.ts"; export type X = All;`] as const),
+    ["src/api/_state.ts", ["a", "b", "c"].map((name) => `import type { X as ${name} } from "./${name}.ts";`).join("") + "export type All = [a, b, c];"],
+    ["src/api/one.ts", 'import { two } from "./two.ts"; export const one = () => two;'],
+    ["src/api/two.ts", 'import type { One } from "./one.ts"; export { one as two } from "./one.ts"; export type Two = One;'],
+    ["src/api/eager.ts", 'import "./lazy.ts";'],
+    ["src/api/lazy.ts", 'export const load = () => import("./eager.ts");'],
+  ]);
+  t.teardown(() => rmSync(tree, { recursive: true }));
+  const cycles = runtimeCycles((await cruiseTree(tree)).modules).map((cycle) => cycle.map((file) => basename(file, ".ts")).join(" "));
+  t.deepEqual(cycles, ["a b c a", "one two one"]);
 });
 
 for (const [text, what] of [

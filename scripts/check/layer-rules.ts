@@ -91,13 +91,6 @@ const generalRules: readonly Rule[] = [
     to: { path: "^src/sdk/", pathNot: "^src/sdk/index\\.ts$" },
   },
   {
-    name: "no-cycles",
-    comment: "modules do not wait for each other at run time; types may refer to each other",
-    severity: "error",
-    from: { path: "^src/" },
-    to: { circular: true, viaOnly: { dependencyTypesNot: ["type-only", "dynamic-import"] } },
-  },
-  {
     name: "resolvable",
     comment: "every import leads somewhere",
     severity: "error",

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { cruise, type ICruiseResult } from "dependency-cruiser";
+import { runtimeCycles } from "./cycles.ts";
 import { lintConfiguration } from "./layer-rules.ts";
 import { layerOf, layers, pureLayers } from "./layers.ts";
 import { codecImports, disabledTests, enumsIn, impurities, unseededProperties } from "./tidy.ts";
@@ -35,6 +36,7 @@ export async function sourceFindings(): Promise<string[]> {
       .filter(({ path }) => !existsSync(join(root, "src", path)) && !existsSync(join(root, "src", `${path}.ts`)))
       .map(({ path }) => `scripts/check/layers.ts: there is no src/${path}`),
     ...summary.violations.map(({ rule, from, to }) => `${from}: imports ${to} (${rule.name}, see scripts/check/layers.ts)`),
+    ...runtimeCycles(modules).map((cycle) => `${cycle[0]}: is in a cycle at run time (no-cycles): ${cycle.join(" -> ")}`),
     ...sources.filter((file) => !reached.has(file)).map((file) => `${file}: imported by nothing in src`),
     ...[...ENTRY_POINTS, ...FOR_TESTS].filter((file) => !sources.includes(file)).map((file) => `scripts/check/source.ts: there is no ${file}`),
     ...findings(pure, impurities),
