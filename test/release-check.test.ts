@@ -1,13 +1,18 @@
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import test from "ava";
+import { PassedSteps } from "../scripts/release/passed-steps.ts";
 import { runSteps } from "../scripts/release/run-steps.ts";
 import { findGrowth } from "../scripts/release/soak/growth.ts";
 import { parseReleaseCheck } from "../scripts/release/steps.ts";
 
 test("options select the steps and set their amounts", (t) => {
-  const { steps } = parseReleaseCheck(["--only", "chaos,seeds", "--seeds", "3"], 7);
+  const { steps } = parseReleaseCheck(["--only", "chaos,seeds,copy-seeds", "--seeds", "3"], 7);
   t.deepEqual(
     steps.map(({ command }) => command.slice(3).join(" ")),
-    ["sim -- --seeds 3 --seed-base 7", "chaos -- --time 600 --seed 7"],
+    ["sim -- --seeds 3 --seed-base 7", "sim -- --seeds 1 --seed-base 7 --copies", "chaos -- --time 600 --seed 7"],
   );
   t.throws(() => parseReleaseCheck(["--only", "seed"], 7), { message: /there is no step "seed"/ });
   t.throws(() => parseReleaseCheck(["--seeds", "0"], 7), { message: /positive integer/ });
@@ -17,9 +22,36 @@ test("a failed step fails the check, and the remaining steps still run", (t) => 
   const lines = [];
   const print = (line) => lines.push(line);
   const good = { name: "good", command: ["true"] };
-  t.false(runSteps([{ name: "bad", command: ["false"] }, good], print));
+  t.false(runSteps([{ name: "bad", command: ["false"] }, good], new Set(), print));
   t.regex(lines.slice(-3).join("\n"), /^FAILED +bad .*\npassed +good .*\n1 of 2 steps passed$/);
-  t.true(runSteps([good], print));
+  t.true(runSteps([good], new Set(), print));
+});
+
+test("a check continues with the steps that have not passed on this commit", (t) => {
+  const checkout = mkdtempSync(join(tmpdir(), "mesarch-release-"));
+  t.teardown(() => rmSync(checkout, { recursive: true }));
+  const git = (...args) => execFileSync("git", ["-c", "user.name=test", "-c", "user.email=test@example.com", ...args], { cwd: checkout });
+  const commit = () => (git("add", "."), git("commit", "--quiet", "--message=change"));
+  git("init", "--quiet");
+  writeFileSync(join(checkout, ".gitignore"), ".tools\nlog\n");
+  commit();
+  const log = join(checkout, "log");
+  /** Runs a step for each script, and returns the scripts that were run. */
+  const check = (...scripts) => {
+    writeFileSync(log, "");
+    const steps = scripts.map((script) => ({ name: "step", command: ["sh", "-c", `cd "$0"; echo "$1" >> log; eval "$1"`, checkout, script] }));
+    runSteps(steps, new PassedSteps(checkout), () => {});
+    return readFileSync(log, "utf8").split("\n").slice(0, -1);
+  };
+  t.deepEqual(check("true", "false"), ["true", "false"]);
+  t.deepEqual(check("true", "false", "true more"), ["false", "true more"]);
+
+  // A step that ends on a changed checkout, or begins on one, has not tested the commit.
+  t.deepEqual(check("touch new"), ["touch new"]);
+  t.deepEqual(check("true", "rm new"), ["true", "rm new"]);
+  t.deepEqual(check("true", "touch new"), ["touch new"]);
+  commit();
+  t.deepEqual(check("true"), ["true"]);
 });
 
 test("the soak reports a rising floor as a leak, and ignores peaks and noise", (t) => {

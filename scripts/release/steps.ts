@@ -1,5 +1,6 @@
 /** The checks that are too long for CI, or that need tools which CI may lack. */
 import { parseArgs } from "node:util";
+import { PASSED_STEPS_FILE } from "./passed-steps.ts";
 
 export interface Step {
   readonly name: string;
@@ -10,11 +11,12 @@ const HAPROXY_SUITES = ["bookworm", "trixie", "unstable", "experimental"];
 
 export const USAGE = `usage: scripts/release-check [--only STEP,...] [--seeds N] [--chaos-seconds N] [--bugs TEXT] [--list]
   --only STEP,...     run only these steps
-  --seeds N           the number of fresh simulation seeds (default 500)
+  --seeds N           the number of fresh simulation seeds (default 1200); a quarter as many more run with copies
   --chaos-seconds N   how long to inject faults into real processes (default 600)
   --bugs TEXT         plant only the bugs with TEXT in their names
   --list              print the steps and their commands, and run nothing
 
+A step that has passed on this commit is not run again. To repeat all steps, delete ${PASSED_STEPS_FILE}.
 Exit code 0: every step passed. 1: a step failed. 2: usage error.`;
 
 /** Throws for invalid arguments. `seed` is the first simulation seed, and the seed of the chaos run. */
@@ -26,7 +28,7 @@ export function parseReleaseCheck(
     args: [...args],
     options: {
       only: { type: "string" },
-      seeds: { type: "string", default: "500" },
+      seeds: { type: "string", default: "1200" },
       "chaos-seconds": { type: "string", default: "600" },
       bugs: { type: "string" },
       list: { type: "boolean", default: false },
@@ -40,6 +42,7 @@ export function parseReleaseCheck(
   const bugFilter = values.bugs === undefined ? [] : ["--only", values.bugs];
   const all: readonly Step[] = [
     { name: "seeds", command: npm("sim", "--seeds", values.seeds, "--seed-base", String(seed)) },
+    { name: "copy-seeds", command: npm("sim", "--seeds", String(Math.ceil(Number(values.seeds) / 4)), "--seed-base", String(seed), "--copies") },
     { name: "sim-bugs", command: npm("sim:bugs", ...bugFilter) },
     { name: "chaos", command: npm("chaos", "--time", values["chaos-seconds"], "--seed", String(seed)) },
     { name: "chaos-bugs", command: npm("chaos:bugs", ...bugFilter) },
