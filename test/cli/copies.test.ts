@@ -90,7 +90,7 @@ test("a failed move fails the command with its cause", async (t) => {
 
 test("recover shows the loss, and acts only with the statement and a confirmation", async (t) => {
   const silent = service({ hostState: "silent" }, false);
-  const views = [silent, silent, silent, silent, silent, service({ host: "h2", transfer: { ...RECOVERY, stage: "done" } })];
+  const views = [silent, silent, silent, silent, silent, service({ host: "h2", transfer: { ...RECOVERY, stage: "done", startedAt: Date.now() } })];
   const { run, answer, changes } = await start(t, views, () => RECOVERY);
   t.regex((await run("recover", "db", "--yes")).err, /following 42s[^]*h1 is silent[^]*--host-is-off/);
   t.regex((await run("recover", "db", "--host-is-off")).err, /following 42s[^]*add --yes/);
