@@ -1,20 +1,23 @@
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { availableParallelism, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { root } from "../scripts/install/tools.ts";
+import { formatCosts, parseCosts } from "../scripts/runner/costs.ts";
 import { parseOptions, planRun } from "../scripts/runner/plan.ts";
-import { Results } from "../scripts/runner/results.ts";
+import { Results, totals } from "../scripts/runner/results.ts";
+import { nextJob, runScheduled } from "../scripts/runner/schedule.ts";
 import { TIER_ENTRIES, toolsFor } from "../scripts/runner/tiers.ts";
 
-const plan = (...args: string[]) => planRun(parseOptions(args));
+const recorded = parseCosts(readFileSync(join(root, "test/times.tsv"), "utf8"));
+const plan = (...args: string[]) => planRun(parseOptions(args), recorded);
 
 function totalsOf(lines: string[], allowedSkips?: string, exitCode = 0): string {
-  const results = new Results(() => {}, allowedSkips);
+  const results = new Results(() => {}, { allowedSkips });
   for (const line of lines) results.add(line);
   results.finish(exitCode);
-  return results.totals;
+  return totals([results]);
 }
 
 test("each file is in one tier, and the first has the core, the frameworks, seeds and failovers, and installs nothing", (t) => {
@@ -30,12 +33,12 @@ test("each file is in one tier, and the first has the core, the frameworks, seed
 test("file arguments select from both tiers, and bring the tools that they need", (t) => {
   t.deepEqual(toolsFor(plan("./test/ui", "--match", "*").files), ["browser"]);
   t.deepEqual(toolsFor(plan(join(root, "test/agent/networks/networks.test.ts:20")).files), ["programs"]);
-  t.deepEqual(plan("test/absent", "--serial").args, ["test/absent", "--serial"]);
+  t.deepEqual(plan("test/absent", "--serial").jobs[0].args, ["test/absent", "--serial"]);
 });
 
 test("a skip is allowed only if both its title and its reason are on the list", (t) => {
   const list = "# comment\n\na › b — needs ruby\n";
-  t.is(totalsOf(["ok 1 - together-2 › a › b › c — needs ruby # SKIP"], list), "0 passed, 0 failed, 1 skipped");
+  t.is(totalsOf(["ok 1 - a › b › c — needs ruby # SKIP"], list), "0 passed, 0 failed, 1 skipped");
   for (const title of ["a › b › c — needs root", "a › c — needs ruby", "a › b › c"]) {
     t.is(totalsOf([`ok 1 - ${title} # SKIP`], list), "0 passed, 1 failed", title);
   }
@@ -48,27 +51,85 @@ test("a run fails without tests, if AVA fails, and if a test fails before it ski
   t.is(totalsOf(["ok 1 - a", "not ok 2 - b", "#   skipped: needs root"]), "1 passed, 1 failed");
 });
 
-test("the summary lists declared and late skips by reason, and --times has every file", (t) => {
+/** Runs the runner on test files with these contents. */
+function runFiles(t, sources: Record<string, string>) {
   const directory = mkdtempSync(join(tmpdir(), "mesarch-runner-"));
   t.teardown(() => rmSync(directory, { recursive: true }));
-  const source = `import test from "ava";
-    import { skip } from "${root}/test/support/prerequisites.ts";
+  for (const [name, source] of Object.entries(sources)) writeFileSync(join(directory, `${name}.test.ts`), `import test from "ava";\n${source}`);
+  writeFileSync(join(directory, "package.json"), '{ "type": "module" }');
+  const times = join(directory, "times");
+  const { status, stdout } = spawnSync(process.execPath, ["scripts/runner/main.ts", "--times", times, directory], { cwd: root, encoding: "utf8" });
+  return { status, stdout, times: readFileSync(times, "utf8") };
+}
+
+test("the summary lists declared and late skips by reason, and --times has every file", (t) => {
+  const source = `import { skip } from "${root}/test/support/prerequisites.ts";
     test.skipIf(undefined)("runs", (t) => t.pass());
     test.serial.skipIf("a tape drive")("declared", (t) => t.fail());
     test("late", (t) => skip(t, "a modem"));`;
-  for (const name of ["a", "b"]) writeFileSync(join(directory, `${name}.test.ts`), source);
-  writeFileSync(join(directory, "package.json"), '{ "type": "module" }');
-  const times = join(directory, "times");
-  const { stdout } = spawnSync(process.execPath, ["scripts/runner/main.ts", "--times", times, directory], { cwd: root, encoding: "utf8" });
+  const { status, stdout, times } = runFiles(t, { a: source, b: source });
   t.regex(stdout, /^2 skipped: needs a tape drive\n +1 .* › a\n +1 .* › b\n2 skipped: needs a modem\n/m);
   t.regex(stdout, /\n2 passed, 0 failed, 4 skipped\n$/);
-  t.regex(readFileSync(times, "utf8"), / › a\n.* › b\n/);
+  t.is(status, 0);
+  t.regex(times, /^#.*\n.*\/a\.test\.ts\t[\d.]+\t[\d.]+\n.*\/b\.test\.ts\t[\d.]+\t[\d.]+\n$/);
 });
 
-test("files that run applications on several hosts come after the others, one for each core", (t) => {
-  const { args, laterArgs = [] } = plan("--all");
-  t.true(laterArgs.includes("test/e2e/patroni.test.ts"));
-  t.is(laterArgs[laterArgs.indexOf("--concurrency") + 1], String(availableParallelism()));
-  t.false(args.includes("test/e2e/patroni.test.ts"));
-  t.is(plan().laterArgs, undefined);
+test("a failed file is run again alone, both results are printed, and the run fails even if the file then passes", (t) => {
+  const { status, stdout } = runFiles(t, {
+    a: 'test("pollutes", (t) => t.truthy((globalThis.polluted = true)));',
+    b: 'test("is disturbed", (t) => t.falsy(globalThis.polluted));',
+  });
+  t.regex(stdout, /^ {2}FAILED .* › b › is disturbed$.*^ {2}ok .* › b › is disturbed$/ms);
+  t.regex(stdout, /b\.test\.ts failed beside other files\. Alone it passed: 1 passed, 0 failed\n1 passed, 1 failed\n$/);
+  t.is(stdout.match(/pollutes/g).length, 1);
+  t.is(status, 1);
+});
+
+test("the processor time of a command includes its children, and its exit code is kept", (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "mesarch-measure-"));
+  t.teardown(() => rmSync(directory, { recursive: true }));
+  const table = join(directory, "times");
+  const spin = [process.execPath, "-e", "while (process.cpuUsage().user < 200_000);"];
+  t.is(spawnSync(join(root, "scripts/runner/measure"), [table, "spin", "sh", "-c", '"$@"; exit 3', "sh", ...spin]).status, 3);
+  t.true(parseCosts(readFileSync(table, "utf8")).get("spin").busySeconds >= 0.2);
+});
+
+test("the table of costs adds up the lines of a file, and is sorted", (t) => {
+  t.regex(formatCosts(parseCosts("# comment\t1\t1\nb\t1\t2\na\t0.5\t0\nb\t2\t0.25\n")), /^#.*\na\t0.5\t0.0\nb\t3.0\t2.3\n$/);
+});
+
+test("each file is in one job, clusters have their own process, and the shared processes take about the same time", (t) => {
+  const { files, jobs } = plan("--all");
+  t.deepEqual(jobs.flatMap((job) => job.files).sort(), files);
+  t.like(
+    jobs.find((job) => job.files.includes("test/e2e/patroni.test.ts")),
+    { files: { length: 1 }, hasCluster: true },
+  );
+  const costs = new Map(plan("test/core").files.map((file, index) => [file, { seconds: index % 10, busySeconds: 1 }]));
+  const seconds = planRun(parseOptions(["test/core"]), costs).jobs.flatMap((job) => (job.files.length > 1 ? [job.cost.seconds] : []));
+  t.true(seconds.length > 3 && Math.max(...seconds) - Math.min(...seconds) < 20, String(seconds));
+});
+
+const job = (seconds: number, demand: number, hasCluster = false) => ({ files: [], cost: { seconds, busySeconds: seconds * demand }, hasCluster });
+
+test("the longest job that fits the cores starts next, and at most three clusters run on two cores", (t) => {
+  const [long, idle, short] = [job(300, 1.2, true), job(100, 0.2, true), job(50, 0.9)];
+  const waiting = [short, idle, long];
+  t.is(nextJob(waiting, [], 2), long);
+  t.is(nextJob(waiting, [job(9, 2)], 2), idle);
+  t.is(nextJob(waiting, [job(9, 3)], 2), undefined);
+  t.is(nextJob(waiting, [idle, idle, idle], 2), short);
+  const tooLarge = job(10, 5);
+  t.is(nextJob([tooLarge], [], 1), tooLarge);
+});
+
+test("every job runs once, also if none fits beside another", async (t) => {
+  const jobs = [job(1, 4), job(3, 4), job(2, 4)];
+  const events = [];
+  await runScheduled(jobs, 2, async ({ cost }) => {
+    events.push(`start ${cost.seconds}`);
+    await Promise.resolve();
+    events.push(`end ${cost.seconds}`);
+  });
+  t.is(events.join(), "start 3,end 3,start 2,end 2,start 1,end 1");
 });

@@ -37,9 +37,9 @@ test("pages name files and headings that exist", (t) => {
   t.deepEqual(pages.flatMap((file) => deadEnds(root, file).map((target) => `${file}: ${target}`)), []);
 });
 
-test("CI ends with the test command that the README names", (t) => {
+test("CI runs the test command that the README names", (t) => {
   const command = /^(scripts\/\w+ --all) .*runs every test$/m.exec(read("README.md"))?.[1];
-  t.is(read(".ci/run").trimEnd().split("\n").at(-1), `exec ${command} --allowed-skips .ci/allowed-skips "$@"`);
+  t.true(read(".ci/run").split("\n").includes(`stage tests ${command} --allowed-skips .ci/allowed-skips "$@"`));
 });
 
 test("docs/protocol/README.md lists all rules", (t) => {

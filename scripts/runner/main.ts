@@ -1,24 +1,21 @@
-/** Installs the tools that the selected tests need, and runs AVA. Ends with a summary, whose last line is "N passed, N failed[, N skipped]". */
-import { spawn, spawnSync } from "node:child_process";
+/** Installs the tools that the selected tests need, and runs them. Ends with a summary, whose last line is "N passed, N failed[, N skipped]". */
+import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { createInterface } from "node:readline";
+import { availableParallelism, tmpdir } from "node:os";
+import { join } from "node:path";
 import { root } from "../install/tools.ts";
-import { parseOptions, type Plan, planRun } from "./plan.ts";
-import { Results } from "./results.ts";
+import { type Costs, formatCosts, parseCosts } from "./costs.ts";
+import { type Job, jobOf, parseOptions, planRun } from "./plan.ts";
+import { type Results, summarize, titlePrefix, totals } from "./results.ts";
+import { OTHER_JOBS, runJob } from "./run-job.ts";
+import { runScheduled } from "./schedule.ts";
 import { toolsFor } from "./tiers.ts";
 
 /** Faster files are not listed. */
 const SLOW_SECONDS = 10;
-
-/** Environment variables that reduce the CPU usage of tests without changing their behaviour. */
-const CPU_SAVING_ENV = {
-  // Many processes load the same files, so compile them only once.
-  NODE_COMPILE_CACHE: join(root, "node_modules/.cache/tests"),
-  // Forking copies the parent's page tables, which are smaller with huge pages.
-  GLIBC_TUNABLES: "glibc.malloc.hugetlb=1",
-};
+const SLOW_FILES_LISTED = 20;
+/** If more files fail, they probably have a common cause, and repeating them all would only delay the result. */
+const MAX_REPEATS = 5;
 
 process.exitCode = await main().catch((error: Error) => {
   console.error(`error: ${error.message}`);
@@ -28,40 +25,50 @@ process.exitCode = await main().catch((error: Error) => {
 async function main(): Promise<number> {
   const options = parseOptions(process.argv.slice(2));
   const allowedSkips = options.allowedSkipsFile === undefined ? undefined : readFileSync(options.allowedSkipsFile, "utf8");
-  const plan = planRun(options);
+  const recorded = parseCosts(readFileSync(join(root, "test/times.tsv"), "utf8"));
+  const plan = planRun(options, recorded);
+  if (plan.jobs.length === 0) {
+    console.log(`  FAILED  no test file matches ${options.patterns.join(" ")}\n0 passed, 1 failed`);
+    return 1;
+  }
   const tools = toolsFor(plan.files);
   if (tools.length > 0) spawnSync(join(root, "scripts/install/test-tools.sh"), tools, { stdio: ["ignore", 2, 2] });
 
   const directory = mkdtempSync(join(tmpdir(), "mesarch-times-"));
   process.on("exit", () => rmSync(directory, { recursive: true }));
-  const times = resolve(options.timesFile ?? join(directory, "times"));
-  writeFileSync(times, "");
-  const results = new Results(console.log, allowedSkips);
-  const firstCode = await run(plan, times, results);
-  const laterCode = plan.laterArgs === undefined ? 0 : await run({ ...plan, args: plan.laterArgs }, times, results);
-
-  for (const [seconds, busy, file] of slowest(times)) console.log(`${seconds!.padStart(8)} s, busy for ${busy!.padStart(6)} s  ${file}`);
-  results.finish(firstCode || laterCode);
-  if (plan.leftOut > 0) console.log(`This was the first tier. scripts/test --all adds ${plan.leftOut} files that are slow or need more tools.`);
-  console.log(results.totals);
-  return results.hasFailed ? 1 : 0;
-}
-
-/** Resolves with the exit code. */
-async function run({ args, env }: Plan, times: string, results: Results): Promise<number> {
-  const ava = spawn(process.execPath, [join(root, "node_modules/ava/entrypoints/cli.js"), "--tap", ...args], {
-    cwd: root,
-    env: { ...CPU_SAVING_ENV, ...process.env, ...env, TEST_TIMES: times },
-    stdio: ["ignore", "pipe", "inherit"],
+  const table = join(directory, "times");
+  const results = new Map<Job, Results>();
+  await runScheduled(plan.jobs, availableParallelism(), async (job) => {
+    results.set(job, await runJob(job, table, allowedSkips));
+    if (plan.jobs.length > 1) console.log(`# ${results.size} of ${plan.jobs.length} jobs have ended`);
   });
-  const ended = new Promise<number>((done) => ava.on("close", (exit) => done(exit ?? 1)));
-  for await (const line of createInterface({ input: ava.stdout })) results.add(line);
-  return ended;
+  const measured: Costs = new Map([...parseCosts(readFileSync(table, "utf8"))].filter(([name]) => name !== OTHER_JOBS));
+  if (options.timesFile !== undefined) writeFileSync(options.timesFile, formatCosts(measured));
+
+  // A file that was the only one has already run alone.
+  const failed = plan.files.length > 1 ? [...results].flatMap(([job, result]) => failedFiles(job, result)) : [];
+  const repeats: string[] = [];
+  for (const file of failed.slice(0, MAX_REPEATS)) {
+    console.log(`# ${file} failed, and now runs alone`);
+    const again = await runJob(jobOf([file], recorded), table, allowedSkips);
+    repeats.push(`${file} failed beside other files. Alone it ${again.failures.length > 0 ? "failed again" : "passed"}: ${totals([again])}`);
+  }
+  if (failed.length > MAX_REPEATS) repeats.push(`These failed files were not run again: ${failed.slice(MAX_REPEATS).join(" ")}`);
+
+  const all = [...results.values()];
+  for (const line of [...slowest(measured), ...summarize(all), ...repeats]) console.log(line);
+  if (plan.leftOut > 0) console.log(`This was the first tier. scripts/test --all adds ${plan.leftOut} files that are slow or need more tools.`);
+  console.log(totals(all));
+  return all.some(({ failures }) => failures.length > 0) ? 1 : 0;
 }
 
-/** Returns the slowest files from the list that file-times.ts writes. */
-function slowest(times: string): string[][] {
-  const files = readFileSync(times, "utf8").trimEnd().split("\n");
-  const slow = files.map((line) => line.split("\t")).filter(([seconds]) => Number(seconds) >= SLOW_SECONDS);
-  return slow.sort(([a], [b]) => Number(b) - Number(a)).slice(0, 20);
+/** A crash of a shared process has no test's title, and so belongs to no file. */
+function failedFiles({ files }: Job, { failures }: Results): string[] {
+  return files.filter((file) => failures.some(({ title }) => title.startsWith(titlePrefix(file))));
+}
+
+function slowest(costs: Costs): string[] {
+  const slow = [...costs].filter(([, { seconds }]) => seconds >= SLOW_SECONDS).sort(([, a], [, b]) => b.seconds - a.seconds);
+  const format = (seconds: number): string => `${seconds.toFixed(1).padStart(6)} s`;
+  return slow.slice(0, SLOW_FILES_LISTED).map(([file, { seconds, busySeconds }]) => `  ${format(seconds)}, busy for ${format(busySeconds)}  ${file}`);
 }

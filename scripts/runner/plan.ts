@@ -1,29 +1,18 @@
-/** Turns the runner's arguments into invocations of AVA. */
+/** Turns the runner's arguments into jobs. */
 import { globSync, readFileSync } from "node:fs";
-import { availableParallelism } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { root } from "../install/tools.ts";
+import { type Cost, type Costs, totalCost } from "./costs.ts";
 import { isFirstTier } from "./tiers.ts";
 
-/** Files that need their own process: they leave global state behind, start whole clusters, measure CPU time, or modify the process. */
-const ISOLATED =
-  /^test\/(api\/http\/browser\/session|chaos\/sim\/seeds|agent\/containers\/inheritance|core\/master\/short-steps|cost|drivers|e2e|hostile\/volume|released|sdk\/tracing|ui\/browser|util\/net)/;
-/**
- * Files that run applications on several hosts, and assert that no request fails. Five of them together overload a small machine,
- * and clients time out. So they run after the others, one for each core.
- */
-const HEAVY = /^test\/e2e\/(application|host-loss|isolation|patroni|project|shop-example|tutorial|volume-backups|volume-copies)\.test/;
-/** Assigns the other files to shared processes, so that each uses about the same CPU time. The last pattern matches the remainder. */
-const GROUP_PATTERNS = [
-  /^test\/agent\/(containers|images|networks)\//,
-  /^test\/(agent|cli|examples|security|telemetry)\//,
-  /^test\/(master|hostile)\//,
-  /^test\/(chaos|core|api\/grpc)\//,
-  /^test\/(frameworks|sdk)\//,
-  /./,
-];
-/** The entry file of each shared process, in the same order. */
-const GROUP_ENTRY_FILES = ["", "-2", "-3", "-4", "-5", "-6"].map((number) => `scripts/runner/together${number}.ts`);
+/** Files that start whole clusters of real processes. Each runs in its own process. */
+const CLUSTERS = /^test\/(drivers|e2e|hostile\/volume|released|ui\/browser)/;
+/** Other files that need their own process: they leave global state behind, measure CPU time, or modify the process. */
+const ISOLATED = /^test\/(api\/http\/browser\/session|chaos\/sim\/seeds|agent\/containers\/inheritance|core\/master\/short-steps|cost|sdk\/tracing|util\/net)/;
+/** A shared process gets files up to this wall time. Shorter processes would load and optimize the same modules more often. */
+const SHARED_SECONDS = 120;
+/** Applies to a file that is not in the table yet. */
+const DEFAULT_COST: Cost = { seconds: 1, busySeconds: 1 };
 const LINE_NUMBERS = /:[\d,-]+$/;
 const AVA_FLAG_WITH_VALUE = /^(-[cmT]|--(concurrency|config|match|node-arguments|timeout))$/;
 
@@ -36,14 +25,21 @@ export interface Options {
   readonly avaFlags: string[];
 }
 
+/** One invocation of AVA. */
+export interface Job {
+  /** Empty if AVA selects the files by `args`. */
+  readonly files: readonly string[];
+  /** The arguments of AVA. Without them, the files share one process (together.ts). */
+  readonly args?: readonly string[];
+  readonly cost: Cost;
+  readonly hasCluster: boolean;
+}
+
 export interface Plan {
   readonly files: readonly string[];
   /** The number of files that were left out because they are in the second tier. */
   readonly leftOut: number;
-  readonly args: readonly string[];
-  readonly env?: NodeJS.ProcessEnv;
-  /** The arguments of a second invocation. */
-  readonly laterArgs?: readonly string[];
+  readonly jobs: readonly Job[];
 }
 
 /** Throws if a flag lacks its value. */
@@ -67,26 +63,42 @@ export function parseOptions(args: readonly string[]): Options {
   return options;
 }
 
-/** Most files share processes (together.ts). With flags for AVA or with line numbers, each file gets its own. */
-export function planRun({ tier, patterns, avaFlags }: Options): Plan {
+/** With flags for AVA or with line numbers, there is one job, in which AVA gives each file its own process. */
+export function planRun({ tier, patterns, avaFlags }: Options, costs: Costs): Plan {
+  const leftToAva = (args: readonly string[]): Job[] => [{ files: [], args, cost: DEFAULT_COST, hasCluster: true }];
   // Another configuration has its own files.
-  if (avaFlags.includes("--config")) return { files: [], leftOut: 0, args: [...avaFlags, ...patterns] };
+  if (avaFlags.includes("--config")) return { files: [], leftOut: 0, jobs: leftToAva([...avaFlags, ...patterns]) };
   const hasPatterns = patterns.length > 0;
   const found = findFiles(hasPatterns ? patterns : ["test"]);
   const files = hasPatterns || tier === "all" ? found : found.filter((file) => isFirstTier(file) === (tier === "first"));
   const leftOut = tier === "first" ? found.length - files.length : 0;
-
-  const { isolated = [], together = [] } = Object.groupBy(files, (file) => (isIsolated(file) ? "isolated" : "together"));
-  if (avaFlags.length > 0 || together.length < 2 || patterns.some((pattern) => LINE_NUMBERS.test(pattern))) {
-    return { files, leftOut, args: [...(hasPatterns ? patterns : files), ...avaFlags] };
+  if (avaFlags.length > 0 || patterns.some((pattern) => LINE_NUMBERS.test(pattern))) {
+    return { files, leftOut, jobs: leftToAva([...(hasPatterns ? patterns : files), ...avaFlags]) };
   }
-  const lists = GROUP_PATTERNS.map((pattern) => together.filter((file) => GROUP_PATTERNS.find((each) => each.test(file)) === pattern));
-  const shared = GROUP_ENTRY_FILES.filter((_, index) => lists[index]!.length > 0);
-  const env = { TEST_FILES: lists.map((files) => files.join("\n")).join("\n\n") };
-  const { heavy = [], light = [] } = Object.groupBy(isolated, (file) => (HEAVY.test(file) ? "heavy" : "light"));
-  const config = ["--config", "tests.config.js"];
-  const laterArgs = [...config, "--concurrency", String(availableParallelism()), ...heavy];
-  return { files, leftOut, args: [...config, ...shared, ...light], env, ...(heavy.length > 0 && { laterArgs }) };
+  const { isolated = [], shared = [] } = Object.groupBy(files, (file) => (isIsolated(file) ? "isolated" : "shared"));
+  const lists = [...isolated.map((file) => [file]), ...fillProcesses(shared, costs)];
+  return { files, leftOut, jobs: lists.map((list) => jobOf(list, costs)) };
+}
+
+/** `files` is one file, or several that can share a process. */
+export function jobOf(files: readonly string[], costs: Costs): Job {
+  const cost = totalCost(files.map((file) => costs.get(file) ?? DEFAULT_COST));
+  return { files, cost, hasCluster: CLUSTERS.test(files[0]!), ...(isIsolated(files[0]!) && { args: files }) };
+}
+
+/** Cuts the sorted files into lists of about the same wall time. Neighbours stay together, because they use the same modules. */
+function fillProcesses(files: readonly string[], costs: Costs): string[][] {
+  const secondsOf = (file: string): number => (costs.get(file) ?? DEFAULT_COST).seconds;
+  const total = files.reduce((sum, file) => sum + secondsOf(file), 0);
+  const share = total / Math.ceil(total / SHARED_SECONDS);
+  let before = 0;
+  const lists = Map.groupBy(files, (file) => {
+    const seconds = secondsOf(file);
+    before += seconds;
+    // A file belongs to the share that contains its middle.
+    return Math.min(Math.floor((before - seconds / 2) / share), Math.round(total / share) - 1);
+  });
+  return [...lists.values()];
 }
 
 function findFiles(patterns: readonly string[]): string[] {
@@ -99,5 +111,5 @@ function findFiles(patterns: readonly string[]): string[] {
 
 /** Hiding /proc affects the whole process. AVA stores snapshots next to the file that it was given. */
 function isIsolated(file: string): boolean {
-  return ISOLATED.test(file) || /^import ".*without-proc|^ +t\.snapshot\(/m.test(readFileSync(join(root, file), "utf8"));
+  return CLUSTERS.test(file) || ISOLATED.test(file) || /^import ".*without-proc|^ +t\.snapshot\(/m.test(readFileSync(join(root, file), "utf8"));
 }

@@ -1,47 +1,43 @@
-/** Collects test results from AVA's TAP output, and prints them as they arrive. */
+/** Collects the test results of one job from AVA's TAP output, and prints them as they arrive. */
 import { isAllowed, reasonOf, type Skip, SKIP_LOG, SKIP_TITLE, summarizeSkips } from "./skips.ts";
 
-/** The prefix that AVA adds to a title and that is not part of the test file's own name. */
-const PREFIX = /^(scripts › runner › )?together(-\d)? › |^test › /;
-/** TAP reports a passed hook as a comment. Test logs are comments too, but indented. */
-const PASSED_HOOK = /^# \S.* › /;
-/** AVA's own totals count a test that skips itself as passed. */
-const TOTALS = /^# (tests|pass|skip|fail) \d+$/;
+/** Test logs, and the report of a timeout. The other comments are passed hooks and AVA's totals, which count a late skip as passed. */
+const DETAIL = /^#\s\s|^# \d+ tests? remaining in /;
 const LOGGED_SKIP = new RegExp(`^#\\s+${SKIP_LOG}(.+)`);
 /** Limits each failure when it is repeated in the summary. */
 const FAILURE_MAX_LINES = 40;
 
+export interface ResultOptions {
+  /** Precedes each title. AVA names the file only if it runs several. */
+  readonly prefix?: string;
+  /** If it is given, a skip that is not on this list is a failure. */
+  readonly allowedSkips?: string | undefined;
+}
+
+export interface Failure {
+  readonly title: string;
+  readonly lines: string[];
+}
+
 export class Results {
+  readonly skips: Skip[] = [];
+  readonly failures: Failure[] = [];
+  passed = 0;
   readonly #print: (line: string) => void;
-  readonly #allowedSkips: string | undefined;
-  readonly #skips: Skip[] = [];
-  /** The output lines of each failure, starting with its title. */
-  readonly #failures: string[][] = [];
-  #passed = 0;
+  readonly #options: ResultOptions;
   #isFailing = false;
   /** The title of the latest test if it passed. Its log follows, and may turn it into a skip. */
   #lastPassed: string | undefined;
 
-  /** With `allowedSkips`, a skip that is not on that list is a failure. */
-  constructor(print: (line: string) => void, allowedSkips?: string) {
+  constructor(print: (line: string) => void, options: ResultOptions = {}) {
     this.#print = print;
-    this.#allowedSkips = allowedSkips;
-  }
-
-  get hasFailed(): boolean {
-    return this.#failures.length > 0;
-  }
-
-  /** The machine-readable last line of a run. */
-  get totals(): string {
-    const skipped = this.#skips.length > 0 ? `, ${this.#skips.length} skipped` : "";
-    return `${this.#passed} passed, ${this.#failures.length} failed${skipped}`;
+    this.#options = options;
   }
 
   add(line: string): void {
-    const [, not, whole, skip] = /^(not )?ok \d+ - (.*?)( # SKIP)?$/.exec(line) ?? [];
-    if (whole === undefined) return this.#addDetail(line);
-    const title = whole.replace(PREFIX, "");
+    const [, not, ownTitle, skip] = /^(not )?ok \d+ - (.*?)( # SKIP)?$/.exec(line) ?? [];
+    if (ownTitle === undefined) return this.#addDetail(line);
+    const title = (this.#options.prefix ?? "") + ownTitle.replace(/^test › /, "");
     this.#isFailing = not !== undefined;
     this.#lastPassed = undefined;
     if (this.#isFailing) {
@@ -50,46 +46,62 @@ export class Results {
       const [start, missing] = title.split(SKIP_TITLE);
       this.#skip({ title: start!, missing });
     } else {
-      this.#passed += 1;
+      this.passed += 1;
       this.#lastPassed = title;
       this.#print(`  ok  ${title}`);
     }
   }
 
-  /** Lists the skips and repeats each failure, because often only the end of a long log is retained. */
+  /** Call it when AVA has exited. */
   finish(exitCode: number): void {
-    for (const line of summarizeSkips(this.#skips)) this.#print(line);
-    for (const failure of this.#failures) this.#print(failure.slice(0, FAILURE_MAX_LINES).join("\n"));
-    if (this.hasFailed) return;
-    if (this.#passed + this.#skips.length === 0) this.#fail("no test was found");
-    else if (exitCode !== 0) this.#fail(`AVA exited with code ${exitCode}`);
+    const { prefix = "" } = this.#options;
+    if (this.failures.length > 0) return;
+    if (this.passed + this.skips.length === 0) this.#fail(`${prefix}no test was found`);
+    else if (exitCode !== 0) this.#fail(`${prefix}AVA exited with code ${exitCode}`);
   }
 
   #addDetail(line: string): void {
     const missing = LOGGED_SKIP.exec(line)?.[1];
     if (missing !== undefined && this.#lastPassed !== undefined) {
-      this.#passed -= 1;
+      this.passed -= 1;
       this.#skip({ title: this.#lastPassed, missing });
       this.#lastPassed = undefined;
     } else if (line.startsWith("#")) {
-      if (!PASSED_HOOK.test(line) && !TOTALS.test(line)) this.#print(line);
-    } else if (this.#isFailing) {
+      if (DETAIL.test(line)) this.#print(line);
+    } else if (this.#isFailing && line.startsWith(" ")) {
       this.#print(line);
-      this.#failures.at(-1)!.push(line);
+      this.failures.at(-1)!.lines.push(line);
     }
   }
 
   #skip(skip: Skip): void {
+    const { allowedSkips } = this.#options;
     const text = `${skip.title} — ${reasonOf(skip)}`;
-    if (this.#allowedSkips !== undefined && !isAllowed(skip, this.#allowedSkips)) {
-      return this.#fail(`${text} (skipped, but not on the list of allowed skips)`);
-    }
-    this.#skips.push(skip);
+    if (allowedSkips !== undefined && !isAllowed(skip, allowedSkips)) return this.#fail(`${text} (skipped, but not on the list of allowed skips)`);
+    this.skips.push(skip);
     this.#print(`  SKIPPED  ${text}`);
   }
 
   #fail(title: string): void {
-    this.#failures.push([`  FAILED  ${title}`]);
+    this.failures.push({ title, lines: [`  FAILED  ${title}`] });
     this.#print(`  FAILED  ${title}`);
   }
+}
+
+/** Lists the skips and repeats each failure, because often only the end of a long log is retained. */
+export function summarize(all: readonly Results[]): string[] {
+  const failures = all.flatMap(({ failures }) => failures).flatMap(({ lines }) => lines.slice(0, FAILURE_MAX_LINES));
+  return [...summarizeSkips(all.flatMap(({ skips }) => skips)), ...failures];
+}
+
+/** The machine-readable last line of a run. */
+export function totals(all: readonly Results[]): string {
+  const sum = (count: (results: Results) => number): number => all.reduce((total, results) => total + count(results), 0);
+  const skipped = sum(({ skips }) => skips.length);
+  return `${sum(({ passed }) => passed)} passed, ${sum(({ failures }) => failures.length)} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`;
+}
+
+/** Returns what precedes the titles of a file's tests, such as "core › master › accept › ". */
+export function titlePrefix(file: string): string {
+  return `${file.replace(/^test\/|\.test\.ts$/g, "").replaceAll("/", " › ")} › `;
 }

@@ -1,16 +1,20 @@
-/** Records the durations of test files. Each process appends to one list, and main.ts prints the slowest entries. */
+/** Records the costs of the files that share a process, in the format of costs.ts. The script `measure` records the other files. */
 import { appendFileSync, readFileSync } from "node:fs";
 
-const list = process.env["TEST_TIMES"];
+const { TEST_TIMES: table, TEST_CGROUP: controlGroup } = process.env;
 
-/** `seconds` is wall-clock time and `busy` is CPU time. */
-export function reportTimes(file: string, seconds: number, busy: number): void {
-  if (list !== undefined) appendFileSync(list, `${[seconds.toFixed(1), busy.toFixed(1), file].join("\t")}\n`);
+/** Returns a function that records the time since this call. */
+export function startTiming(file: string): () => void {
+  const [began, busyBefore] = [performance.now(), processorSeconds()];
+  return () => {
+    if (table !== undefined) appendFileSync(table, `${[file, (performance.now() - began) / 1_000, processorSeconds() - busyBefore].join("\t")}\n`);
+  };
 }
 
-/** Returns the CPU time of this process and its exited children. Without /proc, children are not included. */
-export function processorSeconds(): number {
+/** Without a control group, only children that have exited are included. Without /proc, none is. */
+function processorSeconds(): number {
   try {
+    if (controlGroup !== undefined) return Number(/^usage_usec (\d+)/.exec(readFileSync(`${controlGroup}/cpu.stat`, "latin1"))![1]) / 1_000_000;
     // The times are in hundredths of a second. They follow the process name, which may contain any character.
     const fields = readFileSync("/proc/self/stat", "latin1")
       .replace(/^.*\) /s, "")

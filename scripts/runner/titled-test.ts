@@ -1,14 +1,14 @@
 /** Replaces AVA's `test` for files that share a process. Their tests run serially, and hooks apply only to the file that declares them. */
 import { setImmediate as nextTurn } from "node:timers";
 import test, { type ExecutionContext } from "ava";
-import { processorSeconds, reportTimes } from "./test-times.ts";
+import { titlePrefix } from "./results.ts";
+import { startTiming } from "./test-times.ts";
 
 type Run = (t: ExecutionContext, ...args: readonly unknown[]) => unknown;
 type Hook = (t?: ExecutionContext) => unknown;
 
 interface SharedFile {
-  /** The title prefix, such as "core › master › accept". AVA would use the name of the shared entry file. */
-  readonly name: string;
+  readonly path: string;
   readonly before: Hook[];
   readonly after: Hook[];
   /** The result of the `before` hooks. Set when the file's first test starts. */
@@ -19,10 +19,10 @@ interface SharedFile {
 let loading: SharedFile;
 const declarations: (() => void)[] = [];
 /** The file whose tests are running. */
-let running: { readonly file: SharedFile; readonly began: number; readonly busy: number } | undefined;
+let running: { readonly file: SharedFile; readonly endTiming: () => void } | undefined;
 
-export function nameFile(name: string): void {
-  loading = { name, before: [], after: [] };
+export function nameFile(path: string): void {
+  loading = { path, before: [], after: [] };
 }
 
 /** AVA requires all tests to be declared synchronously, but files load asynchronously, so declarations are deferred until this call. */
@@ -37,7 +37,7 @@ function titled<T extends object>(chain: T): T {
   return new Proxy(chain, {
     apply(target, _, [title, run, ...rest]: [string, Run, ...unknown[]]) {
       const file = loading;
-      declarations.push(() => (target as unknown as (...args: unknown[]) => void)(`${file.name} › ${title}`, withFileHooks(file, run), ...rest));
+      declarations.push(() => (target as unknown as (...args: unknown[]) => void)(titlePrefix(file.path) + title, withFileHooks(file, run), ...rest));
     },
     get(target, key) {
       if (key === "serial") return titled(target);
@@ -45,7 +45,7 @@ function titled<T extends object>(chain: T): T {
       if (key === "after") return Object.assign(hook(loading.after), { always: hook(loading.after) });
       if (/Each$/.test(String(key)))
         throw new Error(
-          `${loading.name}: beforeEach and afterEach would also run for the tests of other files; add the file to ISOLATED in scripts/runner/plan.ts`,
+          `${loading.path}: beforeEach and afterEach would also run for the tests of other files; add the file to ISOLATED in scripts/runner/plan.ts`,
         );
       const value = Reflect.get(target, key) as unknown;
       if (typeof value !== "function" || key === "macro") return value;
@@ -74,17 +74,17 @@ function withFileHooks(file: SharedFile, run: Run): Run {
 async function enter(file: SharedFile, t: ExecutionContext): Promise<void> {
   if (running?.file !== file) {
     await leave();
-    running = { file, began: performance.now(), busy: processorSeconds() };
+    running = { file, endTiming: startTiming(file.path) };
   }
   await (file.prepared ??= runHooks(file.before, t));
 }
 
 async function leave(): Promise<void> {
   if (running === undefined) return;
-  const { file, began, busy } = running;
+  const { file, endTiming } = running;
   running = undefined;
   await runHooks(file.after);
-  reportTimes(`  ${file.name}`, (performance.now() - began) / 1_000, processorSeconds() - busy);
+  endTiming();
 }
 
 async function runHooks(hooks: readonly Hook[], t?: ExecutionContext): Promise<void> {

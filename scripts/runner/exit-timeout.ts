@@ -1,9 +1,8 @@
-/** AVA loads this into each test file's process. It reports the file's duration to main.ts, and terminates a process that fails to exit. */
+/** AVA loads this into each test file's process. It terminates a process that fails to exit. */
 import { setSourceMapsSupport } from "node:module";
 import { relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import test, { registerCompletionHandler } from "ava";
-import { processorSeconds, reportTimes } from "./test-times.ts";
 
 /** A failed test may leave servers open, and AVA would wait for them forever. */
 const EXIT_TIMEOUT_MS = 20_000;
@@ -12,7 +11,6 @@ const EXIT_TIMEOUT_MS = 20_000;
 setSourceMapsSupport(false);
 
 const file = relative(process.cwd(), fileURLToPath(test.meta.file));
-process.on("exit", () => reportTimes(file, process.uptime(), processorSeconds()));
 registerCompletionHandler(() => {
   setTimeout(() => {
     const open = Object.entries(Object.groupBy(process.getActiveResourcesInfo(), (kind) => kind)).map(([kind, all]) => `${all!.length} ${kind}`);
