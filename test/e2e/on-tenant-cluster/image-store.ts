@@ -1,23 +1,23 @@
 /** Uploaded images on a secured cluster with two instances of the services framework. */
 import { writeFileSync } from "node:fs";
 import test from "ava";
-import { IMAGE_BLOBS_PATH } from "../../src/core/model/uploaded-images.ts";
-import { blobOf } from "../../src/frameworks/services/images/blobs.ts";
-import { PEER_BLOBS_PATH } from "../../src/frameworks/services/images/replica.ts";
-import { ApiClient } from "../../src/sdk/index.ts";
-import { buildImage, makeLayer, missingPrerequisite } from "../agent/images/image-world.ts";
-import { putManifest, referenceOf, type Send, upload } from "../frameworks/services/images/upload.ts";
-import { eventually } from "../support/eventually.ts";
-import { Runc } from "../support/host-programs.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
-import { startServices } from "../support/web-service.ts";
+import { IMAGE_BLOBS_PATH } from "../../../src/core/model/uploaded-images.ts";
+import { blobOf } from "../../../src/frameworks/services/images/blobs.ts";
+import { PEER_BLOBS_PATH } from "../../../src/frameworks/services/images/replica.ts";
+import { ApiClient } from "../../../src/sdk/index.ts";
+import { buildImage, makeLayer, missingPrerequisite } from "../../agent/images/image-world.ts";
+import { putManifest, referenceOf, type Send, upload } from "../../frameworks/services/images/upload.ts";
+import { eventually } from "../../support/eventually.ts";
+import { Runc } from "../../support/host-programs.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { startServices } from "../../support/web-service.ts";
+import { borrowCluster } from "./cluster.ts";
 
 const Host = { missing: Runc.missing ?? missingPrerequisite };
 const ROOT = "chmod 755 .; mkdir bin; cp $BUSYBOX bin/busybox; for name in sh cat sleep; do ln -s busybox bin/$name; done; echo private > text";
 
-test.skipIf(Host.missing)("23.6: an upload outlives its instance, and only its owner's tasks run it", async (t) => {
-  await using secured = await tenantCluster();
+test.serial.skipIf(Host.missing)("23.6: an upload outlives its instance, and only its owner's tasks run it", async (t) => {
+  await using secured = await borrowCluster();
   const { cluster, file } = secured;
   writeFileSync(file("token"), await secured.admin("token", "create", "framework", "services", "--role=%"));
   for (const name of ["bob", "eve"]) await secured.login("framework", name, "--user=daemon");

@@ -3,21 +3,21 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import test from "ava";
-import { FEED_PATH } from "../../src/frameworks/routing/feed.ts";
-import { followRoutingTable } from "../../src/frameworks/routing/follower.ts";
-import { INGRESS_PRINCIPAL } from "../../src/frameworks/routing/table.ts";
-import { ApiClient } from "../../src/sdk/index.ts";
-import { eventually } from "../support/eventually.ts";
-import { Pebble, startPebble } from "../support/pebble.ts";
-import { Root } from "../support/prerequisites.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
-import { startServices } from "../support/web-service.ts";
+import { FEED_PATH } from "../../../src/frameworks/routing/feed.ts";
+import { followRoutingTable } from "../../../src/frameworks/routing/follower.ts";
+import { INGRESS_PRINCIPAL } from "../../../src/frameworks/routing/table.ts";
+import { ApiClient } from "../../../src/sdk/index.ts";
+import { eventually } from "../../support/eventually.ts";
+import { Pebble, startPebble } from "../../support/pebble.ts";
+import { Root } from "../../support/prerequisites.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { startServices } from "../../support/web-service.ts";
+import { borrowCluster } from "./cluster.ts";
 
 const Prerequisites = { missing: Root.missing ?? Pebble.missing };
 
-test.skipIf(Prerequisites.missing)("a tenant publishes a granted name with a certificate, and a takeover keeps the table", async (t) => {
-  await using secured = await tenantCluster();
+test.serial.skipIf(Prerequisites.missing)("a tenant publishes a granted name with a certificate, and a takeover keeps the table", async (t) => {
+  await using secured = await borrowCluster();
   const { cluster, file, admin, as } = secured;
   writeFileSync(file("token"), await admin("token", "create", "framework", "services", "--role=%"));
   await Promise.all([secured.login("framework", "bob", "--user=daemon"), secured.login("viewer", INGRESS_PRINCIPAL)]);

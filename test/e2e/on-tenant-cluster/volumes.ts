@@ -3,18 +3,18 @@ import { chmodSync, readFileSync } from "node:fs";
 import { request } from "node:https";
 import { join } from "node:path";
 import test from "ava";
-import { commandTask, type CommandTaskOptions, findVolume, OperationState, type TaskStatus, taskStateName } from "../../src/sdk/index.ts";
-import { loadIdentity } from "../../src/security/identity-file.ts";
-import { buildImage, missingPrerequisite, shellLayer, TestRegistry } from "../agent/images/image-world.ts";
-import { eventually } from "../support/eventually.ts";
-import { Runc } from "../support/host-programs.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
-import { VolumeFramework } from "../support/volume-framework.ts";
+import { commandTask, type CommandTaskOptions, findVolume, OperationState, type TaskStatus, taskStateName } from "../../../src/sdk/index.ts";
+import { loadIdentity } from "../../../src/security/identity-file.ts";
+import { buildImage, missingPrerequisite, shellLayer, TestRegistry } from "../../agent/images/image-world.ts";
+import { eventually } from "../../support/eventually.ts";
+import { Runc } from "../../support/host-programs.ts";
+import { VolumeFramework } from "../../support/volume-framework.ts";
+import { borrowCluster } from "./cluster.ts";
 
 const Host = { missing: Runc.missing ?? missingPrerequisite };
 
-test.skipIf(Host.missing)("a tenant's volume is closed to the tasks, commands and file requests of another tenant", async (t) => {
-  await using world = await tenantCluster();
+test.serial.skipIf(Host.missing)("a tenant's volume is closed to the tasks, commands and file requests of another tenant", async (t) => {
+  await using world = await borrowCluster();
   const { cluster, agent } = world;
   chmodSync(cluster.directory, 0o755);
   const tenant = async (name: string, role: string, user: string): Promise<VolumeFramework> =>

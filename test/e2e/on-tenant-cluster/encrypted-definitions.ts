@@ -1,18 +1,18 @@
 /** No revision in etcd contains the definition of a service or job in clear text (13.16). */
 import { readFileSync, writeFileSync } from "node:fs";
 import test from "ava";
-import { ApiClient } from "../../src/sdk/index.ts";
-import { startCron } from "../support/cron-process.ts";
-import { eventually } from "../support/eventually.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
-import { startServices } from "../support/web-service.ts";
-import { Root } from "../support/prerequisites.ts";
+import { ApiClient } from "../../../src/sdk/index.ts";
+import { startCron } from "../../support/cron-process.ts";
+import { eventually } from "../../support/eventually.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { startServices } from "../../support/web-service.ts";
+import { Root } from "../../support/prerequisites.ts";
+import { borrowCluster } from "./cluster.ts";
 
 const SMALL = { cpus: 0.1, mem: 32 };
 
-test.skipIf(Root.missing)("13.16 a snapshot contains no definition, run argument or failure message of services and cron", async (t) => {
-  await using secured = await tenantCluster();
+test.serial.skipIf(Root.missing)("13.16 a snapshot contains no definition, run argument or failure message of services and cron", async (t) => {
+  await using secured = await borrowCluster();
   const { cluster, file } = secured;
   for (const [name, start] of Object.entries({ services: startServices, cron: startCron })) {
     writeFileSync(file(`${name}.token`), await secured.admin("token", "create", "framework", name, "--role=%"));

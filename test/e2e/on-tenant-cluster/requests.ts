@@ -1,12 +1,12 @@
 /** A framework checks a caller's permission before it spends time on the caller's document. */
 import { writeFileSync } from "node:fs";
 import test from "ava";
-import { ApiClient } from "../../src/sdk/index.ts";
-import { startCron } from "../support/cron-process.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
+import { ApiClient } from "../../../src/sdk/index.ts";
+import { startCron } from "../../support/cron-process.ts";
+import { borrowCluster } from "./cluster.ts";
 
-test("a viewer's body is refused before any route sees it, and a tenant's is parsed", async (t) => {
-  await using secured = await tenantCluster();
+test.serial("a viewer's body is refused before any route sees it, and a tenant's is parsed", async (t) => {
+  await using secured = await borrowCluster();
   writeFileSync(secured.file("token"), await secured.admin("token", "create", "framework", "cron", "--role=%"));
   await startCron(secured.cluster, `--token=${secured.file("token")}`, `--identity=${secured.file("cron")}`);
   const clientOf = async (kind: string): Promise<ApiClient> => {

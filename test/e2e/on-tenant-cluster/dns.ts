@@ -2,14 +2,14 @@
 import { Resolver } from "node:dns/promises";
 import { writeFileSync } from "node:fs";
 import test from "ava";
-import { eventually } from "../support/eventually.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
-import { startServices } from "../support/web-service.ts";
-import { Root } from "../support/prerequisites.ts";
+import { eventually } from "../../support/eventually.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { startServices } from "../../support/web-service.ts";
+import { Root } from "../../support/prerequisites.ts";
+import { borrowCluster } from "./cluster.ts";
 
-test.skipIf(Root.missing)("a tenant keeps its Mesos-DNS name, and a later service with that name gets a warning", async (t) => {
-  await using secured = await tenantCluster();
+test.serial.skipIf(Root.missing)("a tenant keeps its Mesos-DNS name, and a later service with that name gets a warning", async (t) => {
+  await using secured = await borrowCluster();
   const { cluster, file } = secured;
   writeFileSync(file("token"), await secured.admin("token", "create", "framework", "services", "--role=%"));
   for (const name of ["bob", "eve"]) await secured.login("framework", name, "--user=daemon");

@@ -2,25 +2,25 @@
 import { writeFileSync } from "node:fs";
 import { get } from "node:http";
 import test from "ava";
-import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { TASK_USAGE_PATH, TRAFFIC_PATH } from "../../src/core/model/usage-reports.ts";
-import { INGRESS_PRINCIPAL } from "../../src/frameworks/routing/table.ts";
-import { HISTORY_PATH } from "../../src/frameworks/services/usage/history-copies.ts";
-import { stopHaproxy } from "../../src/ingress/directory.ts";
-import { ApiClient } from "../../src/sdk/index.ts";
-import { eventually } from "../support/eventually.ts";
-import { Root } from "../support/prerequisites.ts";
-import { tenantCluster } from "../support/tenant-cluster.ts";
-import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
-import { startServices, webService } from "../support/web-service.ts";
+import { freePorts } from "../../../src/cli/dev/free-ports.ts";
+import { TASK_USAGE_PATH, TRAFFIC_PATH } from "../../../src/core/model/usage-reports.ts";
+import { INGRESS_PRINCIPAL } from "../../../src/frameworks/routing/table.ts";
+import { HISTORY_PATH } from "../../../src/frameworks/services/usage/history-copies.ts";
+import { stopHaproxy } from "../../../src/ingress/directory.ts";
+import { ApiClient } from "../../../src/sdk/index.ts";
+import { eventually } from "../../support/eventually.ts";
+import { Root } from "../../support/prerequisites.ts";
+import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { startServices, webService } from "../../support/web-service.ts";
+import { borrowCluster } from "./cluster.ts";
 
 const SERVER = `require("http").createServer(({ url }, response) => {
   for (const end = Date.now() + 10; Date.now() < end; );
   response.writeHead(url === "/fail" ? 500 : 200).end();
 }).listen(process.env.PORT0, "127.0.0.1")`;
 
-test.skipIf(Root.missing)("usage is recorded, and survives the loss of the active instance and a restart of all", async (t) => {
-  await using secured = await tenantCluster();
+test.serial.skipIf(Root.missing)("usage is recorded, and survives the loss of the active instance and a restart of all", async (t) => {
+  await using secured = await borrowCluster();
   const { cluster, file, admin, as } = secured;
   writeFileSync(file("token"), await admin("token", "create", "framework", "services", "--role=%"));
   await Promise.all([secured.login("framework", "bob", "--user=daemon"), secured.login("viewer", INGRESS_PRINCIPAL)]);
