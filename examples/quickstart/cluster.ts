@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { removeTree } from "../../src/util/files/remove-tree.ts";
 import { endAbandonedRuns } from "../../src/cli/abandoned-runs.ts";
 import { INGRESS } from "../../src/cli/dev/dev-ingress.ts";
-import { freeBasePort } from "../../src/cli/dev/free-ports.ts";
+import { freeBasePort, freeTaskPorts } from "../../src/cli/dev/free-ports.ts";
 import { LocalProcess } from "../../src/cli/dev/local-process.ts";
 import { Haproxy } from "../../src/ingress/haproxy/process.ts";
 import { ApiClient, type Leader, OperatorClient } from "../../src/sdk/index.ts";
@@ -41,11 +41,11 @@ export class QuickstartCluster {
   /** For an end of ours that nobody ordered; the rest is done by `mesarch dev` itself. */
   readonly #onExit = (): void => void this.#dev.kill("SIGTERM");
 
-  private constructor(program: readonly string[], basePort: number, size: number) {
+  private constructor(program: readonly string[], basePort: number, taskPorts: string, size: number) {
     this.basePort = basePort;
     this.size = size;
     this.operator = new OperatorClient({ masters: this.masters, timeoutMs: STEP_TIMEOUT_MS });
-    const flags = [`--masters=${size}`, `--agents=${size}`, `--etcd=${size}`, `--base-port=${basePort}`, `--data-dir=${this.directory}`, "--no-keep-tasks"];
+    const flags = [`--masters=${size}`, `--agents=${size}`, `--etcd=${size}`, `--base-port=${basePort}`, `--task-ports=${taskPorts}`, `--data-dir=${this.directory}`, "--no-keep-tasks"];
     const child = this.#dev.spawn({ command: [...program, "dev", ...flags], env: process.env, logFile: join(this.directory, "dev.log"), outlivesUs: true });
     this.#unref = () => child.unref();
     const lost = new AbortController();
@@ -56,7 +56,7 @@ export class QuickstartCluster {
 
   /** Starts etcd, masters and agents. What was started is the caller's to stop, however far it came. */
   static async start(program: readonly string[], size: number): Promise<QuickstartCluster> {
-    return new QuickstartCluster(program, await freeBasePort(size, size), size);
+    return new QuickstartCluster(program, await freeBasePort(size, size), await freeTaskPorts(), size);
   }
 
   /** Resolves when a leader serves and all agents are in. */

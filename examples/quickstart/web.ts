@@ -81,7 +81,7 @@ export class WebClient implements AsyncDisposable {
 
   rows(lastVersion: number): Row[] {
     const [failures, versions] = [this.#failures, [...this.#versions]];
-    const first = failures.length > 0 ? `; the first: ${failures[0]}` : "";
+    const first = failures.length > 0 ? `; the first: ${failures[0]}; the last: ${failures.at(-1)}` : "";
     return [
       { name: "versions of the web service that answered", value: versions.join(", "), ok: versions.at(-1) === String(lastVersion) },
       { name: "failed requests of its client", value: `${failures.length} of ${this.#requests}${first}`, ok: failures.length === 0 },
@@ -125,7 +125,7 @@ export class WebClient implements AsyncDisposable {
     try {
       this.#versions.add(await versionAt(url));
     } catch (error) {
-      this.#failures.push(`${url}: ${String((error as Error).cause ?? error)}`);
+      this.#failures.push(`at ${new Date().toISOString()}, ${url}: ${String((error as Error).cause ?? error)}`);
     }
   }
 }

@@ -11,7 +11,7 @@ import { sharedCluster } from "./shared-cluster.ts";
 const root = join(import.meta.dirname, "../..");
 const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 const run = promisify(execFile);
-const cluster = sharedCluster({ masters: 1, agents: 1, etcd: { members: 1 } });
+const cluster = sharedCluster({ masters: 1, agents: 1, etcd: { members: 1 }, resources: "cpus:4;mem:4096;disk:4096;ports:[31000-31999]" });
 const project = mkdtempSync(join(tmpdir(), "mesarch-sdk-manual-"));
 
 test.before(async () => {

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { agentFlags, masterFlags } from "../../src/cli/dev/daemon-flags.ts";
 import { EtcdCluster, type EtcdClusterOptions } from "../../src/cli/dev/etcd-cluster.ts";
-import { freePorts } from "../../src/cli/dev/free-ports.ts";
+import { freePorts, freeTaskPorts } from "../../src/cli/dev/free-ports.ts";
 import { OperatorClient } from "../../src/sdk/index.ts";
 import { Launcher } from "../../src/testing/launcher.ts";
 import { runCliInProcess, type CliResult } from "./cli-in-process.ts";
@@ -80,7 +80,8 @@ export class Agent extends Member {
   }
 }
 
-const RESOURCES = "cpus:4;mem:4096;disk:4096;ports:[31000-31999]";
+/** Test files run at the same time, so each process has its own ports for tasks. */
+const RESOURCES = `cpus:4;mem:4096;disk:4096;ports:[${await freeTaskPorts()}]`;
 
 /** A member that is alone has nobody to send heartbeats to, and wakes for each all the same. */
 const thrifty = (etcd: EtcdClusterOptions = {}): EtcdClusterOptions => (etcd.members === 1 ? { heartbeatMs: 100, ...etcd } : etcd);

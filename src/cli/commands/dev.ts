@@ -3,9 +3,10 @@ import { Option as Flag } from "commander";
 import { delay, onAbort, timeoutSignal } from "../../util/async/abort.ts";
 import { removeTree } from "../../util/files/remove-tree.ts";
 import { UI_PATH } from "../../core/model/browser-api.ts";
-import { integer, onOff, path } from "../config/declare.ts";
+import { integer, onOff, path, text } from "../config/declare.ts";
 import { leaveFirstPlace } from "../../agent/containers/host/first-process.ts";
 import { otherClusterWarning } from "../contexts/apply-context.ts";
+import { DEFAULT_TASK_PORTS, parseTaskPorts } from "../dev/agent-share.ts";
 import { DevCluster } from "../dev/dev-cluster.ts";
 import { INGRESS } from "../dev/dev-ingress.ts";
 import { ClusterNews } from "../dev/news.ts";
@@ -20,14 +21,22 @@ import { counted, table } from "../output/render.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 
 const group = "Cluster";
+const MAX_AGENTS = 50;
 
 const devOptions = {
   masters: integer({ doc: "Number of masters", default: 3, min: 1, max: 9, group }),
-  agents: integer({ doc: "Number of agents; each offers an equal share of this machine", default: 2, min: 0, max: 50, group }),
+  agents: integer({ doc: "Number of agents; each offers an equal share of this machine", default: 2, min: 0, max: MAX_AGENTS, group }),
   etcd: integer({ doc: "Number of etcd members; cannot be changed for an existing data directory", default: 3, min: 1, max: 7, group }),
   frameworks: onOff({ doc: "Run the services and cron frameworks", default: true, group }),
   ingress: onOff({ doc: "Run an ingress with the frameworks, if HAProxy is installed or MESARCH_HAPROXY names it", default: true, group }),
   basePort: integer({ doc: "Port of the first master; agents start 100 ports higher, and HTTP ports are 1000 lower", default: 6050, min: 1, max: 65_000, group }),
+  taskPorts: text({
+    doc: "Ports for tasks, which the agents divide among themselves; give each cluster on this machine its own",
+    default: DEFAULT_TASK_PORTS,
+    placeholder: "range",
+    check: (range) => (parseTaskPorts(range, MAX_AGENTS) ? undefined : `"${range}" is not a range of at least ${MAX_AGENTS} ports, such as 41000-41999`),
+    group,
+  }),
   dataDir: path({ doc: "Directory for all state, which is kept; default: a temporary one", group }),
 };
 

@@ -1,7 +1,7 @@
 /** A whole cluster on loopback: etcd members, masters, agents and frameworks as processes of their own, started again when they die. */
 import { chmod, mkdtemp, rm } from "node:fs/promises";
 import { createServer } from "node:net";
-import { availableParallelism, tmpdir, totalmem } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { systemClock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
@@ -9,6 +9,7 @@ import { makeDirectory } from "../../util/files/make-directory.ts";
 import { replaceFileSync } from "../../util/files/replace-file.ts";
 import { Haproxy } from "../../ingress/haproxy/process.ts";
 import { type AgentHost, agentHosts, LOOPBACK } from "./agent-hosts.ts";
+import { share } from "./agent-share.ts";
 import { agentFlags, BUSY_MACHINE_FLAGS, masterFlags } from "./daemon-flags.ts";
 import { type DevFramework, devFrameworks } from "./dev-frameworks.ts";
 import { devIngress, INGRESS } from "./dev-ingress.ts";
@@ -30,6 +31,8 @@ export interface DevOptions {
   readonly ingress: boolean;
   /** Masters listen from here on; agents 100 above. */
   readonly basePort: number;
+  /** The range that the agents divide among themselves. */
+  readonly taskPorts: string;
   /** Without it a temporary one is used, for `remove` to remove. */
   readonly dataDir: string | undefined;
   /** How this program is started: the interpreter's path and arguments, and the main file. */
@@ -66,7 +69,6 @@ const ETCD_LOOK_MS = 500;
 const ETCD_RESTART_MS = 1_000;
 /** Everything is safe to kill, so nobody waits long for a clean end: the last master would look for a successor. */
 const STOP_GRACE_MS = 1_000;
-const PORTS = { first: 31_000, count: 10_000 };
 
 export class DevCluster {
   readonly directory: string;
@@ -226,7 +228,7 @@ export class DevCluster {
   #agentArgs(index: number): string[] {
     const { ip, hostname } = this.#network.agentHosts[index]!;
     const ownPorts = [...this.#network.grpcPorts, ...this.#network.httpPorts, ...this.#etcd.ports];
-    const resources = `--resources=${share(index, this.#options.agents, ownPorts)}`;
+    const resources = `--resources=${share(index, this.#options.agents, ownPorts, this.#options.taskPorts)}`;
     const own = agentFlags(hostname, agentPort(this.#options, index), this.masters, ip, this.#agentHttpPort(index));
     return [...own, `--work-dir=${this.#workDirectory(index)}`, resources, "--allow-drills"];
   }
@@ -266,20 +268,6 @@ export class DevCluster {
   }
 }
 
-/** Each agent's part of this machine, so that together they do not promise it twice. The cluster's `ownPorts` are not offered. */
-export function share(index: number, agents: number, ownPorts: readonly number[] = []): string {
-  const cpus = Math.max(1, Math.floor((availableParallelism() / agents) * 10) / 10);
-  const mem = Math.max(256, Math.floor((totalmem() / 2 ** 20) * 0.75 / agents));
-  const ports = Math.floor(PORTS.count / agents);
-  const first = PORTS.first + index * ports;
-  return `cpus:${cpus};mem:${mem};disk:10240;ports:[${rangesWithout(first, first + ports - 1, ownPorts).join(",")}]`;
-}
-
-function rangesWithout(first: number, last: number, excluded: readonly number[]): string[] {
-  const gaps = [first - 1, ...excluded.filter((port) => port >= first && port <= last).sort((a, b) => a - b), last + 1];
-  return gaps.slice(1).flatMap((gap, i) => (gap - gaps[i]! > 1 ? [`${gaps[i]! + 1}-${gap - 1}`] : []));
-}
-
 function masterAddresses({ masters, basePort }: DevOptions): string[] {
   return range(masters, (i) => `${LOOPBACK}:${basePort + i}`);
 }
@@ -297,7 +285,7 @@ async function checkFree(port: number, ip: string): Promise<void> {
 function portInUse(port: number): (cause: unknown) => never {
   return (cause) => {
     throw new MesarchError("conflict", `port ${port} is in use`, {
-      remedy: "If another mesarch dev is running, stop it, or choose other ports with --base-port.",
+      remedy: "If another mesarch dev is running, stop it, or choose other ports with --base-port and --task-ports.",
       cause,
     });
   };

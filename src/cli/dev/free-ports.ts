@@ -48,6 +48,15 @@ export async function freeBasePort(masters: number, agents: number): Promise<num
   }
 }
 
+/**
+ * Returns a range of ports for tasks, such as "10201-10399", that no other process gets from this module. Frameworks take the
+ * lowest port first. So in two clusters with the same range, one task would fail to listen, and pass its check through the other.
+ */
+export async function freeTaskPorts(): Promise<string> {
+  const { first } = await claimed();
+  return `${first + 1}-${first + BLOCK - 1}`;
+}
+
 async function claimed(reserved: readonly number[] = []): Promise<Block> {
   for (;;) {
     const first = FIRST + BLOCK * Math.floor(Math.random() * ((LAST - FIRST) / BLOCK));

@@ -1,5 +1,5 @@
 import test from "ava";
-import { share } from "../../../src/cli/dev/dev-cluster.ts";
+import { parseTaskPorts, share } from "../../../src/cli/dev/agent-share.ts";
 import { ClusterNews } from "../../../src/cli/dev/news.ts";
 import { parseEntries } from "../../../src/core/model/resources/parse-resources.ts";
 import { LeaderTracker } from "../../../src/sdk/discovery/leader.ts";
@@ -29,4 +29,9 @@ test("agents of one machine do not promise the same ports", (t) => {
   const ports = [0, 1, 2].map((index) => /ports:(\[.*\])/.exec(share(index, 3))![1]);
   t.is(new Set(ports).size, 3);
   t.true(parseEntries(share(0, 3)).ok);
+});
+
+test("the agents divide the given ports for tasks", (t) => {
+  t.regex(share(1, 2, [], "41000-41099"), /;ports:\[41050-41099\]$/);
+  for (const range of ["41000", "0-99", "41099-41000", "65500-65536", "41000-41048"]) t.is(parseTaskPorts(range, 50), undefined, range);
 });
