@@ -8,7 +8,8 @@ import { isFirstTier } from "./tiers.ts";
 /** Files that start whole clusters of real processes. Each runs in its own process. */
 const CLUSTERS = /^test\/(drivers|e2e|hostile\/volume|released|ui\/browser)/;
 /** Other files that need their own process: they leave global state behind, measure CPU time, or modify the process. */
-const ISOLATED = /^test\/(api\/http\/browser\/session|chaos\/sim\/seeds|agent\/containers\/inheritance|core\/master\/short-steps|cost|sdk\/tracing|util\/net)/;
+const ISOLATED =
+  /^test\/(api\/http\/browser\/session|chaos\/sim\/seeds|agent\/containers\/inheritance|core\/master\/short-steps|cost|sdk\/tracing|util\/net)/;
 /** A shared process gets files up to this wall time. Shorter processes would load and optimize the same modules more often. */
 const SHARED_SECONDS = 120;
 /** Applies to a file that is not in the table yet. */
