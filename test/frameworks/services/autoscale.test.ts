@@ -329,3 +329,17 @@ test("while an ingress that has left may still serve requests, the count rises b
   cluster.departedIngress = undefined;
   t.is(cluster.pass(320, 1).count, 2);
 });
+
+test("I77: after a restore, a replaced instance on an unreachable host does not keep the count from falling", (t) => {
+  const cluster = LoadedCluster.serving().pass(60, 4);
+  const restore = cluster.backUp();
+  cluster.deploy({ cmd: "v2" });
+  const { agentId } = cluster.pass(60).instances()[0]!;
+  restore();
+  cluster.run(S);
+  cluster.cutOff(agentId);
+  cluster.declareUnreachable(agentId);
+  t.is(cluster.pass(60).count, 4);
+  t.true(cluster.command(({ orphans }) => orphans.byTaskId.size) > 0);
+  t.is(cluster.pass(400, 0.5).count, 2);
+});
