@@ -353,3 +353,22 @@ test("moves end with even zones, and with even hosts in each zone", (t) => {
     runs(12),
   );
 });
+
+test("after a restore, a replaced instance on an unreachable host does not keep the others from moving", (t) => {
+  const cluster = new SilentCluster(2);
+  cluster.apply({ instances: 2 });
+  cluster.run(5 * SECOND);
+  const restore = cluster.backUp();
+  cluster.apply({ instances: 2, cmd: "v2" });
+  cluster.run(MINUTE);
+  const { agentId } = cluster.instances()[0]!;
+  restore();
+  cluster.run(SECOND);
+  cluster.cutOff(agentId);
+  cluster.declareUnreachable(agentId);
+  cluster.run(10 * MINUTE);
+  t.true(cluster.command(({ orphans }) => orphans.byTaskId.size) > 0);
+  cluster.addAgent({});
+  cluster.run(3 * MINUTE);
+  t.is(layout(cluster).at(-1), "1");
+});

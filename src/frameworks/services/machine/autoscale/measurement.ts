@@ -4,6 +4,7 @@ import type { ServiceLoad } from "../../usage/load.ts";
 import { staysEnded } from "../instances/ended.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { isOutOfContact } from "../instances/lifecycle.ts";
+import { hasUnreplacedOrphans } from "../instances/orphan-traffic.ts";
 import type { Service, State } from "../state.ts";
 import type { Measurement } from "./decision.ts";
 
@@ -54,9 +55,7 @@ function occupiedIndexes(service: Service, instances: readonly Instance[]): numb
 
 function gapInInstances(state: State, service: Service, instances: readonly Instance[]): Gap | undefined {
   if (state.subscribedAt === undefined) return { reason: "the services framework has no connection to the masters", indexes: [] };
-  // An orphan that is being stopped takes no load. If its agent is unreachable, it stays known until that agent is removed.
-  const hasOrphans = [...(state.orphans.byService.get(service.record.id) ?? [])].some(({ record }) => record.isStopping !== true);
-  if (hasOrphans) return { reason: "instances from before a restore are still running", indexes: [] };
+  if (hasUnreplacedOrphans(state, service.record.id)) return { reason: "instances from before a restore are still running", indexes: [] };
   const ready = new Set(indexesOf(instances.filter(({ isReady }) => isReady)));
   const unreplaced = instances.filter((instance) => isOutOfContact(instance) && !ready.has(instance.record.index));
   return (

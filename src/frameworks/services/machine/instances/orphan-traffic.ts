@@ -36,6 +36,11 @@ export function orphansOf(state: State, serviceId: string): Orphan[] {
   return [...(state.orphans.byService.get(serviceId) ?? [])];
 }
 
+/** An orphan that is being stopped does not count. If its agent is unreachable, it stays known until that agent is removed. */
+export function hasUnreplacedOrphans(state: State, serviceId: string): boolean {
+  return orphansOf(state, serviceId).some(({ record }) => record.isStopping !== true);
+}
+
 /** An id may have passed to another owner, so only the orphans that are known to be this owner's get its traffic. */
 export function ownedOrphans(state: State, serviceId: string, principal: string): DescribedOrphan[] {
   return orphansOf(state, serviceId).filter((orphan): orphan is DescribedOrphan => orphan.record.launch?.owner === principal);

@@ -2,6 +2,7 @@
 import { type App, isStateful } from "../../definitions/app.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { lifecycleOf } from "../instances/lifecycle.ts";
+import { hasUnreplacedOrphans } from "../instances/orphan-traffic.ts";
 import { exclusivityOf } from "../instances/replacements.ts";
 import { isHalted } from "../rollout/rollout-rules.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
@@ -36,7 +37,7 @@ function writesToHost({ container }: App): boolean {
 /** Whether the service is healthy, and each index has exactly one instance that serves. The instances of a move count as that one. */
 export function isAtRest(state: State, service: Service): boolean {
   const { record, instances, move, history } = service;
-  if (isDeploying(service) || isHalted(service) || history.health !== "healthy" || state.orphans.byService.has(record.id)) return false;
+  if (isDeploying(service) || isHalted(service) || history.health !== "healthy" || hasUnreplacedOrphans(state, record.id)) return false;
   if (instances.size !== record.indexes.length + (move === undefined ? 0 : 1)) return false;
   const { runVersion } = currentVersion(service);
   const serves = (instance: Instance): boolean => instance.record.runVersion === runVersion && lifecycleOf(instance) === "serving";
