@@ -7,7 +7,7 @@ import type { Step } from "./steps.ts";
 export const PASSED_STEPS_FILE = ".tools/passed-release-steps";
 
 export class PassedSteps {
-  /** Undefined if the checkout has changes. A result then says nothing about a commit, so none is remembered or reused. */
+  /** It is undefined if the checkout has changes. A result then proves nothing about a commit, so none is remembered or reused. */
   readonly commit: string | undefined;
   readonly #checkout: string;
   readonly #file: string;
