@@ -39,6 +39,7 @@ import { quota } from "./quota.ts";
 import { reads } from "./reads.ts";
 import { registry } from "./registry.ts";
 import { resources } from "./resources.ts";
+import { restartPolicy } from "./restart-policy.ts";
 import { restores } from "./restores.ts";
 import { routes } from "./routes.ts";
 import { releaseSteps } from "./release-steps.ts";
@@ -46,6 +47,7 @@ import { serviceChanges } from "./service-changes.ts";
 import { serviceData } from "./service-data.ts";
 import { services } from "./services.ts";
 import { snapshots } from "./snapshots.ts";
+import { stableAddresses } from "./stable-addresses.ts";
 import { states } from "./states.ts";
 import { updates } from "./updates.ts";
 import { volumes } from "./volumes.ts";
@@ -96,6 +98,8 @@ const CHECKERS: readonly Checker[] = [
   routes,
   alerts,
   autoscaling,
+  stableAddresses,
+  restartPolicy,
   cron,
   hostDetection,
   discovery,
@@ -143,6 +147,8 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I62",
   "I63",
   "I64",
+  "I78",
+  "I79",
   "I49",
   "I50",
   "I51",

@@ -51,7 +51,7 @@ function runsOnReachableHost(evidence: Evidence, task: string, { fetchedAt, gene
 }
 
 /** An instance may decide on a kill before it learns that it was replaced. The masters no longer accept its calls (18.7). */
-function isFromEndedTerm(evidence: Evidence, at: number, termMs: number): boolean {
+export function isFromEndedTerm(evidence: Evidence, at: number, termMs: number): boolean {
   const servingSince = at - termMs + CLOCK_TOLERANCE_MS;
   const takeovers = evidence
     .of("frameworkTerm")

@@ -13,7 +13,9 @@ import type { CopyObservations } from "./copy-events.ts";
 import type { FrameworkObservations } from "./framework-events.ts";
 import type { HostObservations } from "./host-events.ts";
 import type { MonitoringObservations } from "./monitoring-events.ts";
+import type { RestartObservations } from "./restart-events.ts";
 import type { RouteObservations } from "./route-events.ts";
+import type { StableObservations } from "./stable-events.ts";
 
 /** Quantities by resource name in thousandths; ports and other sets stand as `name:item` with 1000 each. */
 export type Amounts = Readonly<Record<string, number>>;
@@ -62,7 +64,7 @@ interface Calls {
 export type CallName = keyof Calls;
 export type CallValue<K extends CallName> = Calls[K];
 
-interface Observations extends CopyObservations, FrameworkObservations, HostObservations, MonitoringObservations, RouteObservations {
+interface Observations extends CopyObservations, FrameworkObservations, HostObservations, MonitoringObservations, RestartObservations, RouteObservations, StableObservations {
   /** A framework's stream: what it was told. */
   readonly subscribed: { readonly framework: string };
   readonly disconnected: { readonly framework: string };

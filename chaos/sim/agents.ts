@@ -21,6 +21,7 @@ import { SimCopyTransport } from "./copies/transport.ts";
 import { SimDisk } from "./disk.ts";
 import { SimMasterDialer } from "./master-dialer.ts";
 import type { Network } from "./network.ts";
+import type { HostTables } from "./stable/host-tables.ts";
 import { silentTelemetry } from "./telemetry.ts";
 import { SimProcess, type VirtualTime } from "./virtual-time.ts";
 import { SimVolumes } from "./volumes.ts";
@@ -56,6 +57,8 @@ export class AgentHost {
   readonly name: string;
   readonly disk: SimDisk;
   readonly host: SimHost;
+  /** Only in plans with stable addresses. It is set before the first start. */
+  tables: HostTables | undefined;
   readonly #world: AgentsWorld;
   readonly #resources: Resources;
   readonly #domain: DomainInfo | undefined;
@@ -174,7 +177,7 @@ export class AgentHost {
         checkpoint,
         containers,
         ...this.#volumes.open(process),
-        provisioner: this.data && new WithoutImages({ isolation: new Set() }),
+        provisioner: this.#provisioner(process),
         copies: this.data && { store: this.data.open(process), transport, watchdog: this.#leases.open(process) },
         checks: new SimChecks({ time, process, host: this.host, chance: new Chance(seed, `checks/${this.name}/${this.#starts}`) }),
         fetcher: { fetch: async () => {} },
@@ -210,6 +213,10 @@ export class AgentHost {
     );
   }
 
+  taskOf(runId: string): string {
+    return this.#tasks.get(runId) ?? "";
+  }
+
   recordReservations(): void {
     const reserved = reservedAmountsOf(this.#agent?.state.reservations.reserved.toMesos({ reservations: "refined" }) ?? []);
     this.#say("agentReservations", { agent: this.id, reserved, stored: this.#volumes.stored });
@@ -233,8 +240,14 @@ export class AgentHost {
     this.kill();
     this.host.reboot();
     this.#leases.reboot();
+    this.tables?.reboot();
     this.#isOff = true;
     this.#boots += 1;
+  }
+
+  #provisioner(process: SimProcess): Provisioner | undefined {
+    if (this.tables !== undefined) return new Provisioner({ isolation: new Set(), ...this.tables.open(process, () => this.id) });
+    return this.data && new WithoutImages({ isolation: new Set() });
   }
 
   #ended({ left }: Agent): void {

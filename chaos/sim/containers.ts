@@ -24,6 +24,10 @@ export interface SimHostOptions {
 const START_MS = 8;
 /** The longest time in which a watchdog notices the end of a holder. */
 const GUEST_WATCH_MS = 1_000;
+/** Each start of this command takes another time, and may fail until the cluster is healed. */
+export const WORK_COMMAND = "work";
+const WORK_MS: readonly number[] = [200, 1_500, 6_000, 15_000, 30_000];
+const WORK_FAILURE_SHARE = 0.3;
 
 export class SimHost extends SimulatedHost {
   readonly name: string;
@@ -116,8 +120,14 @@ export class SimHost extends SimulatedHost {
     this.#begun.set(runId, time.now);
     this.#nonces.set(runId, this.#began(taskOf(spec), runId, pid));
     this.#options.onTaskStarted(runId, taskOf(spec), spec?.environment ?? {});
-    const ms = lengthOf(spec?.command.value ?? "");
-    if (ms !== undefined) time.after(ms, () => this.runs.has(runId) && this.finish(runId, exitStatusOf(spec!.command.value)));
+    const command = spec?.command.value === WORK_COMMAND ? this.#drawWork(runId) : (spec?.command.value ?? "");
+    const ms = lengthOf(command);
+    if (ms !== undefined) time.after(ms, () => this.runs.has(runId) && this.finish(runId, exitStatusOf(command)));
+  }
+
+  #drawWork(runId: string): string {
+    const chance = new Chance(this.#options.seed, `work/${runId}`);
+    return `run ${chance.pick(WORK_MS)} ${Number(this.mayFail && chance.happens(WORK_FAILURE_SHARE))}`;
   }
 
   #ended(runId: string, state: RunState): void {

@@ -123,5 +123,5 @@ async function tell({ plan, flaws }: Judged): Promise<void> {
   for (const { kind, what } of judged.flaws) console.log(`RED  ${kind}: ${what}`);
   const file = `sim-${plan.seed}.json`;
   writeFileSync(file, `${JSON.stringify(small, undefined, 2)}\n`);
-  console.log(`replay: npm run sim -- --seed ${plan.seed}${plan.frameworks[0]?.priority ? " --priorities" : plan.builtIn === undefined ? "" : plan.builtIn.autoscale ? " --monitoring" : plan.builtIn.copies ? " --copies" : plan.builtIn.releases ? " --releases" : plan.zones === undefined ? " --frameworks" : " --hosts"}    small: npm run sim -- --plan ${file} --trace`);
+  console.log(`replay: npm run sim -- --seed ${plan.seed}${plan.frameworks[0]?.priority ? " --priorities" : plan.builtIn === undefined ? "" : plan.builtIn.autoscale ? " --monitoring" : plan.builtIn.hasStableAddresses ? " --stable" : plan.builtIn.copies ? " --copies" : plan.builtIn.releases ? " --releases" : plan.zones === undefined ? " --frameworks" : " --hosts"}    small: npm run sim -- --plan ${file} --trace`);
 }

@@ -16,6 +16,7 @@ import { leadershipBugs } from "./bugs/leadership.ts";
 import type { PlantedBug } from "./bugs/planted-bug.ts";
 import { registryBugs } from "./bugs/registry.ts";
 import { routeBugs } from "./bugs/routes.ts";
+import { stableBugs } from "./bugs/stable.ts";
 import { taskBugs } from "./bugs/tasks.ts";
 import { claimBugs } from "./bugs/claims.ts";
 
@@ -32,6 +33,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...releaseBugs,
   ...everyHostBugs,
   ...routeBugs,
+  ...stableBugs,
   ...copyBugs,
   ...monitoringBugs,
   { ...resourceBugs.reservationLost, plan: "volumes", seeds: 5 },

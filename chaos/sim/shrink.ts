@@ -29,6 +29,7 @@ export async function shrink(plan: Plan, { isRed, budget, onProgress }: ShrinkOp
   await fewer(() => best.orders, (orders) => ({ ...best, orders }), better);
   if (best.builtIn !== undefined) await fewer(() => best.builtIn!.commands, (commands) => ({ ...best, builtIn: { ...best.builtIn!, commands } }), better);
   if (best.builtIn?.copies !== undefined) await fewer(() => best.builtIn!.copies!, (copies) => ({ ...best, builtIn: { ...best.builtIn!, copies } }), better);
+  if (best.builtIn?.work !== undefined) await fewer(() => best.builtIn!.work!, (work) => ({ ...best, builtIn: { ...best.builtIn!, work } }), better);
   if (best.broken !== undefined) {
     for (const what of ["masters", "agents", "frameworks"] as const) {
       await fewer<unknown>(() => best.broken![what], (those) => ({ ...best, broken: { ...best.broken!, [what]: those } }), better);

@@ -7,6 +7,8 @@ import { HOST_SERVICES, HostServices } from "../hosts/services.ts";
 import { AlertsWorkload } from "../monitoring/alerts-workload.ts";
 import { AutoscaleWorkload } from "../monitoring/autoscale-workload.ts";
 import { healAt } from "../plan.ts";
+import { STABLE_SERVICES } from "../stable/services.ts";
+import { StableWorkload } from "../stable/workload.ts";
 import type { OperatorsWorld } from "../watchers.ts";
 import { CronWorkload } from "./cron-workload.ts";
 import { EveryHostWorkload } from "./every-host-workload.ts";
@@ -17,6 +19,7 @@ import { processesOf } from "./processes.ts";
 import { ReleasesWorkload } from "./releases-workload.ts";
 import { SERVICES } from "./service-definitions.ts";
 import { ServicesWorkload } from "./services-workload.ts";
+import { WorkWorkload } from "./work-workload.ts";
 import type { BuiltInWorkload } from "./workload.ts";
 
 const START_MS = 200;
@@ -44,7 +47,8 @@ export class BuiltInFrameworks {
     this.#plan = plan;
     const hasEpisodes = cluster.plan.zones !== undefined;
     const copied = plan.hasGuests === true ? [...COPY_SERVICES, ...GUEST_SERVICES] : COPY_SERVICES;
-    const definitions = hasEpisodes ? HOST_SERVICES : plan.copies === undefined ? SERVICES : copied;
+    const ordinary = plan.hasStableAddresses === true ? STABLE_SERVICES : SERVICES;
+    const definitions = hasEpisodes ? HOST_SERVICES : plan.copies === undefined ? ordinary : copied;
     this.#services = new ServicesWorkload(world, cluster, definitions, plan.volumeRetentionMs);
     this.#copies = plan.copies && new CopiesWorkload(cluster, this.#services);
     this.#hostServices = hasEpisodes ? new HostServices(cluster, this.#services) : undefined;
@@ -54,8 +58,10 @@ export class BuiltInFrameworks {
     const everyHost = hasEveryHost ? [new EveryHostWorkload(this.#services.framework, cluster)] : [];
     const alerts = plan.alerts === undefined ? [] : [new AlertsWorkload(this.#services.framework, cluster, plan.alerts)];
     const autoscale = plan.autoscale && new AutoscaleWorkload(this.#services.framework, cluster, plan.autoscale);
-    const main = autoscale === undefined ? [this.#releases ?? this.#services, this.#copies ?? this.#cron, ...everyHost] : [autoscale];
-    this.#workloads = [...main, ...alerts];
+    const stable = plan.hasStableAddresses === true ? [new StableWorkload(cluster, this.#services)] : [];
+    const work = plan.work && new WorkWorkload(cluster, this.#services, plan.work);
+    const main = autoscale === undefined ? [this.#releases ?? this.#services, this.#copies ?? work ?? this.#cron, ...everyHost] : [autoscale];
+    this.#workloads = [...main, ...stable, ...alerts];
     this.frameworks = [...new Set(this.#workloads.map(({ framework }) => framework))];
     this.instances = this.frameworks.flatMap(({ all }) => all);
   }

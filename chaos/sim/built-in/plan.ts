@@ -6,6 +6,7 @@ import { type AlertsPlan, type AutoscalePlan, withHostAlerts, withMonitoring } f
 import type { Order } from "../orders.ts";
 import { drawPlan, type Fault, healAt, type Plan, QUIET_MS, tasksOnly } from "../plan.ts";
 import { withBatchLoad, withClaimants } from "../priority-plans.ts";
+import { withStableAddresses, type WorkCommand } from "../stable/plan.ts";
 import { BACKUP_EVERY_MS } from "../store.ts";
 import { byTime, drawTimes } from "../timing.ts";
 
@@ -65,12 +66,16 @@ export interface BuiltInPlan {
   readonly alerts?: AlertsPlan;
   /** If this is set, an autoscaled service takes the place of the others, and of cron. */
   readonly autoscale?: AutoscalePlan;
+  /** If this is set, services with stable addresses take the place of the others. */
+  readonly hasStableAddresses?: boolean;
+  /** If this is set, a service with `restartPolicy` takes the place of cron. */
+  readonly work?: readonly WorkCommand[];
   readonly volumeRetentionMs: number;
   readonly commands: readonly UserCommand[];
 }
 
 /** `mixed` leaves it to the seed whether services and cron run, and whether hosts are checked. */
-export type PlanKind = "mixed" | "tasksOnly" | "builtIn" | "hosts" | "releases" | "priorities" | "copies" | "monitoring";
+export type PlanKind = "mixed" | "tasksOnly" | "builtIn" | "hosts" | "releases" | "priorities" | "copies" | "monitoring" | "stable";
 
 /** The tests pin lower seeds for what they do without these frameworks. */
 const FIRST_MIXED_SEED = 256;
@@ -89,6 +94,7 @@ export function planOfSeed(seed: number, kind: PlanKind = "mixed", durationMs?: 
     return withMonitoring(withBuiltIn({ ...plan, durationMs: plan.durationMs / SIZE.durationShare }));
   if (kind === "releases" || (isMixed && seed % 16 === 11)) return withReleases(withBuiltIn(plan));
   if (kind === "copies" || (isMixed && seed % 32 === 7)) return withCopies(withBuiltIn(plan));
+  if (kind === "stable" || (isMixed && seed % 16 === 12)) return withStableAddresses(withBuiltIn(plan));
   if (kind === "builtIn" || (isMixed && seed % 4 === 3)) return withBuiltIn(plan);
   return isMixed && seed % 2 === 0 ? { ...plan, hostChecks: true } : plan;
 }

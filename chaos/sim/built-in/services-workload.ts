@@ -2,6 +2,7 @@
 import { acceptRestore, restoreView } from "../../../src/frameworks/services/machine/routing/restores.ts";
 import type { Queries } from "../../../src/frameworks/services/machine/views/queries.ts";
 import { Services, servicesInfo } from "../../../src/frameworks/services/services.ts";
+import type { PipelineChange } from "../../../src/sdk/index.ts";
 import { TaskView } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { AgentRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { parseEpoch } from "../../checkers/epochs.ts";
@@ -9,7 +10,7 @@ import type { SimCluster } from "../cluster.ts";
 import type { OperatorsWorld } from "../watchers.ts";
 import { DecisionRecorder } from "./decisions.ts";
 import { SimIngress } from "./ingress.ts";
-import { Instances } from "./instances.ts";
+import { type Instance, Instances } from "./instances.ts";
 import type { TaskProcess } from "./processes.ts";
 import { RoutingTableCopy } from "./routing-table.ts";
 import { isHeld, ServiceCommands, tokenOf } from "./service-commands.ts";
@@ -25,7 +26,9 @@ export class ServicesWorkload implements BuiltInWorkload {
   readonly commands: ServiceCommands;
   readonly ingress: SimIngress;
   /** Called when the machine has made writes. */
-  onWrites: (queries: Queries) => void = () => {};
+  onWrites: (queries: Queries, writes: readonly PipelineChange[]) => void = () => {};
+  /** Called when a term begins to serve. */
+  onServing: (services: Services, instance: Instance<Services>) => void = () => {};
   readonly #cluster: SimCluster;
   readonly #services: readonly SimService[];
   /** The times at which each service was seen fully deployed. */
@@ -38,6 +41,7 @@ export class ServicesWorkload implements BuiltInWorkload {
     this.#restTimes = new Map(definitions.map(({ id }) => [id, []]));
     this.#cluster = cluster;
     this.#restoredAt = cluster.plan.faults.find(({ name }) => name === "restoreBackup")?.at ?? Infinity;
+    const dnsDomain = cluster.plan.builtIn?.hasStableAddresses === true ? "services.mesarch" : undefined;
     const decisions = new DecisionRecorder();
     this.framework = new Instances(world, servicesInfo, async (term, { log, clock, random }) => {
       const newUuid = (): string => [4, 2, 2, 2, 6].map((bytes) => random.hex(bytes)).join("-");
@@ -47,12 +51,14 @@ export class ServicesWorkload implements BuiltInWorkload {
         newUuid,
         onWrites: (writes, queries) => {
           decisions.record(this.framework, term, writes, queries);
-          if (writes.length > 0) this.onWrites(queries);
+          if (writes.length > 0) this.onWrites(queries, writes);
         },
-        settings: { volumeRetentionMs, ...SETTINGS },
+        settings: { volumeRetentionMs, dnsDomain, ...SETTINGS },
         findTask: (taskId) => new Promise<void>((resolve) => clock.after(LOOKUP_MS, resolve)).then(() => this.#findTask(taskId)),
       });
       this.ingress.watchKills(services);
+      const instance = this.framework.all.find(({ process }) => process?.clock === clock);
+      if (instance !== undefined) this.onServing(services, instance);
       services.subscribe((event) => this.commands.receive(event));
       return services;
     });

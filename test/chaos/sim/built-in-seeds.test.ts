@@ -62,9 +62,9 @@ test.serial("a seed with services and cron gives the same history twice", async 
   t.is(await run(), digests.get(SEEDS[0]) ?? (await run()));
 });
 
-test("seven sixteenths of the seeds have services, but none that was pinned without them", (t) => {
+test("half of the seeds have services, but none that was pinned without them", (t) => {
   const hasThem = (seed) => planOfSeed(seed).builtIn !== undefined;
-  t.is(Array.from({ length: 48 }, (_, index) => 1e6 + index).filter(hasThem).length, 21);
+  t.is(Array.from({ length: 48 }, (_, index) => 1e6 + index).filter(hasThem).length, 24);
   t.deepEqual([3, 211, 239, 545810552, 303362042, 712898646, 708094849].filter(hasThem), []);
 });
 
