@@ -65,6 +65,17 @@ test("an instance that fails, or exits with 0 because it is stopped, is replaced
   t.like(cluster.service(), { status: "running", desired: 1, ended: undefined });
 });
 
+test("I79: a replacement for a drain stays ended if it succeeds before the instance that it replaces has stopped", (t) => {
+  const cluster = new SimulatedCluster(2);
+  launchesAfter(cluster, { ...once, cmd: "serve" });
+  cluster.drain(cluster.agents.find(({ id }) => id === cluster.instances()[0]!.agentId)!);
+  cluster.run(1_000);
+  const [, replacement] = cluster.liveTasks();
+  cluster.report(replacement!, FINISHED);
+  t.is(launchesAfter(cluster), 2);
+  t.deepEqual([cluster.liveTasks(), cluster.service().ended], [[], 1]);
+});
+
 test("the dependents of an ended service start", (t) => {
   const cluster = new SimulatedCluster(1);
   const apps = [

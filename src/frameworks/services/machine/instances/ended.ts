@@ -10,7 +10,7 @@ import { type EndedRecord, keys } from "../records.ts";
 import { backoffKey, currentVersion, isDeploying, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";
 import { recordInstanceEvent } from "../views/history.ts";
 import type { Instance } from "./instance-state.ts";
-import { holdsIndex } from "./lifecycle.ts";
+import { holdsIndex, isStaying } from "./lifecycle.ts";
 
 /** Call it before the instance is forgotten. Returns false unless it has exited with 0 by itself, and the policy accepts that. */
 export function acceptExit(state: State, instance: Instance, status: TaskStatus | undefined): boolean {
@@ -45,11 +45,11 @@ function mayStayEnded(state: State, service: Service): boolean {
   return currentVersion(service).app.restartPolicy !== undefined && guestsOf(state, id, owner.principal).length === 0;
 }
 
-/** Whether its replacement has been launched already. That is not interrupted, and its own exit then decides. */
+/** Whether its replacement has been launched already. That is not interrupted, and its own exit then decides. A leaving instance replaces none. */
 export function hasSuccessor(instance: Instance): boolean {
   const { index, runVersion } = instance.record;
   const isSuccessor = (other: Instance): boolean =>
-    other !== instance && other.record.index === index && other.record.runVersion === runVersion && holdsIndex(other);
+    other !== instance && other.record.index === index && other.record.runVersion === runVersion && holdsIndex(other) && isStaying(other);
   return instance.app.everyHost !== true && instance.service.instances.values().some(isSuccessor);
 }
 
