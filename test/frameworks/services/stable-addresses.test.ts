@@ -236,6 +236,33 @@ test("22.6 a kill waits for an agent that is 20 s late, also in a new term, unle
   );
 });
 
+test("I78: an instance that was a backend without ever being ready is killed only after the agents have a table without it", (t) => {
+  const project = Project.running();
+  project.apply({ ...APP, id: "/shop/slow", healthChecks: [] });
+  project.run(1_500);
+  t.deepEqual([project.instances("/shop/slow")[0]!.isReady, project.target("slow").backends.length], [false, 1]);
+  project.isStuck = true;
+  project.command((state) => remove(state, "/shop/slow", { force: true }));
+  project.run(10_000);
+  project.isStuck = false;
+  project.run(2_000);
+  t.deepEqual([project.killedBackends, project.liveTasks("/shop/slow")], [0, []]);
+});
+
+test("I78: the removal of a service waits for the agents, even if its instance's host is silent", (t) => {
+  const project = Project.running();
+  project.cutOff(project.instances(APP.id)[0]!.agentId);
+  project.isStuck = true;
+  project.run(15_000);
+  project.command((state) => remove(state, APP.id, { force: true }));
+  const silent = project.instances(APP.id).filter(({ hostState }) => hostState !== undefined);
+  project.run(10_000);
+  t.deepEqual([silent.length, project.instances(APP.id).some(({ taskId }) => taskId === silent[0]?.taskId)], [1, true]);
+  project.isStuck = false;
+  project.run(2_000);
+  t.is(project.service(APP.id), undefined);
+});
+
 test("22.6 an agent that applies no table delays a kill only for a bounded time", (t) => {
   const project = Project.running();
   project.isStuck = true;

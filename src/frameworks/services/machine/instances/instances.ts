@@ -13,7 +13,7 @@ import { availableAt } from "../rollout/rollout-rules.ts";
 import { backendsChanged } from "../routing/claims.ts";
 import { beginDrain, DRAIN_CHECK_MS, isDraining, mayBeInEarlierTable } from "../routing/drains.ts";
 import { reviewPrimary } from "../routing/primary.ts";
-import { membersChanged } from "../stable/members.ts";
+import { mayBeBackend, membersChanged } from "../stable/members.ts";
 import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
 import { recordInstanceEvent, recordPastInstance } from "../views/history.ts";
 import { healthOf, instanceView } from "../views/instance-view.ts";
@@ -105,13 +105,15 @@ export function stopInstance(state: State, instance: Instance, stopReason: StopR
   const handsOver = instance === instance.service.primary && stopReason !== "removed" && instance.service.record.indexes.length > 0;
   const mayHaveClients =
     !handsOver && (instance.wasReady || instance.isPassing || instance.phase === "unconfirmed" || mayBeInEarlierTable(state, instance));
-  if (earlier === undefined) instance.killAt = state.now + (mayHaveClients ? state.settings.deregistrationMs : 0);
+  const needsDrain = mayHaveClients || (!handsOver && mayBeBackend(state, instance));
+  const delayMs = mayHaveClients ? state.settings.deregistrationMs : needsDrain ? DRAIN_CHECK_MS : 0;
+  if (earlier === undefined) instance.killAt = state.now + delayMs;
   updateInstance(state, instance, { stopReason });
   state.dirty.add(instance.service);
   reviewInstance(state, instance);
   // The drain needs the revision that lacks the instance, and the review does not publish that for a silent host.
   publishListing(state, instance);
-  if (earlier === undefined && mayHaveClients) beginDrain(state, instance);
+  if (earlier === undefined && needsDrain) beginDrain(state, instance);
 }
 
 /** Call it before the holder's own change is stored, so that no takeover finds guests that have outlasted it. */
@@ -160,8 +162,8 @@ export function reviewInstance(state: State, instance: Instance): void {
   }
   const { lostAt, expungeAt } = unreachableDeadlines(state, instance);
   const isLost = isDue(lostAt) || (instance.record.isReplaced === true && (isSilent || instance.phase === "unreachable"));
-  // An ingress may still reach a host that is silent for the masters.
-  const awaitsDrain = instance.killAt !== undefined && instance.service.wasRouted === true;
+  // An ingress or a container may still reach a host that is silent for the masters.
+  const awaitsDrain = instance.killAt !== undefined && (instance.service.wasRouted === true || mayBeBackend(state, instance));
   const holdsUpRemoval = isLost && stopReason === "removed" && instance.phase !== "unconfirmed" && !awaitsDrain;
   if (isLost && !instance.isLost && stopReason === undefined) recordLoss(state, instance);
   if (isDue(expungeAt) || holdsUpRemoval) return forgetInstance(state, instance);

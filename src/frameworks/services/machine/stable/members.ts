@@ -2,6 +2,7 @@
 import { tenantDomain } from "../../../common/search-domain.ts";
 import { parentOf } from "../../definitions/ids.ts";
 import { tenantOf } from "../../launch/tenant.ts";
+import type { Instance } from "../instances/instance-state.ts";
 import { currentVersion, type State } from "../state.ts";
 
 /** Bounds the cost of a table. The framework's DNS server answers for the other services of a larger group. */
@@ -49,6 +50,11 @@ export function isTableInUse({ stable, services }: State, key: string): boolean 
 /** Whether an agent follows a table that has this service. */
 export function isFollowed({ stable }: State, id: string): boolean {
   return stable.keysById.get(id)?.some((key) => stable.tables.has(key)) === true;
+}
+
+/** Whether a container's table may lead to the instance. One that was never ready is a backend while no other is (22.3). */
+export function mayBeBackend(state: State, { app, record }: Instance): boolean {
+  return app.stableAddresses === true || isFollowed(state, record.serviceId);
 }
 
 /** As for short names. A service that a restore has lost belongs to the owner of its orphans, if they have only one. */
