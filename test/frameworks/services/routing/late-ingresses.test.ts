@@ -22,9 +22,9 @@ class Site extends SilentCluster {
   }
 
   /** The ingress on this host applies the current table. */
-  follow(host: string, id: string = host): void {
+  follow(host: string, id: string = host, status: object = {}): void {
     this.#reader.read();
-    this.#reader.report({ id, host });
+    this.#reader.report({ id, host, ...status });
   }
 
   replaceTerm(): void {
@@ -176,4 +176,20 @@ test("a kill waits for an ingress that may have a route which was removed just b
   const site = new Site();
   site.apply({ instances: 2 });
   t.is(site.takeOverAndStop({ a: 10 }), 11);
+});
+
+const CLOSED = { httpPort: undefined, httpsPort: undefined };
+
+test("an ingress whose ports were closed for a moment is not awaited as a second one", (t) => {
+  const site = new Site();
+  site.follow("a", "a", CLOSED);
+  site.stopFirst();
+  t.is(site.secondsUntilKill({ a: 0 }), 3);
+});
+
+test("an ingress whose ports were closed until a takeover is not awaited as a second one", (t) => {
+  const site = new Site();
+  site.follow("a", "a", CLOSED);
+  site.run(5 * SECOND);
+  t.is(site.takeOverAndStop({ a: 0 }), 3);
 });

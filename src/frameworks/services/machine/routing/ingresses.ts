@@ -1,5 +1,6 @@
 /** Tracks what the ingresses report. */
 import { type FeedRequest, POLL_MS } from "../../../routing/feed.ts";
+import type { IngressStatus } from "../../../routing/table.ts";
 import { parseTaskId } from "../instances/task-ids.ts";
 import { contactTime, type State } from "../state.ts";
 import { awaitedIngresses, ingressKey, MAX_INGRESSES, mayLackIngresses, noteIngress } from "./known-ingresses.ts";
@@ -14,10 +15,27 @@ const RECONNECT_MS = 3_000;
 export function reportIngress(state: State, { id, applied, received: _received, sharesCertificates: _shares, ...status }: FeedRequest): boolean {
   const { ingresses } = state.routing;
   const appliedRevision = applied?.feed === state.settings.idPrefix ? applied.revision : -1;
+  const earlier = ingresses.get(id);
   ingresses.delete(id);
   ingresses.set(id, { ...status, appliedRevision, seenAt: state.now });
   if (ingresses.size > MAX_INGRESSES) ingresses.delete(ingresses.keys().next().value!);
+  forgetOtherKeys(state, status, earlier);
   return noteIngress(state, ingressKey(status));
+}
+
+/**
+ * An ingress reports a port only while it is open, so its key changes while HAProxy restarts. This forgets the earlier key of the same
+ * process, and the keys of the same host with fewer ports, so that no kill waits for them. A key stays if a live process has it.
+ */
+function forgetOtherKeys(state: State, status: IngressStatus, earlier: Ingress | undefined): void {
+  const { known } = state.routing;
+  const closed = [{ httpPort: undefined }, { httpsPort: undefined }, { httpPort: undefined, httpsPort: undefined }];
+  const keys = [earlier ?? status, ...closed.map((ports) => ({ ...status, ...ports }))].map(ingressKey);
+  for (const key of keys.filter((each) => each !== ingressKey(status) && known.byKey.has(each))) {
+    if (liveIngresses(state).some((other) => ingressKey(other) === key)) continue;
+    known.byKey.delete(key);
+    known.isChanged = true;
+  }
 }
 
 export function liveIngresses({ routing, now }: State): Ingress[] {
