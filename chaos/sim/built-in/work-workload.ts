@@ -1,9 +1,9 @@
 /** Runs a service with `restartPolicy: on-failure`, whose instances succeed or fail after a while, and records the evidence for I79. */
 import { type InstanceRecord, keys, type ServiceRecord } from "../../../src/frameworks/services/machine/records.ts";
+import { isHalted } from "../../../src/frameworks/services/machine/rollout/rollout-rules.ts";
 import { acceptRestore, restoreView } from "../../../src/frameworks/services/machine/routing/restores.ts";
 import type { Queries } from "../../../src/frameworks/services/machine/views/queries.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
-import type { ServiceView } from "../../../src/frameworks/services/views.ts";
 import type { PipelineChange } from "../../../src/sdk/index.ts";
 import type { SimCluster } from "../cluster.ts";
 import { WORK_COMMAND } from "../containers.ts";
@@ -42,18 +42,18 @@ export class WorkWorkload implements BuiltInWorkload {
     if (!isHealed) return;
     this.framework.newest.request(async (services) => {
       const { machine } = services.routing;
-      const view = services.queries.service(SERVICE.id);
-      if (view === undefined || isHalted(view)) await this.#update(services);
+      if (needsUpdate(services)) await this.#update(services);
       else if (machine.read(restoreView).services.some(({ id }) => id === SERVICE.id)) await machine.command(acceptRestore);
     });
   }
 
   unmet(): string[] {
-    const view = this.framework.newest.active?.queries.service(SERVICE.id);
+    const { active } = this.framework.newest;
+    const view = active?.queries.service(SERVICE.id);
     if (view === undefined) return [`${SERVICE.id} does not exist`];
     const { status, app, counts, ended = 0, deploymentId } = view;
     const isRunning = this.#cluster.running.keys().some((task) => task.startsWith("work."));
-    const isDone = deploymentId === undefined && !isHalted(view) && ended === app.instances && !isRunning;
+    const isDone = deploymentId === undefined && !needsUpdate(active!) && ended === app.instances && !isRunning;
     return isDone ? [] : [`${SERVICE.id} is ${status} with ${ended} ended instances and ${JSON.stringify(counts)}`];
   }
 
@@ -89,8 +89,9 @@ export class WorkWorkload implements BuiltInWorkload {
   }
 }
 
-function isHalted({ notices = [] }: ServiceView): boolean {
-  return notices.some(({ code }) => code === "cancelled");
+/** After a user has ended a rollout, the ended instances keep their earlier versions. No notice shows that. */
+function needsUpdate({ routing }: Services): boolean {
+  return routing.machine.read(({ services }) => !services.has(SERVICE.id) || isHalted(services.get(SERVICE.id)!));
 }
 
 function parse<T>(value: Uint8Array): T {
