@@ -263,6 +263,21 @@ test("I78: the removal of a service waits for the agents, even if its instance's
   t.is(project.service(APP.id), undefined);
 });
 
+test("22.6 a report of the current revision does not count once the agent has been sent another", (t) => {
+  const project = Project.running({ instances: 2 });
+  const [task] = project.liveTasks();
+  const setHealth = (healthy: boolean): void => {
+    project.report(task!, { healthy });
+    project.run(0);
+  };
+  setHealth(false);
+  const { revision } = project.poll("b", domainOf("/shop"))[0]!;
+  setHealth(true);
+  t.is(project.poll("b", domainOf("/shop"), revision).length, 1);
+  setHealth(false);
+  t.true(project.machine.command(project.now, (state) => isAwaitingAgents(state, APP.id, state.stable.changes)));
+});
+
 test("22.6 an agent that applies no table delays a kill only for a bounded time", (t) => {
   const project = Project.running();
   project.isStuck = true;

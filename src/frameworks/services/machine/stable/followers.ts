@@ -55,7 +55,8 @@ export function respondTo(state: State, follower: Follower): string {
   follower.dueAt = contactTime(state);
   let entries = "";
   // Smaller tables come first, so that one tenant's large table cannot fill every response.
-  const tables = Array.from(follower.tables, ([table, domains]) => ({ ...refresh(state, table), domains }));
+  const tables = Array.from(follower.tables, ([table, domains]) => ({ ...refresh(state, table), table, domains }));
+  follower.sent = new Map(tables.map(({ table, revision }) => [table, { revision }]));
   for (const { revision, json, domains } of tables.sort((a, b) => a.json.length - b.json.length)) {
     for (const { domain, revision: known } of domains) {
       if (entries.length >= RESPONSE_LENGTH) break;
@@ -91,7 +92,9 @@ export function isAwaitingAgents(state: State, serviceId: string, since: number)
     // Each review of an instance outdates the table. One computation serves all instances that were stopped before it.
     if (table.history.values().every((changes) => changes < since)) refresh(state, table);
     const isOlder = ({ revision = "" }: { readonly revision?: string | undefined }): boolean => (table.history.get(revision) ?? -1) < since;
-    return table.followers.values().some((follower) => isAwaited(follower) && follower.tables.get(table)!.some(isOlder));
+    const mayHaveOlder = ({ tables, sent }: Follower): boolean =>
+      tables.get(table)!.some(isOlder) || (sent !== undefined && isOlder(sent.get(table)!));
+    return table.followers.values().some((follower) => isAwaited(follower) && mayHaveOlder(follower));
   });
 }
 

@@ -18,6 +18,8 @@ export interface Follower {
   readonly agentId: string;
   /** The revisions that are in effect on the agent. */
   readonly tables: ReadonlyMap<FollowedTable, readonly { readonly domain: string; readonly revision?: string | undefined }[]>;
+  /** The revisions in the response to its poll. They may be in effect by now, while a table has returned to the reported revision. */
+  sent?: ReadonlyMap<FollowedTable, { readonly revision: string }>;
   /** When its next poll is due, on the contact clock. */
   dueAt: number;
 }
