@@ -5,6 +5,7 @@ import type { Call } from "../../common/machine-runner.ts";
 import type { Failure, HistoryEvent, ServicesEvent } from "../views.ts";
 import type { AutoscaleState } from "./autoscale/autoscale-state.ts";
 import { BackupState } from "./backups/backup-state.ts";
+import { OwnerIndex } from "./changes/owner-index.ts";
 import type { SecretHistory } from "./changes/secret-history.ts";
 import { CopyState } from "./copies/copy-state.ts";
 import { Roster } from "./every-host/roster.ts";
@@ -119,6 +120,7 @@ export class State {
   readonly secretHistories = new Map<string, SecretHistory>();
   readonly tree = new IdTree();
   readonly usage = new Usage();
+  readonly owners: OwnerIndex = new OwnerIndex();
   readonly servicePorts = new Counter<number>();
   /** The ids of the services whose current version has `autoscale`. */
   readonly autoscaled = new Set<string>();

@@ -2,7 +2,6 @@
 import { MesarchError } from "../../../sdk/index.ts";
 import { reserveFor } from "../../../util/base/reserve.ts";
 import { Accounts, recordBytes } from "../../common/accounts.ts";
-import { OwnerIndex } from "./changes/owner-index.ts";
 import { Counter } from "./indexes.ts";
 import type { Capacity, Settings } from "./settings.ts";
 
@@ -19,7 +18,6 @@ const NAMES: Readonly<Record<keyof Capacity, string>> = {
 const LAUNCH_ALLOWANCE = 1.25;
 
 export class Usage {
-  readonly owners: OwnerIndex = new OwnerIndex();
   readonly #accounts = new Accounts(NOTHING);
   /** By key. */
   readonly #records = new Map<string, { readonly principal: string; readonly bytes: number }>();

@@ -31,7 +31,7 @@ export function addService(state: State, record: ServiceRecord): Service {
   state.services.set(record.id, service);
   state.tree.add(record.id);
   state.usage.add(record.owner.principal, { objects: 1 });
-  state.usage.owners.add(record.owner, record.id);
+  state.owners.add(record.owner, record.id);
   state.dirty.add(service);
   claimAddress(state, service);
   indexMember(state, record.id);
@@ -48,7 +48,7 @@ export function deleteService(state: State, service: Service): void {
   indexMember(state, id);
   state.tree.delete(id);
   state.usage.add(owner.principal, { objects: -1 });
-  state.usage.owners.delete(owner, id);
+  state.owners.delete(owner, id);
   state.deadlines.clear(`service:${id}`);
   state.reviews.clear(id);
   state.dirty.delete(service);
@@ -63,7 +63,7 @@ export function deleteService(state: State, service: Service): void {
 export function countCurrent(state: State, service: Service, sign: 1 | -1): void {
   const { app } = currentVersion(service);
   state.usage.add(service.record.owner.principal, { instances: sign * claimedInstances(app), everyHost: app.everyHost ? sign : 0 });
-  state.usage.owners.countRole(service.record.owner.principal, roleOf(app), sign);
+  state.owners.countRole(service.record.owner.principal, roleOf(app), sign);
   if (sign > 0 && app.autoscale !== undefined) state.autoscaled.add(app.id);
   else state.autoscaled.delete(app.id);
   for (const { servicePort } of app.ports) state.servicePorts.add(servicePort, sign);

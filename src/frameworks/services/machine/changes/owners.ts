@@ -16,7 +16,7 @@ export function checkRoles(state: State, changes: readonly ServiceChange[], crea
     roles.set(principal, (roles.get(principal) ?? new Set<string>()).add(roleOf(after)));
   }
   for (const [principal, added] of roles) {
-    if (new Set([...added, ...state.usage.owners.rolesOf(principal)]).size <= MAX_ROLES_PER_OWNER) continue;
+    if (new Set([...added, ...state.owners.rolesOf(principal)]).size <= MAX_ROLES_PER_OWNER) continue;
     throw new MesarchError("exhausted", `the services of principal '${principal}' may have at most ${MAX_ROLES_PER_OWNER} roles`, {
       remedy: "Let services share a role.",
     });
@@ -25,7 +25,7 @@ export function checkRoles(state: State, changes: readonly ServiceChange[], crea
 
 /** The masters judge all launches of an owner by its latest credential, which may no longer list the earlier default user. */
 export function renewOwner(state: State, owner: Owner): void {
-  const { owners } = state.usage;
+  const { owners } = state;
   for (const id of owners.withOtherUser(owner)) {
     const service = state.services.get(id)!;
     owners.delete(service.record.owner, id);
