@@ -2,7 +2,7 @@
 import { acceptRestore, restoreView } from "../../../src/frameworks/services/machine/routing/restores.ts";
 import type { Queries } from "../../../src/frameworks/services/machine/views/queries.ts";
 import { Services, servicesInfo } from "../../../src/frameworks/services/services.ts";
-import type { PipelineChange } from "../../../src/sdk/index.ts";
+import { MesarchError, type PipelineChange } from "../../../src/sdk/index.ts";
 import { TaskView } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { AgentRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { parseEpoch } from "../../checkers/epochs.ts";
@@ -114,7 +114,7 @@ export class ServicesWorkload implements BuiltInWorkload {
   #findTask(taskId: string): TaskView {
     const { agents, server } = this.#cluster;
     const record = server.mirror.tasks.find(({ info }) => info?.taskId?.value === taskId);
-    if (record === undefined) throw new Error(`there is no task ${taskId}`);
+    if (record === undefined) throw new MesarchError("not_found", `there is no task ${taskId}`);
     return TaskView.fromPartial({ record, agentAddress: `${agents.find(({ id }) => id === record.agentId)?.name}:6051` });
   }
 

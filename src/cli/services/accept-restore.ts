@@ -26,7 +26,8 @@ export function defineAcceptRestore(command: Command, io: Io): void {
     );
 }
 
-function previewOf({ ingresses, services, serviceCount }: RestoreView): string[] {
+export function previewOf({ ingresses, services, serviceCount, endedServices }: RestoreView): string[] {
+  const { ids, count } = endedServices ?? { ids: [], count: 0 };
   const lines = [
     ...ingresses.map(
       ({ host, routes, certificates, examples }) =>
@@ -34,6 +35,8 @@ function previewOf({ ingresses, services, serviceCount }: RestoreView): string[]
     ),
     ...services.map(({ id, instances }) => `${id} loses ${counted(instances, "running instance")}; any volumes are kept`),
     ...(serviceCount > services.length ? [`${serviceCount - services.length} more services lose their instances`] : []),
+    ...ids.map((id) => `${id} may serve clients from empty volumes, because those of its ended instances are forgotten; they stay on their agents`),
+    ...(count > ids.length ? [`${counted(count - ids.length, "more service")} may serve clients from empty volumes`] : []),
   ];
   return lines.length > 0 ? lines : ["no connected ingress keeps earlier routes, and no instance waits for this decision"];
 }

@@ -1,13 +1,13 @@
 /** Asks the masters for the tasks of orphans. A lost store can leave tens of thousands, so only a few requests run at a time. */
-import type { TaskView } from "../../sdk/index.ts";
+import { MesarchError, type TaskView } from "../../sdk/index.ts";
 import { Semaphore } from "../../util/async/semaphore.ts";
+import type { LookupResult } from "./machine/instances/orphan-state.ts";
 
 export interface TaskLookupOptions {
   readonly findTask: (taskId: string) => Promise<TaskView>;
   readonly frameworkId: string;
   readonly signal: AbortSignal;
-  /** The task is undefined if the lookup has failed. */
-  readonly onResult: (taskId: string, task: TaskView | undefined) => void;
+  readonly onResult: (taskId: string, result: LookupResult) => void;
   /** Called for the first failure only. */
   readonly onError: (error: unknown) => void;
 }
@@ -26,21 +26,22 @@ export class TaskLookups {
   async lookUp(taskId: string): Promise<void> {
     const { signal, onResult, onError } = this.#options;
     await this.#slots.acquire();
-    let task: TaskView | undefined;
+    let result: LookupResult = "failed";
     try {
-      if (!signal.aborted) task = await this.#findOwn(taskId);
+      if (!signal.aborted) result = await this.#findOwn(taskId);
     } catch (error) {
+      if (error instanceof MesarchError && error.code === "not_found") result = "not_found";
       if (!this.#hasFailed && !signal.aborted) onError(error);
       this.#hasFailed = true;
     }
     this.#slots.release();
-    if (!signal.aborted) onResult(taskId, task);
+    if (!signal.aborted) onResult(taskId, result);
   }
 
   /** The masters also match prefixes, and the tasks of other frameworks. */
   async #findOwn(taskId: string): Promise<TaskView> {
     const task = await this.#options.findTask(taskId);
     if (task.record?.frameworkId === this.#options.frameworkId && task.record.info?.taskId?.value === taskId) return task;
-    throw new Error(`the masters returned another task for ${taskId}`);
+    throw new MesarchError("not_found", `the masters returned another task for ${taskId}`);
   }
 }

@@ -164,6 +164,11 @@ export interface RestoreView {
   /** The services with instances that the store lacks, and that only a user's decision stops. The list is cut off after 100. */
   readonly services: readonly { readonly id: string; readonly instances: number }[];
   readonly serviceCount: number;
+  /**
+   * The services with instances that have ended, and may have left volumes that the store lacks. Accepting forgets those volumes, so
+   * their empty replacements are not held. `ids` is cut off after 100. Absent if there are none, and in releases up to 0.4.0.
+   */
+  readonly endedServices?: { readonly ids: readonly string[]; readonly count: number };
 }
 
 /** An instance whose record was lost with a restore of etcd. */
@@ -217,6 +222,7 @@ export interface Notice {
     | "image_volume"
     | "image_volume_kept"
     | "orphans"
+    | "orphan_lookup"
     | "no_primary"
     | "autoscale_limited"
     | "autoscale_no_data"

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { taskView } from "../../../src/core/views/records.ts";
 import type { Call, InverseOfferResponse } from "../../../src/frameworks/common/machine-runner.ts";
 import { apply, type ApplyOptions } from "../../../src/frameworks/services/machine/changes/apply.ts";
+import type { LookupResult } from "../../../src/frameworks/services/machine/instances/orphan-state.ts";
 import { describeOrphan } from "../../../src/frameworks/services/machine/instances/orphans.ts";
 import { LOAD_ORDER } from "../../../src/frameworks/services/machine/load.ts";
 import { type Output, ServicesMachine } from "../../../src/frameworks/services/machine/machine.ts";
@@ -10,7 +11,7 @@ import { defaultSettings, type Settings } from "../../../src/frameworks/services
 import type { State } from "../../../src/frameworks/services/machine/state.ts";
 import { isBackupTaskId, parseCopyTaskId, parseOneOffTaskId, parseStepTaskId } from "../../../src/frameworks/services/machine/instances/task-ids.ts";
 import type { ChangeResult, InstanceView, ServicesEvent, ServiceView } from "../../../src/frameworks/services/views.ts";
-import { TaskState, type TaskView } from "../../../src/sdk/index.ts";
+import { TaskState } from "../../../src/sdk/index.ts";
 import { TaskStatus_Reason, TaskStatus_Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Harness } from "../kit/harness.ts";
 import { type AgentOptions, type SimulatedTask, START } from "../kit/scripted-agent.ts";
@@ -97,11 +98,10 @@ export class SimulatedCluster extends Harness<Uint8Array> {
     this.report(task, { state: TaskState.TASK_FAILED, message: "Command exited with status 1" });
   }
 
-  /** Returns undefined if the lookup fails. */
-  findTask(taskId: string): TaskView | undefined {
+  findTask(taskId: string): LookupResult {
     const { tables } = this.scenario;
     const record = tables.taskById("services", taskId);
-    return record && taskView(tables, record, false);
+    return record === undefined ? "not_found" : taskView(tables, record, false);
   }
 
   override onLaunch(task: SimulatedTask): void {

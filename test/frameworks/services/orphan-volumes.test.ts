@@ -1,7 +1,8 @@
 /** After a restore of etcd, the volumes of instances that have ended, or that cannot be looked up. */
 import test from "ava";
+import { previewOf } from "../../../src/cli/services/accept-restore.ts";
 import { scale } from "../../../src/frameworks/services/machine/commands.ts";
-import { acceptRestore } from "../../../src/frameworks/services/machine/routing/restores.ts";
+import { acceptRestore, describeLeftovers, restoreView } from "../../../src/frameworks/services/machine/routing/restores.ts";
 import { accept, wipe } from "../../../src/frameworks/services/machine/volumes/volume-commands.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import { taskView } from "../../../src/core/views/records.ts";
@@ -15,7 +16,7 @@ class RestoredCluster extends SimulatedCluster {
 
   /** Like the masters, it also finds the tasks in their history. */
   override findTask(taskId: string) {
-    if (this.failsLookups) return undefined;
+    if (this.failsLookups) return "failed";
     const { tables } = this.scenario;
     const past = tables.history.ofLaunch(this.tasks.get(taskId)!.launchId)?.task;
     return past === undefined ? super.findTask(taskId) : taskView(tables, past, true);
@@ -33,12 +34,13 @@ class RestoredCluster extends SimulatedCluster {
 }
 
 /** The service starts after the backup. Its instance ends before the restore if `endsFirst` is set, without an acknowledgement. */
-function restored(fields: object = DATABASE, endsFirst: boolean = false): RestoredCluster {
+function restored(fields: object = DATABASE, endsFirst: boolean = false, failsLookups: boolean = false): RestoredCluster {
   const cluster = new RestoredCluster(2);
   const restore = cluster.backUp();
   cluster.apply(fields);
   cluster.run(5 * SECOND);
   if (endsFirst) cluster.report(cluster.liveTasks()[0], { state: TaskState.TASK_GONE });
+  cluster.failsLookups = failsLookups;
   restore();
   return cluster;
 }
@@ -141,3 +143,60 @@ test("I65: a volume that is created before the agents have reported is held afte
   cluster.run(6 * SECOND);
   t.deepEqual([cluster.machine.isReconciled, cluster.outcome()], [true, "held"]);
 });
+
+test("I65: a failed lookup of an ended instance is repeated, and the replacement is held", (t) => {
+  const cluster = restored(DATABASE, true, true);
+  cluster.run(12 * SECOND);
+  cluster.failsLookups = false;
+  cluster.apply(DATABASE);
+  cluster.run(10 * SECOND);
+  t.deepEqual([cluster.outcome(), cluster.service().notices.map(({ code }) => code)], ["held", ["volume_lost"]]);
+});
+
+test("an ended instance that the masters have forgotten does not block its service", (t) => {
+  const cluster = restored(DATABASE, true, true);
+  cluster.run(12 * SECOND);
+  cluster.apply(DATABASE);
+  cluster.findTask = () => "not_found";
+  cluster.run(10 * SECOND);
+  t.deepEqual([cluster.outcome(), cluster.orphanKeys()], ["ready", []]);
+});
+
+test("accepting the restore ends the lookups of an ended instance", (t) => {
+  const cluster = restored(DATABASE, true, true);
+  cluster.run(12 * SECOND);
+  cluster.command(acceptRestore);
+  const lookups = [];
+  cluster.findTask = (taskId) => (lookups.push(taskId), "failed");
+  cluster.run(10 * SECOND);
+  t.deepEqual(lookups, []);
+});
+
+test("the health and the preview of accept-restore name a service whose ended instance has left a volume", (t) => {
+  const cluster = restored(DATABASE, true);
+  cluster.run(12 * SECOND);
+  const view = cluster.command(restoreView);
+  t.deepEqual(view.endedServices, { ids: ["/web"], count: 1 });
+  t.regex(describeLeftovers(view), /ended instances .* \/web$/);
+  t.regex(previewOf(view).join("\n"), /^\/web may serve clients from empty volumes[^\n]*$/);
+  t.regex(previewOf({ ...view, endedServices: { ids: ["/web"], count: 3 } })[1], /^2 more services may/);
+  cluster.command(acceptRestore);
+  t.is(describeLeftovers(cluster.command(restoreView)), undefined);
+  t.regex(previewOf(cluster.command(restoreView)).join(), /no instance waits for this decision/);
+});
+
+for (const hasEnded of [false, true]) {
+  test(`a service that waits for the lookup of ${hasEnded ? "an ended" : "a running"} instance has a notice, whose command ends the wait`, (t) => {
+    const cluster = restored(DATABASE, hasEnded, true);
+    const [taskId] = cluster.tasks.keys();
+    cluster.run(12 * SECOND);
+    cluster.apply(DATABASE);
+    cluster.run(10 * SECOND);
+    const { notices } = cluster.service();
+    t.like(notices, [{ code: "orphan_lookup", indexes: [0] }]);
+    t.regex(notices[0].message, new RegExp(`earlier instance ${taskId}, .* run mesarch service accept-restore$`));
+    cluster.command(acceptRestore);
+    cluster.run(10 * SECOND);
+    t.deepEqual([cluster.outcome(), cluster.service().notices], ["ready", []]);
+  });
+}

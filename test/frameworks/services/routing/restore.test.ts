@@ -228,7 +228,7 @@ test("an orphan gets no traffic of the next owner of its id, and that owner neit
 test("an orphan whose task cannot be looked up keeps only the traffic that the ingress had for it", (t) => {
   const cluster = restored({ cmd: "sick" }, { cmd: "v2" });
   const { findTask } = cluster;
-  cluster.findTask = () => undefined;
+  cluster.findTask = () => "failed";
   const listed = () => cluster.lookUp("web").instances.filter(({ isReady }) => isReady).length;
   cluster.run(30 * SECOND);
   t.deepEqual([cluster.fewest, listed()], [3, 0]);
@@ -327,7 +327,7 @@ test("orphans that cannot be looked up outlast another owner's service with thei
   const cluster = new RoutedCluster();
   const restore = cluster.backUp();
   cluster.deploy({ cmd: "alice", instances: 1 }, as("alice"));
-  cluster.findTask = () => undefined;
+  cluster.findTask = () => "failed";
   restore();
   cluster.run(20 * SECOND);
   cluster.deploy({ instances: 1, cmd: "bob", routes: [] }, as("bob"));

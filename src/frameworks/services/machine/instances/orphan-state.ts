@@ -2,7 +2,7 @@
 import { MultiMap } from "../indexes.ts";
 import type { OrphanLaunch, OrphanRecord } from "../records.ts";
 import type { Drain } from "../routing/drains.ts";
-import type { TaskStatus } from "../../../../sdk/index.ts";
+import type { TaskStatus, TaskView } from "../../../../sdk/index.ts";
 
 export interface Orphan {
   record: OrphanRecord;
@@ -18,6 +18,9 @@ export interface Orphan {
 }
 
 export type DescribedOrphan = Orphan & { readonly record: { readonly launch: OrphanLaunch } };
+
+/** With "not_found", the masters have answered that they lack the task. "failed" is any other error, such as a timeout. */
+export type LookupResult = Pick<TaskView, "record" | "agentAddress"> | "not_found" | "failed";
 
 export class OrphanState {
   readonly byTaskId = new Map<string, Orphan>();

@@ -5,7 +5,7 @@
  */
 import { imageFactsIn } from "../../../../core/model/image-facts.ts";
 import { HELD_LABEL, labelOf } from "../../../../core/model/labels.ts";
-import { isTerminal, type TaskStatus, type TaskView } from "../../../../sdk/index.ts";
+import { isTerminal, type TaskStatus } from "../../../../sdk/index.ts";
 import { isStateful } from "../../definitions/app.ts";
 import { keys, type OrphanLaunch, type OrphanRecord } from "../records.ts";
 import { backendsChangedFor, noteSurvivor } from "../routing/claims.ts";
@@ -13,7 +13,7 @@ import { DRAIN_CHECK_MS, isAwaitingIngresses, isAwaitingTables, newDrain } from 
 import { indexMember } from "../stable/members.ts";
 import { currentVersion, type State } from "../state.ts";
 import { orphanLaunchOf } from "./orphan-launches.ts";
-import type { Orphan } from "./orphan-state.ts";
+import type { LookupResult, Orphan } from "./orphan-state.ts";
 import { parseTaskId, predatesRestore, serviceIdOfTask } from "./task-ids.ts";
 
 const LOOKUP_RETRY_MS = 5_000;
@@ -69,16 +69,24 @@ function requestLookup({ orphans }: State, orphan: Orphan): void {
   orphans.lookups.push(orphan.record.taskId);
 }
 
-/** Takes the result of a lookup, which is undefined if that failed. */
-export function describeOrphan(state: State, taskId: string, task: Pick<TaskView, "record" | "agentAddress"> | undefined): void {
+export function describeOrphan(state: State, taskId: string, result: LookupResult): void {
   const ended = state.orphans.ended.get(taskId);
-  if (ended !== undefined) return describeEnded(state, ended, task && orphanLaunchOf(task));
+  if (ended !== undefined) return describeEnded(state, ended, result);
   const orphan = state.orphans.byTaskId.get(taskId);
   if (orphan === undefined) return;
-  if (task !== undefined || !prolongsSettling(state, orphan)) state.orphans.undescribed.delete(orphan);
-  if (task === undefined) state.deadlines.set(`orphanLookup:${taskId}`, state.now + LOOKUP_RETRY_MS);
-  else saveOrphan(state, orphan, { launch: orphanLaunchOf(task) });
+  if (result === "failed" || result === "not_found") retryLookup(state, orphan);
+  else saveLaunch(state, orphan, orphanLaunchOf(result));
   noteChange(state, orphan);
+}
+
+function saveLaunch(state: State, orphan: Orphan, launch: OrphanLaunch): void {
+  state.orphans.undescribed.delete(orphan);
+  saveOrphan(state, orphan, { launch });
+}
+
+function retryLookup(state: State, orphan: Orphan): void {
+  if (!prolongsSettling(state, orphan)) state.orphans.undescribed.delete(orphan);
+  state.deadlines.set(`orphanLookup:${orphan.record.taskId}`, state.now + LOOKUP_RETRY_MS);
 }
 
 /** Its service may have created an empty volume in place of the orphan's already, and must not serve clients from that. */
@@ -87,11 +95,12 @@ function prolongsSettling({ settings, routing, services }: State, { serviceId }:
   return settings.isRestored === true && routing.restore === undefined && service !== undefined && isStateful(currentVersion(service).app);
 }
 
-/** A failed lookup is not repeated, because the masters soon forget a task that has ended. */
-function describeEnded(state: State, orphan: Orphan, launch: OrphanLaunch | undefined): void {
+/** The masters forget a task some time after its end, so "not_found" is final. */
+function describeEnded(state: State, orphan: Orphan, result: LookupResult): void {
   if (orphan.record.launch !== undefined) return;
-  state.orphans.undescribed.delete(orphan);
-  if (launch !== undefined && hasUnrecordedVolume(state, launch)) saveOrphan(state, orphan, { launch });
+  if (result === "failed") return retryLookup(state, orphan);
+  const launch = result === "not_found" ? undefined : orphanLaunchOf(result);
+  if (launch !== undefined && hasUnrecordedVolume(state, launch)) saveLaunch(state, orphan, launch);
   else dropEndedOrphan(state, orphan);
   const service = state.services.get(orphan.serviceId);
   if (service !== undefined) state.dirty.add(service);
@@ -120,6 +129,7 @@ export function dropEndedOrphan(state: State, orphan: Orphan): void {
   state.orphans.ended.delete(taskId);
   state.orphans.endedByService.delete(orphan.serviceId, orphan);
   state.orphans.undescribed.delete(orphan);
+  state.deadlines.clear(`orphanLookup:${taskId}`);
   state.delete(keys.orphan(taskId));
 }
 

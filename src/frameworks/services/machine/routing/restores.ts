@@ -51,15 +51,17 @@ function lacksAgent({ roster, instances: { silentHosts } }: State): boolean {
 export function restoreView(state: State): RestoreView {
   const counts = new Map<string, number>();
   for (const { serviceId } of leftovers(state)) counts.set(serviceId, (counts.get(serviceId) ?? 0) + 1);
+  const ended = new Set(state.orphans.ended.values().map(({ serviceId }) => serviceId));
   return {
     ingresses: liveIngresses(state).flatMap(({ host, kept }) => (kept === undefined ? [] : [{ host, ...kept }])),
     serviceCount: counts.size,
     services: Array.from(counts.entries().take(MAX_SHOWN_SERVICES), ([id, instances]) => ({ id, instances })),
+    ...(ended.size > 0 && { endedServices: { ids: [...ended.values().take(MAX_SHOWN_SERVICES)], count: ended.size } }),
   };
 }
 
 /** Returns undefined if nothing waits for a decision. */
-export function describeLeftovers({ ingresses, services, serviceCount }: RestoreView): string | undefined {
+export function describeLeftovers({ ingresses, services, serviceCount, endedServices }: RestoreView): string | undefined {
   const parts: string[] = [];
   const [ingress] = ingresses;
   if (ingress !== undefined) parts.push(`routes or certificates that the ingress on ${ingress.host} still serves, such as ${ingress.examples[0]}`);
@@ -67,6 +69,7 @@ export function describeLeftovers({ ingresses, services, serviceCount }: Restore
     parts.push(
       `${serviceCount === 1 ? "a service or its changes" : `${serviceCount} services or their changes`}, with running instances, such as ${services[0].id}`,
     );
+  if (endedServices !== undefined) parts.push(`the records of ended instances that may have left volumes, such as those of ${endedServices.ids[0]}`);
   return parts.length === 0 ? undefined : `etcd has lost ${parts.join(", and ")}`;
 }
 

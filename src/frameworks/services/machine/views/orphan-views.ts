@@ -4,7 +4,8 @@ import type { Notice, OrphanView } from "../../views.ts";
 import { undecidedOrphans } from "../instances/orphan-replacement.ts";
 import { isServing, isStillHeld, orphansOf, withTraffic } from "../instances/orphan-traffic.ts";
 import { isAbandoned } from "../instances/orphans.ts";
-import type { State } from "../state.ts";
+import { isRemoving, type Service, type State } from "../state.ts";
+import { awaitedOrphans } from "../volumes/orphan-volumes.ts";
 
 export function orphanViews(state: State, serviceId: string): OrphanView[] {
   const orphans = orphansOf(state, serviceId);
@@ -26,4 +27,18 @@ export function orphanNotices(state: State, serviceId: string): Notice[] {
     : "They stop when their replacements are ready";
   const message = `instances that the restored backup lacks still serve, possibly with a newer version. ${outlook}`;
   return [{ code: "orphans", message, indexes: [...new Set(serving.flatMap(({ record }) => record.launch?.index ?? []))].sort((a, b) => a - b) }];
+}
+
+/** The wait has no time limit, because only a user may give up data. */
+export function lookupNotices(state: State, service: Service): Notice[] {
+  const awaited = awaitedOrphans(state, service);
+  if (awaited[0] === undefined || isRemoving(service)) return [];
+  const indexes = service.record.indexes.filter((index) => !service.volumes.has(index));
+  if (indexes.length === 0) return [];
+  const cause = `no volume is created until the masters describe the earlier instance ${awaited[0].record.taskId}, which may have data that the restored backup lacks`;
+  // Accepting the restore does not stop an orphan before its lookup has failed.
+  const remedy = awaited.some((orphan) => state.orphans.undescribed.has(orphan))
+    ? ""
+    : ". The lookup has failed, and is being repeated. To give up that instance and start with empty volumes, an admin can run mesarch service accept-restore";
+  return [{ code: "orphan_lookup", message: cause + remedy, indexes }];
 }

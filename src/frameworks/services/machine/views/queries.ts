@@ -57,7 +57,7 @@ import { volumeProblem } from "../volumes/volume-waits.ts";
 import { uploadNotices } from "./image-notices.ts";
 import { instanceView, shownHealthOf } from "./instance-view.ts";
 import { noticesOf } from "./notices.ts";
-import { orphanNotices, orphanViews } from "./orphan-views.ts";
+import { lookupNotices, orphanNotices, orphanViews } from "./orphan-views.ts";
 import { silenceNotices } from "./silence-notices.ts";
 import type { AgentSnapshot } from "../../../common/waiting/snapshot.ts";
 import { type TagRequest, tagRequestOf } from "./image-requests.ts";
@@ -111,6 +111,7 @@ export class Queries {
         ...hostNotices(this.#state, service),
         ...silenceNotices(this.#state, service),
         ...primaryNotices(this.#state, service),
+        ...lookupNotices(this.#state, service),
         ...orphanNotices(this.#state, id),
         ...noticesOf(service),
         ...volumeNotices(this.#state, service),

@@ -2,7 +2,7 @@
 import { isStateful, roleOf } from "../../definitions/app.ts";
 import type { ServiceChange } from "../../views.ts";
 import { reviewInstance } from "../instances/instances.ts";
-import type { DescribedOrphan } from "../instances/orphan-state.ts";
+import type { DescribedOrphan, Orphan } from "../instances/orphan-state.ts";
 import { ownedOrphans } from "../instances/orphan-traffic.ts";
 import { dropEndedOrphan, saveOrphan } from "../instances/orphans.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
@@ -36,11 +36,15 @@ export function holdAfterEnded(state: State, service: Service): void {
 }
 
 /** Whether the service must not create volumes yet, because an orphan that has not been looked up may have the data of their index. */
-export function awaitsLookup({ orphans }: State, service: Service): boolean {
+export function awaitsLookup(state: State, service: Service): boolean {
+  return awaitedOrphans(state, service).length > 0;
+}
+
+export function awaitedOrphans({ orphans }: State, service: Service): Orphan[] {
   const { id } = service.record;
-  if (!isStateful(currentVersion(service).app)) return false;
+  if (!isStateful(currentVersion(service).app)) return [];
   const all = [...(orphans.byService.get(id) ?? []), ...orphans.endedByService.get(id)];
-  return all.some(({ record }) => record.launch === undefined && record.isStopping !== true);
+  return all.filter(({ record }) => record.launch === undefined && record.isStopping !== true);
 }
 
 export function orphanVolumeWarnings(state: State, changes: readonly ServiceChange[], creator: string | undefined): string[] {
