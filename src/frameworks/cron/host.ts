@@ -25,7 +25,8 @@ function cronFramework(settings: Partial<Settings>, readAccess: ReadAccess, serv
     ...cronInfo,
     async start(term, { log, count, url, cluster }) {
       const cron = await Cron.start(term, { log, count, settings, readAccess });
-      void reportImages(services, () => cron.uploadedImages(), term.signal);
+      // A standby may have taken over from an instance that is cut off, whose list is then outdated.
+      void reportImages(services, () => (term.session.leader === undefined ? undefined : cron.uploadedImages()), term.signal);
       void reportFailures(services, cron, term);
       return {
         done: cron.done,

@@ -1,26 +1,31 @@
-/** Reports the uploaded images of jobs to the services framework, which then keeps them (23.4). */
-import { type ApiClient, type Clock, systemClock } from "../../sdk/index.ts";
+/** Reports the uploaded images of jobs to the services framework, which then keeps them (23.9). */
+import { type ApiClient, type Clock, MesarchError, systemClock } from "../../sdk/index.ts";
 import { delay } from "../../util/async/abort.ts";
 import { CLIENT_HEADER, JOB_IMAGES_PATH, type JobImage } from "../common/service-access.ts";
 
-/** The services framework forgets the list at a takeover, and then removes nothing for an hour. */
+/** An unchanged list is repeated, because the services framework may have been unable to store it. */
 const REPORT_MS = 60_000;
+/** Every report is written to the audit log, and most clusters have no job with an uploaded image. */
+const EMPTY_REPORT_MS = 3_600_000;
 
-/** Runs until the signal fires. While no job has such an image, it sends nothing. */
+/** Runs until the signal fires. It sends nothing while `list` returns undefined. */
 export async function reportImages(
   services: Pick<ApiClient, "call">,
-  list: () => JobImage[],
+  list: () => JobImage[] | undefined,
   signal: AbortSignal,
   clock: Clock = systemClock,
 ): Promise<void> {
-  let isEmptyThere = true;
+  let emptyDueAt = -Infinity;
   while (!signal.aborted) {
     const images = list();
-    if (images.length > 0 || !isEmptyThere) {
+    if (images !== undefined && (images.length > 0 || clock.now() >= emptyDueAt)) {
       const call = services.call({ method: "POST", path: JOB_IMAGES_PATH, headers: { [CLIENT_HEADER]: "cron" }, body: { images }, signal });
-      // The framework may be down, absent or of an earlier release. A lost empty list only delays a removal.
-      await call.catch(() => {});
-      isEmptyThere = images.length === 0;
+      // The framework may be down, absent or of an earlier release.
+      const isAnswered = await call.then(
+        () => true,
+        (error: unknown) => error instanceof MesarchError && error.code === "refused",
+      );
+      emptyDueAt = isAnswered && images.length === 0 ? clock.now() + EMPTY_REPORT_MS : -Infinity;
     }
     await delay(REPORT_MS, signal, clock).catch(() => {});
   }

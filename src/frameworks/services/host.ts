@@ -4,7 +4,7 @@ import { hostPort } from "../../core/model/host-port.ts";
 import type { OutputStream } from "../../core/model/last-output.ts";
 import { NETWORK_POLICIES_PATH } from "../../core/model/network-policy.ts";
 import { DNS_SERVER_LABEL } from "../../core/model/service-dns.ts";
-import { ApiClient, MesarchError, OperatorClient, type Status, systemClock, type TaskView } from "../../sdk/index.ts";
+import { ApiClient, MesarchError, OperatorClient, type ReadOptions, type Status, systemClock, type TaskView } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
 import { readOutputEnd } from "../common/output-end.ts";
@@ -23,6 +23,7 @@ import { serveDns } from "./dns/server.ts";
 import { type NameEntry, ServiceNames } from "./dns/service-names.ts";
 import { HostAccessFollower } from "./host-access.ts";
 import { ImageStore, type ImageStoreOptions } from "./images/image-store.ts";
+import { JobImages } from "./images/job-images.ts";
 import { POLL_MS } from "./images/standby.ts";
 import { liveIngresses } from "./machine/routing/ingresses.ts";
 import { measureServices } from "./metrics.ts";
@@ -125,8 +126,14 @@ export function servicesFramework(
       const findTask = (taskId: string): Promise<TaskView> => operator.task(taskId, { signal });
       const settings = { dnsServer, dnsDomain, volumeRetentionMs, imageWarning: images.warningFor.bind(images) };
       const clusterId = async (): Promise<string> => (await operator.status({ allowStale: true, signal })).clusterId;
-      const [channels, services] = await Promise.all([
+      const [channels, jobImages, services] = await Promise.all([
         StoredChannels.load(term, { log, clock: systemClock, clusterId, isEtcdFull: () => isEtcdFull(operator, signal) }),
+        JobImages.load({
+          store: term.store,
+          clock: systemClock,
+          findCron: () => findCron(operator, { signal, timeoutMs: LOOKUP_TIMEOUT_MS }),
+          isEtcdFull: () => isEtcdFull(operator, signal),
+        }),
         Services.start(term, { log, count, principal, findTask, settings }),
       ]);
       const usage = usageStore.lead(url, services, signal);
@@ -146,7 +153,7 @@ export function servicesFramework(
         channels,
         jobReports: startAlerts(term, { services, channels, operator, log, clock: systemClock }),
         names,
-        uploads: images.lead(url, services, signal),
+        uploads: images.lead(url, services, jobImages, signal),
         usage,
         cluster,
         tags: new TagResolver(operator, systemClock),
@@ -156,7 +163,7 @@ export function servicesFramework(
         frameworkId: session.frameworkId,
         readOutput: (taskId: string, stream: OutputStream) => readOutputEnd(operator, taskId, stream),
         isIsolated: () => isNetworkIsolated(operator),
-        cronPrincipal: () => findCronPrincipal(operator),
+        cronPrincipal: async (): Promise<string | undefined> => (await findCron(operator))?.principal,
       };
       return {
         done: services.done,
@@ -185,9 +192,9 @@ async function findAgentPrincipal(operator: OperatorClient, id: string): Promise
 }
 
 /** For an authenticated caller, the masters find only a framework whose name `--trusted-frameworks` binds to its principal. */
-async function findCronPrincipal(operator: OperatorClient): Promise<string | undefined> {
+async function findCron(operator: OperatorClient, options?: ReadOptions): Promise<{ principal: string; isConnected: boolean } | undefined> {
   try {
-    return (await operator.findFramework("cron")).principal;
+    return await operator.findFramework("cron", options);
   } catch (error) {
     if (error instanceof MesarchError && error.code === "not_found") return undefined;
     throw error;

@@ -39,9 +39,8 @@ export const imageRoutes: Routes<ApiContext> = {
     if (request.headers[CLIENT_HEADER] === undefined || !(await isCron(context, request.user))) {
       throw new MesarchError("refused", "only the cron framework may report the images of its jobs");
     }
-    uploadsOf(context).coordinator.jobImages = (await bodyOf(request)).object(
-      (fields) => fields.get("images")?.list(MAX_JOB_IMAGES).map(readJobImage) ?? [],
-    );
+    const images = (await bodyOf(request)).object((fields) => fields.get("images")?.list(MAX_JOB_IMAGES).map(readJobImage) ?? []);
+    await uploadsOf(context).coordinator.jobImages.replace(images);
     return { status: 204 };
   },
   [`GET ${IMAGES_PATH}`]: async (context, { user }) => {

@@ -8,6 +8,7 @@ import type { Log } from "../../common/framework.ts";
 import type { JobImage } from "../../common/service-access.ts";
 import { type Steps, TURN_MS } from "../../common/steps.ts";
 import { Catalog, type Entry, hostOf, type ImageId } from "./catalog.ts";
+import type { JobImages } from "./job-images.ts";
 import type { Replica } from "./replica.ts";
 import { POLL_MS, type SyncRequest, type SyncResponse } from "./standby.ts";
 import type { Survey } from "./uses.ts";
@@ -23,6 +24,7 @@ export interface Definitions {
 export interface CoordinatorOptions {
   readonly replica: Replica;
   readonly definitions: Definitions;
+  readonly jobImages: JobImages;
   /** That of this instance. */
   readonly url: string;
   readonly log: Pick<Log, "info" | "warn">;
@@ -40,8 +42,7 @@ const SETTLING_POLL_MS = 100;
 export class Coordinator {
   readonly catalog: Catalog;
   readonly replica: Replica;
-  /** Cron's latest report. */
-  jobImages: readonly JobImage[] = [];
+  readonly jobImages: JobImages;
   readonly #options: CoordinatorOptions;
   readonly #startedAt: number;
   readonly #polls: Set<Wakeup> = new Set();
@@ -52,6 +53,7 @@ export class Coordinator {
     const { replica, definitions, signal } = options;
     this.#options = options;
     this.replica = replica;
+    this.jobImages = options.jobImages;
     this.catalog = new Catalog(definitions.lineageSince);
     this.#startedAt = replica.now();
     this.#reviews = new Wakeup(replica.clock);
@@ -111,7 +113,7 @@ export class Coordinator {
   /** Brings the uses in the catalog up to date. */
   async review(): Promise<Survey> {
     const { clock } = this.replica;
-    const steps = this.#options.definitions.queries.surveyImages(this.jobImages);
+    const steps = this.#options.definitions.queries.surveyImages(this.jobImages.list);
     for (let endsAt = clock.now() + TURN_MS; ;) {
       const step = steps.next();
       if (step.done === true) {
@@ -126,12 +128,12 @@ export class Coordinator {
 
   /**
    * Removes the images from all hosts, except those claimed after `since`: the number of claims when the deciding review began.
-   * An instance that has lost its term removes nothing. Returns the removed ones.
+   * Those that cron has reported meanwhile stay too. An instance that has lost its term removes nothing. Returns the removed ones.
    */
   async remove(entries: readonly Entry[], since: number): Promise<Entry[]> {
     if (entries.length === 0) return [];
     await this.#options.definitions.confirm();
-    const removed = entries.filter(({ lastClaim }) => lastClaim <= since);
+    const removed = entries.filter((entry) => entry.lastClaim <= since && !this.jobImages.has(entry));
     for (const entry of removed) entry.isRemoved = true;
     for (const { owner, digest } of removed) this.#options.log.info("an uploaded image is removed", { owner, digest });
     this.#publish();
@@ -140,8 +142,9 @@ export class Coordinator {
 
   async removeExpired(): Promise<void> {
     const since = this.catalog.claims;
+    const areJobsKnown = await this.jobImages.check();
     await this.review();
-    await this.remove(this.catalog.expired(this.replica.now()), since);
+    if (areJobsKnown) await this.remove(this.catalog.expired(this.replica.now()), since);
     // The review may have found uses of images that some hosts lack.
     this.#publish();
   }

@@ -4,6 +4,7 @@ import type { AgentEndpoint, PeerEndpoint } from "../../common/framework.ts";
 import type { App } from "../definitions/app.ts";
 import { Coordinator, type Definitions } from "./coordinator.ts";
 import { agentEndpointOf, peerEndpointsOf } from "./endpoints.ts";
+import type { JobImages } from "./job-images.ts";
 import { Replica, type ReplicaOptions } from "./replica.ts";
 import { followActive, type SendSync, SYNC_PATH, type SyncResponse } from "./standby.ts";
 import { Uploads } from "./uploads.ts";
@@ -51,9 +52,9 @@ export class ImageStore implements AsyncDisposable {
   }
 
   /** Coordinates the instances until the signal ends the term. */
-  lead(url: string, definitions: Definitions, signal: AbortSignal): Uploads {
+  lead(url: string, definitions: Definitions, jobImages: JobImages, signal: AbortSignal): Uploads {
     const { log, bytesPerOwner } = this.#options;
-    const coordinator = new Coordinator({ replica: this.replica, definitions, url, log, signal });
+    const coordinator = new Coordinator({ replica: this.replica, definitions, jobImages, url, log, signal });
     if (!signal.aborted) {
       this.#following?.abort();
       this.#coordinator = coordinator;

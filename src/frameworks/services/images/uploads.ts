@@ -138,12 +138,14 @@ export class Uploads {
     const limits = await this.#limitsOf(owner);
     if (excessOf(store, blobs, limits) === undefined) return [];
     const since = catalog.claims;
+    const areJobsKnown = await coordinator.jobImages.check();
     await coordinator.review();
     const dispensable = catalog.dispensable(owner, replica.now());
     const neededSince = replica.now() - PENDING_MS;
     const room = findRoom(store, { blobs, neededSince, dispensable: dispensable.map(({ digest }) => digest) }, limits);
     if ("exceeds" in room) throw this.#refusal(room.exceeds);
     const chosen = dispensable.filter(({ digest }) => room.removals.includes(digest));
+    if (chosen.length > 0 && !areJobsKnown) throw unknownJobImages();
     const removed = await coordinator.remove(chosen, since);
     await store.remove([], neededSince);
     if (removed.length < chosen.length) throw new MesarchError("conflict", "the owner's images changed during the upload", { remedy: "Repeat it." });
@@ -186,6 +188,12 @@ async function inflate(bytes: Uint8Array): Promise<Uint8Array> {
 function describeRelease({ uses }: Entry): string[] {
   const versions = [...new Set(uses.map(({ id, version }) => `${id} ${version}`))];
   return versions.length === 0 ? [] : [`to make room, the image of an earlier version was removed: ${versions.slice(0, 5).join(", ")}`];
+}
+
+function unknownJobImages(): MesarchError {
+  return new MesarchError("unavailable", "no image can be removed to make room until cron has reported which images its jobs use", {
+    remedy: "Repeat the upload in a few minutes. If cron is down, start it. If it is no longer used, remove it with mesarch framework teardown.",
+  });
 }
 
 function absentImage(id: string, reference: string, { digest }: ImageId): MesarchError {

@@ -20,6 +20,7 @@
  *     history/<id>               HistoryRecord, encrypted for the same reason; release 0.2.0 ignores it
  *     past/<id>@<number>         PastPage, written before the history that no longer has its instances; releases up to 0.3.0 ignore it
  *     ingresses/known            IngressesRecord; releases up to 0.4.0 ignore it
+ *     job-images                 see images/job-images.ts; releases up to 0.4.0 ignore it
  *     joined/@<owner>            JoinedRecord; releases up to 0.3.0 ignore it
  *     secret/<owner>/<name>      the value, encrypted
  *     changed/<owner>/<name>     SecretHistory, encrypted; releases up to 0.3.0 ignore this key and the next

@@ -191,6 +191,7 @@ test("23.4: after a restore of etcd, earlier images stay for a week, and while t
 
 test("23.4: a cron job keeps its image, and only cron may report one", async (t) => {
   const world = await startInstances(t);
+  world.cron = { isConnected: true };
   const image = imageOf(10);
   await upload(world.as("bob"), "web", image);
   let images = [{ job: "report", owner: "bob", reference: referenceOf(image) }];
@@ -211,7 +212,7 @@ test("23.4: a cron job keeps its image, and only cron may report one", async (t)
   t.like((await world.as("bob")("GET", IMAGES_PATH)).images, [{ hosts: ["a"], uses: [{ id: "report", kind: "job" }] }]);
 
   images = [];
-  await eventually("the empty report", async () => (await world.pass(MINUTE), world.context.uploads.coordinator.jobImages.length === 0));
+  await eventually("the empty report", async () => (await world.pass(MINUTE), world.context.uploads.coordinator.jobImages.list.length === 0));
   await world.collectAfter(2 * HOUR);
   t.deepEqual(await world.hostsOf(image), []);
 });

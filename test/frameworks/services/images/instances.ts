@@ -7,7 +7,8 @@ import { IMAGES_PATH } from "../../../../src/core/model/uploaded-images.ts";
 import { handleRequest } from "../../../../src/frameworks/services/api/api.ts";
 import { blobOf } from "../../../../src/frameworks/services/images/blobs.ts";
 import { ImageStore } from "../../../../src/frameworks/services/images/image-store.ts";
-import { MesarchError } from "../../../../src/sdk/index.ts";
+import { JobImages } from "../../../../src/frameworks/services/images/job-images.ts";
+import { MemoryStore, MesarchError } from "../../../../src/sdk/index.ts";
 import { abortable } from "../../../../src/util/async/abort.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -55,6 +56,11 @@ export async function startInstances(t: ExecutionContext, hosts: readonly string
     root,
     stores,
     warnings,
+    /** The framework's store, as far as the images use it. */
+    records: new MemoryStore(),
+    /** The masters' responses about cron and etcd. */
+    cron: undefined as any,
+    isEtcdFull: false,
     async start(host: string, options: object = {}) {
       const store = await ImageStore.open({
         ...{ host, clock, peers, bytesPerOwner, principal: "services", directory: join(root, host) },
@@ -74,9 +80,15 @@ export async function startInstances(t: ExecutionContext, hosts: readonly string
     },
     /** Resolves when the standbys have had the time to report. */
     async lead(host: string) {
+      const jobImages = await JobImages.load({
+        store: world.records,
+        clock,
+        findCron: async () => world.cron,
+        isEtcdFull: async () => world.isEtcdFull,
+      });
       term.abort();
       [active, term] = [host, new AbortController()];
-      context.uploads = stores.get(host)!.lead(urlOf(host), definitions, term.signal);
+      context.uploads = stores.get(host)!.lead(urlOf(host), definitions, jobImages, term.signal);
       for (let second = 0; second < 6; second += 1) await world.pass(1_000);
     },
     async pass(ms: number) {

@@ -1,0 +1,187 @@
+/** The uploaded images of cron's jobs across takeovers. */
+import test from "ava";
+import { JOB_IMAGES_PATH } from "../../../../src/frameworks/common/service-access.ts";
+import { reportImages } from "../../../../src/frameworks/cron/image-reports.ts";
+import { MemoryStore, MesarchError } from "../../../../src/sdk/index.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { HOUR, MINUTE, startInstances } from "./instances.ts";
+import { imageOf, referenceOf, upload } from "./upload.ts";
+
+const MB = 1_000_000;
+
+/** Bob has room for two images, and has uploaded both long ago. Cron runs, but has not reported yet. */
+async function atLimit(t, hosts = ["a"]) {
+  const world = await startInstances(t, hosts, 2.5 * MB);
+  const [used, unused] = [imageOf(MB), imageOf(MB)];
+  for (const image of [used, unused]) {
+    await upload(world.as("bob"), "web", image);
+    await world.untilOn(image, hosts);
+    await world.pass(1_000);
+  }
+  world.cron = { isConnected: true };
+  await world.pass(16 * MINUTE);
+  return {
+    world,
+    job: { job: "report", owner: "bob", reference: referenceOf(used) },
+    otherJob: { job: "cleanup", owner: "bob", reference: referenceOf(unused) },
+    report: (...images) => world.as("cron")("POST", JOB_IMAGES_PATH, { images }),
+    uploadAnother: () => upload(world.as("bob"), "web", imageOf(MB)),
+    /** Whether `used` and `unused` still exist. */
+    remaining: () => Promise.all([used, unused].map(async (image) => (await world.hostsOf(image)).length > 0)),
+  };
+}
+
+test("23.9: a job's image does not give way to an upload just after a takeover", async (t) => {
+  const { world, job, report, uploadAnother, remaining } = await atLimit(t, ["a", "b"]);
+  await report(job);
+  await world.stop("a");
+  await world.lead("b");
+  await uploadAnother();
+  t.deepEqual(await remaining(), [true, false]);
+});
+
+test("23.9: a job's image stays while cron is down after a restart, until cron reports otherwise", async (t) => {
+  const { world, job, report, remaining } = await atLimit(t);
+  await report(job);
+  world.cron = { isConnected: false };
+  await world.stop("a");
+  await world.start("a");
+  await world.lead("a");
+  await world.collectAfter(2 * HOUR);
+  t.deepEqual(await remaining(), [true, false]);
+
+  await report();
+  await world.lead("a");
+  await world.collectAfter(2 * HOUR);
+  t.deepEqual(await remaining(), [false, false]);
+});
+
+test("23.9: a report that arrives during a removal keeps its image", async (t) => {
+  const { world, job, report, remaining } = await atLimit(t);
+  await report();
+  world.definitions.confirm = () => report(job);
+  await world.collectAfter(2 * HOUR);
+  t.deepEqual(await remaining(), [true, false]);
+});
+
+test("23.9: without a stored list, nothing is removed until cron has reported", async (t) => {
+  const { world, job, report, uploadAnother, remaining } = await atLimit(t);
+  await t.throwsAsync(uploadAnother(), { code: "unavailable", message: /until cron has reported/ });
+  t.like(await upload(world.as("bob"), "web", imageOf(10)), { hosts: 1 });
+  world.cron = { isConnected: false };
+  await world.collectAfter(2 * HOUR);
+  t.deepEqual(await remaining(), [true, true]);
+  await report(job);
+  await uploadAnother();
+  t.deepEqual(await remaining(), [true, false]);
+});
+
+test("23.9: a connected cron that reports nothing, as release 0.4.0 does without such jobs, holds up removals for three minutes", async (t) => {
+  const { world, uploadAnother, remaining } = await atLimit(t);
+  await world.lead("a");
+  await world.pass(2 * MINUTE);
+  await t.throwsAsync(uploadAnother(), { code: "unavailable" });
+  await world.pass(MINUTE);
+  await uploadAnother();
+  t.deepEqual(await remaining(), [false, true]);
+  t.is(world.records.usage.keys, 0);
+});
+
+test("23.9: the list ends when the masters answer that there is no cron, but not when they fail to answer", async (t) => {
+  const { world, job, report, remaining } = await atLimit(t);
+  await report(job);
+  world.cron = Promise.reject(new MesarchError("timed_out", "no master leads"));
+  world.cron.catch(() => {});
+  await world.collectAfter(2 * HOUR);
+  t.deepEqual(await remaining(), [true, false]);
+  world.cron = undefined;
+  await world.collectAfter(2 * HOUR);
+  t.deepEqual(await remaining(), [false, false]);
+  t.is(world.records.usage.keys, 0);
+});
+
+test("23.9: a report outranks an earlier answer that there is no cron", async (t) => {
+  const { world, job, report, uploadAnother, remaining } = await atLimit(t);
+  const answer = Promise.withResolvers();
+  world.cron = answer.promise;
+  const checked = world.context.uploads.coordinator.jobImages.check();
+  world.cron = { isConnected: true };
+  await report(job);
+  answer.resolve(undefined);
+  await checked;
+  await uploadAnother();
+  t.deepEqual(await remaining(), [true, false]);
+});
+
+test("23.9: the list is written only when it changes", async (t) => {
+  const { world, job, otherJob, report } = await atLimit(t);
+  const version = async () => (await world.records.get("job-images")).version;
+  const twin = { ...job, job: "twin" };
+  await report(job, twin, otherJob);
+  await report(otherJob, twin, job);
+  await world.lead("a");
+  await report(twin, otherJob, job);
+  t.is(await version(), 1);
+  await report(job);
+  t.is(await version(), 2);
+});
+
+test("23.9: while etcd is nearly full, a shorter list is stored, and a longer one deletes the outdated record", async (t) => {
+  const { world, job, otherJob, report, remaining } = await atLimit(t);
+  await report(job, otherJob);
+  world.isEtcdFull = true;
+  await report(job);
+  t.deepEqual(JSON.parse(Buffer.from((await world.records.get("job-images")).value)), [job]);
+  await report(job, otherJob);
+  t.is(world.records.usage.keys, 0);
+
+  world.cron = { isConnected: false };
+  await world.lead("a");
+  await world.collectAfter(2 * HOUR);
+  t.deepEqual(await remaining(), [true, true]);
+  world.isEtcdFull = false;
+  await report(job, otherJob);
+  t.is(world.records.usage.keys, 1);
+});
+
+test("23.9: a list that is too large for a value or for the store is not stored, but protects its images", async (t) => {
+  const { world, job, report, uploadAnother, remaining } = await atLimit(t);
+  const others = (count, name) =>
+    Array.from({ length: count }, (_, i) => ({ job: name, owner: "eve", reference: `uploads.mesarch/app@sha256:${`${i}`.padStart(64, "0")}` }));
+  world.records = new MemoryStore({ maxBytes: 1_000 });
+  await world.lead("a");
+  await report(job, ...others(3, "a"));
+  t.is(world.records.usage.keys, 1);
+  await report(job, ...others(4, "a"));
+  t.is(world.records.usage.keys, 0);
+
+  world.records = new MemoryStore();
+  await world.lead("a");
+  for (const list of [others(2_500, "a"), others(1_500, "a".repeat(255))]) {
+    await report(job);
+    await report(job, ...list);
+    t.is(world.records.usage.keys, 0);
+  }
+  await uploadAnother();
+  t.deepEqual(await remaining(), [true, false]);
+});
+
+test("23.9: cron sends an empty list as soon as it is not cut off, again until it is answered, and then every hour", async (t) => {
+  const clock = new ManualClock();
+  const term = new AbortController();
+  t.teardown(() => term.abort());
+  const failures = ["unavailable", "timed_out", undefined, "refused"];
+  const minutes: number[] = [];
+  const startedAt = clock.now();
+  const call: any = async () => {
+    minutes.push((clock.now() - startedAt) / MINUTE);
+    const code = failures.shift();
+    if (code !== undefined) throw new MesarchError(code, "the report has failed");
+  };
+  void reportImages({ call }, () => (clock.now() === startedAt ? undefined : []), term.signal, clock);
+  for (let minute = 0; minute < 130; minute += 1) {
+    await new Promise(setImmediate);
+    clock.advance(MINUTE);
+  }
+  t.deepEqual(minutes, [1, 2, 3, 63, 123]);
+});
