@@ -59,7 +59,7 @@ function withoutInstances(view: Facts): Health | undefined {
 }
 
 function awaitingOwner(view: Facts): Health | undefined {
-  const reason = noticeOf(view, "volume_importing", "volume_lost");
+  const reason = noticeOf(view, "volume_importing", "volume_lost", "orphan_lookup");
   return reason === undefined ? undefined : shortage(view, reason);
 }
 

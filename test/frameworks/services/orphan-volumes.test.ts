@@ -195,8 +195,17 @@ for (const hasEnded of [false, true]) {
     const { notices } = cluster.service();
     t.like(notices, [{ code: "orphan_lookup", indexes: [0] }]);
     t.regex(notices[0].message, new RegExp(`earlier instance ${taskId}, .* run mesarch service accept-restore$`));
+    t.true(cluster.service().health.reason.includes(notices[0].message));
     cluster.command(acceptRestore);
     cluster.run(10 * SECOND);
     t.deepEqual([cluster.outcome(), cluster.service().notices], ["ready", []]);
   });
 }
+
+test("a rollout that reaches its deadline during a lookup names the lookup as the cause", (t) => {
+  const cluster = restored(DATABASE, true, true);
+  cluster.run(12 * SECOND);
+  cluster.apply({ ...DATABASE, progressDeadlineSeconds: 20 });
+  cluster.run(30 * SECOND);
+  t.regex(JSON.stringify(cluster.machine.queries.events("/web")), /no volume is created until the masters describe/);
+});

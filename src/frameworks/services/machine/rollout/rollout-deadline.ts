@@ -6,6 +6,7 @@ import { countAfter } from "../changes/scaling.ts";
 import { holderWait } from "../guests/guest-views.ts";
 import { backoffKey, currentVersion, type Service, type State, updateService } from "../state.ts";
 import { noticesOf } from "../views/notices.ts";
+import { lookupNotices } from "../views/orphan-views.ts";
 import { giveUpStep } from "./release-steps.ts";
 import { regainableRoutes } from "./released-routes.ts";
 import { wasScaledDuring } from "./rollout-attempts.ts";
@@ -93,7 +94,7 @@ function causeOf(state: State, service: Service): string {
   }
   if (isCurrent && lastFailure.isStep !== true) return lastFailure.message || lastFailure.state;
   const late = service.instances.values().find((each) => each.record.runVersion === runVersion && !each.isAvailable);
-  if (late === undefined) return "an old instance has not stopped";
+  if (late === undefined) return lookupNotices(state, service)[0]?.message ?? "an old instance has not stopped";
   const { index, taskId } = late.record;
   const notice = noticesOf(service).find(({ indexes }) => indexes.includes(index));
   const cause = briefReason(state.tracker, taskId)?.message ?? notice?.message ?? late.healthMessage;
