@@ -2,21 +2,28 @@
 import type { Job } from "./plan.ts";
 
 /** A job's demand is an average, and it waits for part of its time. Without overbooking, the cores would often be idle. */
-const OVERBOOKING = 1.4;
+const OVERBOOKING = 1.25;
+/** Only clusters of several hosts take this much processor time. */
+const LARGE_BUSY_SECONDS = 180;
 
 /**
  * Returns the longest waiting job that fits beside the running ones. The longest go first, so that none is left alone at the end.
  *
- * Example: two cores admit a demand of 2.8. Three clusters run, with a demand of 0.6 each. A fourth cluster must wait, because it
- * would exceed the number of clusters. A shared process with a demand of 0.9 starts, and then nothing else fits.
+ * A cluster needs several times its average while it starts or fails over, and uses processor time for as long as it lives. Clusters that
+ * slow each other down therefore cost more. So their number is limited too, and a large one needs two cores.
+ *
+ * Example: two cores admit a demand of 2.5, and three clusters, of which one is large. A large cluster with a demand of 1.0 runs, so the
+ * next large one must wait. A small one with 0.6 starts, then a shared process with 0.9, and then nothing else fits.
  */
 export function nextJob(waiting: readonly Job[], running: readonly Job[], cores: number): Job | undefined {
-  if (running.length >= cores + 3) return undefined;
-  const spareCores = cores * OVERBOOKING - running.reduce((sum, job) => sum + demandOf(job), 0);
-  // A cluster needs several times its average while it starts or fails over.
-  const hasRoomForCluster = running.filter(({ hasCluster }) => hasCluster).length <= cores;
-  const fits = (job: Job): boolean => running.length === 0 || (demandOf(job) <= spareCores && (hasRoomForCluster || !job.hasCluster));
-  return waiting.toSorted((a, b) => b.cost.seconds - a.cost.seconds).find(fits);
+  const fits = (job: Job): boolean => {
+    const jobs = [...running, job];
+    const clusters = jobs.filter(({ hasCluster }) => hasCluster);
+    const large = clusters.filter(({ cost }) => cost.busySeconds >= LARGE_BUSY_SECONDS);
+    const demand = jobs.reduce((sum, each) => sum + demandOf(each), 0);
+    return demand <= cores * OVERBOOKING && jobs.length <= cores + 2 && clusters.length <= cores + 1 && large.length <= Math.ceil(cores / 2);
+  };
+  return waiting.toSorted((a, b) => b.cost.seconds - a.cost.seconds).find((job) => running.length === 0 || fits(job));
 }
 
 /** The number of cores that a job uses on average. */
