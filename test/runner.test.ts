@@ -119,7 +119,7 @@ test("the longest job that fits the cores starts next, and two cores run at most
   t.is(nextJob(waiting, [job(9, 2)], 2), idle);
   t.is(nextJob(waiting, [job(9, 3)], 2), undefined);
   t.is(nextJob(waiting, [idle, idle, idle], 2), short);
-  t.is(nextJob(waiting, [job(400, 0.5, true)], 2), idle);
+  t.is(nextJob(waiting, [job(600, 0.5, true)], 2), idle);
   const tooLarge = job(10, 5);
   t.is(nextJob([tooLarge], [], 1), tooLarge);
 });

@@ -11,7 +11,7 @@ const CLUSTERS = /^test\/(drivers|e2e|hostile\/volume|released|ui\/browser)/;
 const ISOLATED =
   /^test\/(api\/http\/browser\/session|chaos\/sim\/seeds|agent\/containers\/inheritance|core\/master\/short-steps|cost|sdk\/tracing|util\/net)/;
 /** A shared process gets files up to this wall time. Shorter processes would load and optimize the same modules more often. */
-const SHARED_SECONDS = 120;
+const SHARED_SECONDS = 180;
 /** Applies to a file that is not in the table yet. */
 const DEFAULT_COST: Cost = { seconds: 1, busySeconds: 1 };
 const LINE_NUMBERS = /:[\d,-]+$/;

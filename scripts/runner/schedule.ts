@@ -3,8 +3,8 @@ import type { Job } from "./plan.ts";
 
 /** A job's demand is an average, and it waits for part of its time. Without overbooking, the cores would often be idle. */
 const OVERBOOKING = 1.25;
-/** Only clusters of several hosts take this much processor time. */
-const LARGE_BUSY_SECONDS = 180;
+/** Applications on several hosts take this much processor time. */
+const LARGE_BUSY_SECONDS = 240;
 
 /**
  * Returns the longest waiting job that fits beside the running ones. The longest go first, so that none is left alone at the end.
