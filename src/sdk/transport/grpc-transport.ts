@@ -13,6 +13,9 @@ type Batch = readonly Uint8Array[];
 
 const CLOSED: Ending = { reason: "the master closed the stream", broke: false };
 
+/** How often a watch asks why a master is still unreachable. */
+const RENEW_FAILURE_MS = 1_000;
+
 const FIELD_CALLS = 10; // field 1 of SchedulerCalls, length-delimited
 
 /** Calls are encoded once, when made; a batch only frames them. */
@@ -76,7 +79,22 @@ export class GrpcTransport implements Transport {
     };
   }
 
-  watch(address: string, { onItem, onEnd }: StreamHandlers<LeaderView>): () => void {
+  /** While the channel cannot connect, each call fails at once. So the stream is opened only when that changes, or to renew the reason. */
+  watch(address: string, handlers: StreamHandlers<LeaderView>): () => void {
+    const channel = this.#channels.to(address);
+    if (channel.getConnectivityState(false) !== connectivityState.TRANSIENT_FAILURE) return this.#openWatch(address, handlers);
+    let isCancelled = false;
+    let cancelStream: (() => void) | undefined;
+    channel.watchConnectivityState(connectivityState.TRANSIENT_FAILURE, Date.now() + RENEW_FAILURE_MS, () => {
+      if (!isCancelled) cancelStream = this.#openWatch(address, handlers);
+    });
+    return () => {
+      isCancelled = true;
+      cancelStream?.();
+    };
+  }
+
+  #openWatch(address: string, { onItem, onEnd }: StreamHandlers<LeaderView>): () => void {
     const stream = this.#channels.client(ClusterServiceClient, address).watch({});
     const end = once(onEnd);
     stream.on("data", onItem);
