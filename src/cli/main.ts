@@ -8,6 +8,7 @@ const args = (await import("./secret-arguments.ts")).takeArguments();
 // The built command is few files, which only these tell apart. They take time to read.
 if (process.env["MESARCH_DEBUG"]) process.setSourceMapsEnabled(true);
 (await import("./user-cache.ts")).useCompileCache(process.env);
+(await import("./resolve-chunks.ts")).resolveChunksDirectly();
 const [{ delivered, processIo }, { runCli }] = await Promise.all([import("./io.ts"), import("./program.ts")]);
 
 let readerGone = false;

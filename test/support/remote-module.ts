@@ -5,6 +5,7 @@ export type Remote<Module> = {
   readonly [Name in keyof Module]: Module[Name] extends (...args: infer Args) => infer Result ? (...args: Args) => Promise<Awaited<Result>> : never;
 };
 
+const RESOLVE_SOURCES = import.meta.resolve("../../scripts/runner/resolve-sources.ts");
 const SERVE = `
   const loaded = import(process.argv[1]);
   process.on("disconnect", () => process.exit());
@@ -21,7 +22,7 @@ export class RemoteModule extends LocalProcess {
   /** `wrapper` is a command that takes Node's command line as its last arguments. */
   constructor(wrapper: readonly string[], url: string) {
     super();
-    const command = [...wrapper, process.execPath, "--disable-warning=ExperimentalWarning", "--eval", SERVE, url];
+    const command = [...wrapper, process.execPath, "--disable-warning=ExperimentalWarning", "--import", RESOLVE_SOURCES, "--eval", SERVE, url];
     const { NODE_COMPILE_CACHE, PATH } = process.env;
     const child = this.spawn({ command, env: { NODE_COMPILE_CACHE, PATH }, channel: true });
     for (const output of [child.stdout!, child.stderr!]) output.on("data", (chunk: Buffer) => process.stderr.write(chunk));
