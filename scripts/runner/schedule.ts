@@ -10,10 +10,10 @@ const LARGE_BUSY_SECONDS = 240;
  * Returns the longest waiting job that fits beside the running ones. The longest go first, so that none is left alone at the end.
  *
  * A cluster needs several times its average while it starts or fails over, and uses processor time for as long as it lives. Clusters that
- * slow each other down therefore cost more. So their number is limited too, and a large one needs two cores.
+ * slow each other down therefore cost more. So their number is limited too, and a large one counts twice.
  *
- * Example: two cores admit a demand of 2.5, and three clusters, of which one is large. A large cluster with a demand of 1.0 runs, so the
- * next large one must wait. A small one with 0.6 starts, then a shared process with 0.9, and then nothing else fits.
+ * Example: two cores admit three jobs, three clusters and a demand of 2.5. A large cluster with a demand of 1.0 runs, so the next large
+ * one must wait. A small one with 0.6 starts. The third job cannot be a cluster, so a shared process with 0.9 starts.
  */
 export function nextJob(waiting: readonly Job[], running: readonly Job[], cores: number): Job | undefined {
   const fits = (job: Job): boolean => {
@@ -21,7 +21,7 @@ export function nextJob(waiting: readonly Job[], running: readonly Job[], cores:
     const clusters = jobs.filter(({ hasCluster }) => hasCluster);
     const large = clusters.filter(({ cost }) => cost.busySeconds >= LARGE_BUSY_SECONDS);
     const demand = jobs.reduce((sum, each) => sum + demandOf(each), 0);
-    return demand <= cores * OVERBOOKING && jobs.length <= cores + 2 && clusters.length <= cores + 1 && large.length <= Math.ceil(cores / 2);
+    return demand <= cores * OVERBOOKING && jobs.length <= cores + 1 && clusters.length + large.length <= cores + 1;
   };
   return waiting.toSorted((a, b) => b.cost.seconds - a.cost.seconds).find((job) => running.length === 0 || fits(job));
 }

@@ -45,3 +45,15 @@ const security = { tls: { material: () => master, isOptional: false }, callerOf:
 
 transportContract(test, "gRPC", () => new GrpcWorld());
 transportContract(test, "gRPC over TLS", () => new GrpcWorld(identityCredentials({ material: () => framework, server: "master" }), security));
+
+test("the first watch of an unreachable master fails with the reason, and the next one waits instead of failing at once", async (t) => {
+  await using world = new GrpcWorld();
+  const { address, kill } = await world.serve();
+  kill();
+  const watchUntilEnd = () => new Promise((onEnd) => world.transport.watch(address, { onItem: () => {}, onEnd }));
+  const first = await watchUntilEnd();
+  t.like(first, { broke: true });
+  const start = performance.now();
+  t.deepEqual(await watchUntilEnd(), first);
+  t.true(performance.now() - start > 500);
+});
