@@ -1,6 +1,6 @@
 /**
  * The images that cron last reported as in use (23.9). They are one record in the framework's store, which earlier releases do not read.
- * A missing record means that they are unknown, so a list that cannot be stored deletes the outdated one.
+ * A list that cannot be stored replaces the outdated one by a marker.
  */
 import { storeLimits } from "../../../core/model/store-limits.ts";
 import { uploadedDigestOf } from "../../../core/model/uploaded-images.ts";
@@ -19,6 +19,8 @@ export interface JobImagesOptions {
 }
 
 const KEY = "job-images";
+/** The marker is shorter than any list, so replacing a list by it needs no space. */
+const NOT_STORED = "?";
 /** About as many fit into one value. The bound also limits the time for sorting them. */
 const MAX_STORED_IMAGES = 2_500;
 /** The rest of the store is kept for the state of tasks. */
@@ -46,7 +48,7 @@ export class JobImages {
   private constructor(options: JobImagesOptions, stored: string | undefined) {
     this.#options = options;
     this.#stored = stored;
-    if (stored !== undefined) this.#set(JSON.parse(stored) as JobImage[]);
+    if (stored !== undefined && stored !== NOT_STORED) this.#set(JSON.parse(stored) as JobImage[]);
   }
 
   /** Until cron's first report in this term, it has only one job for each image. */
@@ -67,7 +69,7 @@ export class JobImages {
     await this.#save().finally(() => (this.#isSaving = false));
   }
 
-  /** Forgets the list if cron has been removed. Resolves with whether the jobs' images are known, which any removal requires. */
+  /** Forgets the list if cron has been removed. Resolves with whether the jobs' images are known, which expiry requires. */
   async check(): Promise<boolean> {
     const { findCron, clock } = this.#options;
     const before = this.#list;
@@ -81,6 +83,11 @@ export class JobImages {
     }
     this.#connectedSince = cron?.isConnected === true ? (this.#connectedSince ?? clock.now()) : undefined;
     return this.#list !== undefined || clock.now() >= (this.#connectedSince ?? Infinity) + SILENCE_MS;
+  }
+
+  /** Without any record, as after an upgrade from 0.4.0, an upload makes room as it did in that release. */
+  async allowsMakingRoom(): Promise<boolean> {
+    return (await this.check()) || this.#stored === undefined;
   }
 
   #set(list: readonly JobImage[] | undefined): void {
@@ -98,11 +105,16 @@ export class JobImages {
   }
 
   async #save(): Promise<void> {
-    let value = this.#list && encode(this.#byImage);
-    if (value !== undefined && !(await this.#hasRoomFor(value))) value = undefined;
+    const value = this.#list && (await this.#valueThatFits());
     if (value === this.#stored) return;
     await this.#options.store.write([{ key: KEY, value: value ?? null }]);
     this.#stored = value;
+  }
+
+  async #valueThatFits(): Promise<string | undefined> {
+    const encoded = encode(this.#byImage);
+    if (encoded !== undefined && (await this.#hasRoomFor(encoded))) return encoded;
+    return (await this.#hasRoomFor(NOT_STORED)) ? NOT_STORED : undefined;
   }
 
   async #hasRoomFor(value: string): Promise<boolean> {

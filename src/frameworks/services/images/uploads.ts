@@ -138,14 +138,14 @@ export class Uploads {
     const limits = await this.#limitsOf(owner);
     if (excessOf(store, blobs, limits) === undefined) return [];
     const since = catalog.claims;
-    const areJobsKnown = await coordinator.jobImages.check();
+    const mayRemove = await coordinator.jobImages.allowsMakingRoom();
     await coordinator.review();
     const dispensable = catalog.dispensable(owner, replica.now());
     const neededSince = replica.now() - PENDING_MS;
     const room = findRoom(store, { blobs, neededSince, dispensable: dispensable.map(({ digest }) => digest) }, limits);
     if ("exceeds" in room) throw this.#refusal(room.exceeds);
     const chosen = dispensable.filter(({ digest }) => room.removals.includes(digest));
-    if (chosen.length > 0 && !areJobsKnown) throw unknownJobImages();
+    if (chosen.length > 0 && !mayRemove) throw unknownJobImages();
     const removed = await coordinator.remove(chosen, since);
     await store.remove([], neededSince);
     if (removed.length < chosen.length) throw new MesarchError("conflict", "the owner's images changed during the upload", { remedy: "Repeat it." });
@@ -190,8 +190,9 @@ function describeRelease({ uses }: Entry): string[] {
   return versions.length === 0 ? [] : [`to make room, the image of an earlier version was removed: ${versions.slice(0, 5).join(", ")}`];
 }
 
+/** The code is not "unavailable", because clients would repeat the call until their timeout, and then hide the remedy. */
 function unknownJobImages(): MesarchError {
-  return new MesarchError("unavailable", "no image can be removed to make room until cron has reported which images its jobs use", {
+  return new MesarchError("exhausted", "no image can be removed to make room until cron has reported which images its jobs use", {
     remedy: "Repeat the upload in a few minutes. If cron is down, start it. If it is no longer used, remove it with mesarch framework teardown.",
   });
 }

@@ -20,11 +20,22 @@ async function atLimit(t, hosts = ["a"]) {
   }
   world.cron = { isConnected: true };
   await world.pass(16 * MINUTE);
+  const job = { job: "report", owner: "bob", reference: referenceOf(used) };
+  const report = (...images) => world.as("cron")("POST", JOB_IMAGES_PATH, { images });
   return {
     world,
-    job: { job: "report", owner: "bob", reference: referenceOf(used) },
+    job,
     otherJob: { job: "cleanup", owner: "bob", reference: referenceOf(unused) },
-    report: (...images) => world.as("cron")("POST", JOB_IMAGES_PATH, { images }),
+    report,
+    /** The list grows while etcd is nearly full, and then a new term begins. */
+    async loseList() {
+      await report();
+      world.isEtcdFull = true;
+      await report(job);
+      world.isEtcdFull = false;
+      await world.lead("a");
+    },
+    record: async () => Buffer.from((await world.records.get("job-images")).value).toString(),
     uploadAnother: () => upload(world.as("bob"), "web", imageOf(MB)),
     /** Whether `used` and `unused` still exist. */
     remaining: () => Promise.all([used, unused].map(async (image) => (await world.hostsOf(image)).length > 0)),
@@ -64,9 +75,19 @@ test("23.9: a report that arrives during a removal keeps its image", async (t) =
   t.deepEqual(await remaining(), [true, false]);
 });
 
-test("23.9: without a stored list, nothing is removed until cron has reported", async (t) => {
-  const { world, job, report, uploadAnother, remaining } = await atLimit(t);
-  await t.throwsAsync(uploadAnother(), { code: "unavailable", message: /until cron has reported/ });
+test("23.9: without a record, as after an upgrade, no image expires, but an upload makes room", async (t) => {
+  const { world, uploadAnother, remaining } = await atLimit(t);
+  world.cron = { isConnected: false };
+  await world.collectAfter(2 * HOUR);
+  t.deepEqual(await remaining(), [true, true]);
+  await uploadAnother();
+  t.deepEqual(await remaining(), [false, true]);
+});
+
+test("23.9: if the list could not be stored, the next term removes nothing until cron has reported", async (t) => {
+  const { world, job, report, loseList, uploadAnother, remaining } = await atLimit(t);
+  await loseList();
+  await t.throwsAsync(uploadAnother(), { code: "exhausted", message: /until cron has reported/ });
   t.like(await upload(world.as("bob"), "web", imageOf(10)), { hosts: 1 });
   world.cron = { isConnected: false };
   await world.collectAfter(2 * HOUR);
@@ -77,14 +98,14 @@ test("23.9: without a stored list, nothing is removed until cron has reported", 
 });
 
 test("23.9: a connected cron that reports nothing, as release 0.4.0 does without such jobs, holds up removals for three minutes", async (t) => {
-  const { world, uploadAnother, remaining } = await atLimit(t);
-  await world.lead("a");
+  const { world, loseList, record, uploadAnother, remaining } = await atLimit(t);
+  await loseList();
   await world.pass(2 * MINUTE);
-  await t.throwsAsync(uploadAnother(), { code: "unavailable" });
+  await t.throwsAsync(uploadAnother(), { code: "exhausted" });
   await world.pass(MINUTE);
   await uploadAnother();
   t.deepEqual(await remaining(), [false, true]);
-  t.is(world.records.usage.keys, 0);
+  t.is(await record(), "?");
 });
 
 test("23.9: the list ends when the masters answer that there is no cron, but not when they fail to answer", async (t) => {
@@ -126,14 +147,14 @@ test("23.9: the list is written only when it changes", async (t) => {
   t.is(await version(), 2);
 });
 
-test("23.9: while etcd is nearly full, a shorter list is stored, and a longer one deletes the outdated record", async (t) => {
-  const { world, job, otherJob, report, remaining } = await atLimit(t);
+test("23.9: while etcd is nearly full, a shorter list is stored, and a longer one leaves only a marker", async (t) => {
+  const { world, job, otherJob, report, record, remaining } = await atLimit(t);
   await report(job, otherJob);
   world.isEtcdFull = true;
   await report(job);
-  t.deepEqual(JSON.parse(Buffer.from((await world.records.get("job-images")).value)), [job]);
+  t.deepEqual(JSON.parse(await record()), [job]);
   await report(job, otherJob);
-  t.is(world.records.usage.keys, 0);
+  t.is(await record(), "?");
 
   world.cron = { isConnected: false };
   await world.lead("a");
@@ -141,26 +162,26 @@ test("23.9: while etcd is nearly full, a shorter list is stored, and a longer on
   t.deepEqual(await remaining(), [true, true]);
   world.isEtcdFull = false;
   await report(job, otherJob);
-  t.is(world.records.usage.keys, 1);
+  t.is(JSON.parse(await record()).length, 2);
 });
 
 test("23.9: a list that is too large for a value or for the store is not stored, but protects its images", async (t) => {
-  const { world, job, report, uploadAnother, remaining } = await atLimit(t);
+  const { world, job, report, record, uploadAnother, remaining } = await atLimit(t);
   const others = (count, name) =>
     Array.from({ length: count }, (_, i) => ({ job: name, owner: "eve", reference: `uploads.mesarch/app@sha256:${`${i}`.padStart(64, "0")}` }));
   world.records = new MemoryStore({ maxBytes: 1_000 });
   await world.lead("a");
   await report(job, ...others(3, "a"));
-  t.is(world.records.usage.keys, 1);
+  t.is(JSON.parse(await record()).length, 4);
   await report(job, ...others(4, "a"));
-  t.is(world.records.usage.keys, 0);
+  t.is(await record(), "?");
 
   world.records = new MemoryStore();
   await world.lead("a");
   for (const list of [others(2_500, "a"), others(1_500, "a".repeat(255))]) {
     await report(job);
     await report(job, ...list);
-    t.is(world.records.usage.keys, 0);
+    t.is(await record(), "?");
   }
   await uploadAnother();
   t.deepEqual(await remaining(), [true, false]);
