@@ -51,7 +51,7 @@ type ReloadNeeds = Map<string, Set<string | number>>;
 
 /** No principal has this name. It is charged for the reloads that open the ingress's own ports. */
 const INGRESS_ITSELF = "\0";
-/** It differs from every response of /readyz. */
+/** This value differs from every response of /readyz. */
 const UNKNOWN_READINESS = "";
 
 /** Unavailable ports and failed reloads are tried again after this time. */

@@ -3,7 +3,7 @@ import { networkInterfaces } from "node:os";
 import { searchPath } from "../../util/programs/environment.ts";
 import { runProgram, TOOL_TIMEOUT_MS } from "../../util/programs/run-program.ts";
 
-/** They leave time for at least two retransmissions of the query. */
+/** This many rounds leave time for at least two retransmissions of the query. */
 export const PROBE_ROUNDS = 7;
 const ROUND_MS = 1_000;
 

@@ -13,8 +13,8 @@ type Batch = readonly Uint8Array[];
 
 const CLOSED: Ending = { reason: "the master closed the stream", broke: false };
 
-/** How often a watch asks why a master is still unreachable. */
-const RENEW_FAILURE_MS = 1_000;
+/** How often the error of an unreachable master is refreshed. */
+const REFRESH_ERROR_MS = 1_000;
 
 const FIELD_CALLS = 10; // field 1 of SchedulerCalls, length-delimited
 
@@ -79,13 +79,13 @@ export class GrpcTransport implements Transport {
     };
   }
 
-  /** While the channel cannot connect, each call fails at once. So the stream is opened only when that changes, or to renew the reason. */
+  /** While the channel cannot connect, calls fail immediately. The stream then opens when the channel connects, or to refresh the error. */
   watch(address: string, handlers: StreamHandlers<LeaderView>): () => void {
     const channel = this.#channels.to(address);
     if (channel.getConnectivityState(false) !== connectivityState.TRANSIENT_FAILURE) return this.#openWatch(address, handlers);
     let isCancelled = false;
     let cancelStream: (() => void) | undefined;
-    channel.watchConnectivityState(connectivityState.TRANSIENT_FAILURE, Date.now() + RENEW_FAILURE_MS, () => {
+    channel.watchConnectivityState(connectivityState.TRANSIENT_FAILURE, Date.now() + REFRESH_ERROR_MS, () => {
       if (!isCancelled) cancelStream = this.#openWatch(address, handlers);
     });
     return () => {

@@ -46,7 +46,7 @@ const security = { tls: { material: () => master, isOptional: false }, callerOf:
 transportContract(test, "gRPC", () => new GrpcWorld());
 transportContract(test, "gRPC over TLS", () => new GrpcWorld(identityCredentials({ material: () => framework, server: "master" }), security));
 
-test("the first watch of an unreachable master fails with the reason, and the next one waits instead of failing at once", async (t) => {
+test("the first watch of an unreachable master fails with the reason, and the next one waits instead of failing immediately", async (t) => {
   await using world = new GrpcWorld();
   const { address, kill } = await world.serve();
   kill();
