@@ -24,10 +24,14 @@ const LINKED = ["node_modules", ".tools"];
 
 /**
  * Runs the callback on a copy of these parts of the source with the bug applied. Rejects if `find` no longer occurs exactly once,
- * in which case the bug must be updated.
+ * in which case the bug must be updated. The directory `tree` is removed afterwards.
  */
-export async function withPlanted<T>(bug: SourceBug, parts: readonly string[], run: (tree: string) => Promise<T>): Promise<T> {
-  const tree = mkdtempSync(join(tmpdir(), "mesarch-planted-"));
+export async function withPlanted<T>(
+  bug: SourceBug,
+  parts: readonly string[],
+  run: (tree: string) => Promise<T>,
+  tree: string = mkdtempSync(join(tmpdir(), "mesarch-planted-")),
+): Promise<T> {
   try {
     for (const part of parts) cpSync(join(ROOT, part), join(tree, part), { recursive: true });
     for (const part of LINKED) if (existsSync(join(ROOT, part))) symlinkSync(join(ROOT, part), join(tree, part));
