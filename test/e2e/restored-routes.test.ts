@@ -6,6 +6,7 @@ import http from "node:http";
 import https from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { setTimeout as delay } from "node:timers/promises";
 import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { Haproxy } from "../../src/ingress/haproxy/process.ts";
@@ -14,6 +15,9 @@ import { loseData, restoreData, saveData } from "../support/etcd-backup.ts";
 import { eventually } from "../support/eventually.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 import { startServices, webService } from "../support/web-service.ts";
+
+/** Without a pause, the TLS handshakes would keep both cores busy. */
+const REQUEST_PAUSE_MS = 20;
 
 async function startSites(t) {
   const cluster = await ProcessCluster.start({ masters: 1, agents: 1, etcd: { members: 1 } });
@@ -60,13 +64,16 @@ async function startSites(t) {
       }
     },
 
-    /** Requests the site without a pause. The result ends that, and returns the different responses. */
+    /** Requests the site continuously. The result ends that, and returns the different responses. */
     watch(id: string): () => Promise<string[]> {
       const responses = new Set<string>();
       const stop = new AbortController();
       t.teardown(() => stop.abort());
       const done = (async () => {
-        while (!stop.signal.aborted) responses.add(await sites.get(id));
+        while (!stop.signal.aborted) {
+          responses.add(await sites.get(id));
+          await delay(REQUEST_PAUSE_MS);
+        }
       })();
       return async () => {
         stop.abort();

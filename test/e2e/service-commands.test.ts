@@ -2,6 +2,7 @@
 import { Resolver } from "node:dns/promises";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import test from "ava";
 import { stringify } from "yaml";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
@@ -185,7 +186,11 @@ test.serial("DNS keeps answering and a rollout completes while the active instan
   let isDone = false;
   const seen = new Set();
   const client = (async () => {
-    while (!isDone) for (const text of await texts("web.shop", standby)) seen.add(text);
+    while (!isDone) {
+      for (const text of await texts("web.shop", standby)) seen.add(text);
+      // Without a pause, the client would keep a core busy.
+      await delay(10);
+    }
   })();
   const applied = service("apply", file(webService("shop/web", { instances: 2, env: { TEXT: "three" } })));
   await eventually("the rollout", async () => (await api("GET", "/v2/deployments")).body.length === 1);
