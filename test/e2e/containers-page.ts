@@ -30,6 +30,8 @@ await using cluster = await ProcessCluster.start({
   masters: 1,
   agents: 1,
   etcd: { members: 1 },
+  // The page names a port of the default range. No other test shares this network namespace.
+  resources: "cpus:4;mem:4096;disk:4096;ports:[31000-32000]",
   agentFlags: [
     `--http-port=${http}`,
     `--docker-registry=http://${registry.address}`,
