@@ -4,7 +4,7 @@ import type { Job } from "./plan.ts";
 /** A job's demand is an average, and it waits for part of its time. Without overbooking, the cores would often be idle. */
 const OVERBOOKING = 1.25;
 /** Applications on several hosts take this much processor time. */
-const LARGE_BUSY_SECONDS = 240;
+const LARGE_BUSY_SECONDS = 130;
 
 /**
  * Returns the longest waiting job that fits beside the running ones. The longest go first, so that none is left alone at the end.
@@ -12,7 +12,7 @@ const LARGE_BUSY_SECONDS = 240;
  * A cluster needs several times its average while it starts or fails over, and uses processor time for as long as it lives. Clusters that
  * slow each other down therefore cost more. So their number is limited too, and a large one counts twice.
  *
- * Example: two cores admit three jobs, three clusters and a demand of 2.5. A large cluster with a demand of 1.0 runs, so the next large
+ * Example: two cores admit four jobs, three clusters and a demand of 2.5. A large cluster with a demand of 1.0 runs, so the next large
  * one must wait. A small one with 0.6 starts. The third job cannot be a cluster, so a shared process with 0.9 starts.
  */
 export function nextJob(waiting: readonly Job[], running: readonly Job[], cores: number): Job | undefined {
@@ -21,7 +21,7 @@ export function nextJob(waiting: readonly Job[], running: readonly Job[], cores:
     const clusters = jobs.filter(({ hasCluster }) => hasCluster);
     const large = clusters.filter(({ cost }) => cost.busySeconds >= LARGE_BUSY_SECONDS);
     const demand = jobs.reduce((sum, each) => sum + demandOf(each), 0);
-    return demand <= cores * OVERBOOKING && jobs.length <= cores + 1 && clusters.length + large.length <= cores + 1;
+    return demand <= cores * OVERBOOKING && jobs.length + large.length <= cores + 2 && clusters.length + large.length <= cores + 1;
   };
   return waiting.toSorted((a, b) => b.cost.seconds - a.cost.seconds).find((job) => running.length === 0 || fits(job));
 }
