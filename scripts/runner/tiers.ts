@@ -6,6 +6,7 @@ const NEED_TOOLS: Readonly<Record<string, readonly string[]>> = {
     "agent/containers/host/gpus",
     "agent/containers/oci/",
     "agent/copies/btrfs",
+    "agent/dns/container-path",
     "agent/dns/forwarder",
     "agent/dns/stable-addresses",
     "agent/fetcher/",
