@@ -78,7 +78,7 @@ function deletions(evidence: Evidence, writers: Writers): Verdict {
     const wasLastCopy = state?.role === "copy" && isCopy(before) && !family.some((other) => isCopy(sets.get(other)));
     const copies = family.filter((other) => sets.get(other)?.value.state?.role === "copy");
     if ((lost === undefined && !wasLastCopy) || (change === "destroy" && isReleased(evidence, writers, event, copies))) continue;
-    if (lost !== undefined && !mayDropReplaced(evidence, writers, event)) {
+    if (lost !== undefined && !mayDropReplaced(evidence, writers, event, lost.task)) {
       tally.violated(`${change} on volume ${volume} removed the last writes of ${lost.task}, without a request`, before, event);
     } else if (wasLastCopy && !isUnwanted(evidence, writers, event)) {
       tally.violated(`${change} on volume ${volume} removed the last copy of its data, without a request`, before, event);
@@ -94,10 +94,12 @@ function isCopy(change: Change | undefined): boolean {
 }
 
 /** What a user has replaced by an older snapshot goes when the set is full, or no longer has snapshots. Diverged data never does. */
-function mayDropReplaced(evidence: Evidence, writers: Writers, event: Change): boolean {
+function mayDropReplaced(evidence: Evidence, writers: Writers, event: Change, lostTask: string): boolean {
   const { host, change, state } = event.value;
   const isFull = change === "deleteSnapshot" && evidence.faults.hit([`snapshots/${host}`], event.t - DELETION_MS, event.t);
-  return state?.role !== "sealed" && (isFull || (change === "dissolve" && isUnwanted(evidence, writers, event)));
+  const isReplaced = writers.all.some((writer) => writer.start.t <= event.t && writers.lostBy(writer).some(({ task }) => task === lostTask));
+  const isSwitchedOff = change === "dissolve" || (change === "destroy" && state?.role === "copy" && isReplaced);
+  return state?.role !== "sealed" && (isFull || (isSwitchedOff && isUnwanted(evidence, writers, event)));
 }
 
 /**
