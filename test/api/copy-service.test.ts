@@ -18,7 +18,10 @@ import { issueCertificate, newAuthority } from "../support/issue-certificate.ts"
 
 const NEVER = new AbortController().signal;
 const MEBIBYTE = 1024 * 1024;
-const ANSWER: FetchAnswer = { set: { state: { lineage: "l", generation: 1_700_000_000_000, role: "writer" }, snapshots: ["1-2"] }, snapshot: "1-2" };
+const ANSWER: FetchAnswer = {
+  set: { state: { lineage: "l", generation: 1_700_000_000_000, role: "writer" }, snapshots: ["1-2"], began: "1-1" },
+  snapshot: "1-2",
+};
 const certificateOf = (kind: Kind): Promise<TlsMaterial> => issueCertificate({ kind, principal: kind });
 const agentCertificate = await certificateOf("agent");
 

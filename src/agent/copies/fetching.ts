@@ -1,8 +1,8 @@
 /** Fetches one snapshot from another agent into a set of this one (21.3). */
-import { expendableAfterFailure } from "../../core/copies/retention.ts";
+import { expendableAfterFailure, leftBehindBy, withReplaced } from "../../core/copies/retention.ts";
 import { checkOffer } from "../../core/copies/serving.ts";
 import { historyOf } from "../../core/copies/set-record.ts";
-import type { CopyTransport, FetchAnswer, FetchRequest, RenewRequest } from "../../core/interfaces/copy-transport.ts";
+import type { CopyTransport, FetchAnswer, FetchRequest, RenewRequest, SourceSet } from "../../core/interfaces/copy-transport.ts";
 import type { SetKey } from "../../core/interfaces/snapshot-store.ts";
 import type { CopyProblem, SetAddress, SnapshotId } from "../../core/model/copy-tasks.ts";
 import { abortable } from "../../util/async/abort.ts";
@@ -87,6 +87,7 @@ export class SnapshotFetcher {
     if (problem !== undefined) throw new CopyError(ofSource(request.source, problem));
     const snapshot = answer.snapshot!;
     if (request.snapshots.includes(snapshot)) return snapshot;
+    if (request.purpose !== "seed") await this.#keepLeftBehind(key, answer.set!);
     try {
       await store.receive(key, snapshot, await data.begin(), data.signal);
     } catch (error) {
@@ -96,6 +97,17 @@ export class SnapshotFetcher {
     }
     this.#needAll.delete(task);
     return snapshot;
+  }
+
+  /** The mark is stored before the first snapshot of a new generation, after which the copy would delete its previous one. */
+  async #keepLeftBehind(key: SetKey, source: SourceSet): Promise<void> {
+    const { sets } = this.#options;
+    if (leftBehindBy(source, sets.get(key)) === undefined) return;
+    await sets.exclusively(key, async () => {
+      const set = sets.get(key);
+      const id = leftBehindBy(source, set);
+      if (id !== undefined) await sets.update(key, { replaced: withReplaced(set.state.replaced, id) });
+    });
   }
 
   /** Also after a refusal, which may show that the source has a newer generation (21.7). */

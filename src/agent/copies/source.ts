@@ -144,7 +144,7 @@ export class SnapshotSource implements CopySource {
 }
 
 function describe(set: VolumeSet): FetchAnswer["set"] {
-  return { state: stateOf(set.state), snapshots: historyOf(set) };
+  return { state: stateOf(set.state), snapshots: historyOf(set), began: set.state.began };
 }
 
 /** Yields empty chunks until the promise settles, and returns its value. */

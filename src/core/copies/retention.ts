@@ -1,5 +1,6 @@
 /** Decides which snapshots a set keeps, and which it gives up when it is short of space (21.3). */
-import { generationOf, type Retention, type SnapshotId, takenAtOf } from "../model/copy-tasks.ts";
+import type { SourceSet } from "../interfaces/copy-transport.ts";
+import { compareSnapshots, generationOf, type Retention, type SnapshotId, takenAtOf } from "../model/copy-tasks.ts";
 import { historyOf, type VolumeSet } from "./set-record.ts";
 
 const HOUR_MS = 3_600_000;
@@ -48,6 +49,19 @@ export function surplusOf(set: VolumeSet, wall: number): SnapshotId[] {
 
 export function withReplaced(replaced: readonly SnapshotId[] = [], id: SnapshotId): SnapshotId[] {
   return [...replaced.filter((other) => other !== id), id].slice(-MAX_REPLACED);
+}
+
+/**
+ * Returns the copy's newest snapshot if it has writes that a recovery left behind, and that the writer does not keep.
+ *
+ * Example: the copy has 1-30, but was out of contact, so generation 2 began with 1-10 on another copy. The writer has nothing between
+ * 1-10 and generation 2, so 1-30 is returned.
+ */
+export function leftBehindBy({ state, snapshots, began }: SourceSet, copy: VolumeSet): SnapshotId | undefined {
+  const newest = historyOf(copy).at(-1);
+  if (began === undefined || newest === undefined || generationOf(newest) >= state.generation) return undefined;
+  const inherited = [began, ...snapshots].filter((id) => generationOf(id) < state.generation);
+  return inherited.every((id) => compareSnapshots(id, newest) < 0) ? newest : undefined;
 }
 
 export function isShort(space: Space): boolean {

@@ -30,9 +30,16 @@ export interface FetchRequest extends SourceRequest {
   readonly needsAll?: boolean | undefined;
 }
 
+export interface SourceSet {
+  readonly state: SetState;
+  readonly snapshots: readonly SnapshotId[];
+  /** For a writer: the snapshot with which its generation began. Release 0.4.0 does not send it. */
+  readonly began?: SnapshotId | undefined;
+}
+
 export interface FetchAnswer {
   /** Absent if the source has no such set, or the set has another owner. */
-  readonly set?: { readonly state: SetState; readonly snapshots: readonly SnapshotId[] } | undefined;
+  readonly set?: SourceSet | undefined;
   /** Exactly one of `problem` and `snapshot` is set. */
   readonly problem?: CopyProblem | undefined;
   readonly snapshot?: SnapshotId | undefined;

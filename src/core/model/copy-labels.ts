@@ -116,7 +116,7 @@ export const COPY_MESSAGES: Readonly<Record<"fetchRequest" | "fetchAnswer" | "re
     leaseSerial: optional(count),
   }),
   fetchAnswer: fields({
-    set: optional(fields({ state, snapshots })),
+    set: optional(fields({ state, snapshots, began: optional(snapshot) })),
     problem: optional(problem),
     snapshot: optional(snapshot),
     parent: optional(snapshot),

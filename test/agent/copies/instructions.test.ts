@@ -92,6 +92,24 @@ test("going back keeps the replaced data after the rest of the history has aged 
   t.is(b.valueIn(last), "2");
 });
 
+test("a copy keeps its newest snapshot if a recovery began with an older one on another copy (21.5)", async (t) => {
+  await using world = new MemoryHosts();
+  const { a, b, first } = await stoppedPair(world);
+  const c = await world.add("c");
+  const follower = await c.run({ action: "follow", source: a.set, everySeconds: 60 });
+  const newer = follower.report!.snapshot!;
+  await c.finish(follower);
+
+  await b.run({ action: "write", generation: 2, from: first });
+  const returned = await c.run({ action: "follow", generation: 2, source: b.set, everySeconds: 3_600, keep: { hourly: 0, daily: 0 } });
+  await world.pass(2 * HOUR);
+  t.like(returned.report, { replaced: [newer], problem: undefined });
+  t.deepEqual(
+    c.stored.map((id) => c.valueIn(id)),
+    ["2", "1"],
+  );
+});
+
 for (const [call, after] of [
   ["restore", 0],
   ["saveState", 1],

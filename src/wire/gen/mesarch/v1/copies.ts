@@ -83,6 +83,8 @@ export interface SnapshotAnswer_State {
 export interface SnapshotAnswer_VolumeSet {
   state?: SnapshotAnswer_State | undefined;
   snapshots: string[];
+  /** For a writer: the snapshot with which its generation began. */
+  began?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -580,7 +582,7 @@ export const SnapshotAnswer_State: MessageFns<SnapshotAnswer_State> = {
 };
 
 function createBaseSnapshotAnswer_VolumeSet(): SnapshotAnswer_VolumeSet {
-  return { state: undefined, snapshots: [] };
+  return { state: undefined, snapshots: [], began: undefined };
 }
 
 export const SnapshotAnswer_VolumeSet: MessageFns<SnapshotAnswer_VolumeSet> = {
@@ -590,6 +592,9 @@ export const SnapshotAnswer_VolumeSet: MessageFns<SnapshotAnswer_VolumeSet> = {
     }
     for (const v of message.snapshots) {
       writer.uint32(18).string(v!);
+    }
+    if (message.began !== undefined) {
+      writer.uint32(26).string(message.began);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -613,6 +618,11 @@ export const SnapshotAnswer_VolumeSet: MessageFns<SnapshotAnswer_VolumeSet> = {
             message.snapshots = appended(message.snapshots, reader.string());
             continue;
           }
+          case 3: {
+            if (tag !== 26) break;
+            message.began = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -632,6 +642,7 @@ export const SnapshotAnswer_VolumeSet: MessageFns<SnapshotAnswer_VolumeSet> = {
       ? SnapshotAnswer_State.fromPartial(object.state)
       : undefined;
     message.snapshots = object.snapshots?.map((e) => e) || [];
+    message.began = object.began ?? undefined;
     return message;
   },
 };
