@@ -69,7 +69,6 @@ function ordered(tally: Tally, evidence: Evidence, id: string, event: HistoryEve
   const launch = evidence.registry.launches.get(id);
   if (launch === undefined) return; // of a launch without a row: its framework may have been removed long since
   if (mayBeOrdered(evidence, launch, event.t)) return;
-  if (evidence.of("leaseExpired").some(({ t, value }) => value.task === launch.task && t <= event.t)) return; // I73
   tally.violated(`${event.actor} was ordered to kill ${launch.task}, and nobody had asked for it`, event);
 }
 
@@ -79,6 +78,7 @@ function wasAskedFor(evidence: Evidence, task: string, before: number): boolean 
 
 /** What its end was told of must not run on, either (9.3). */
 export function mayBeOrdered(evidence: Evidence, launch: Launch, before: number): boolean {
+  if (evidence.of("leaseExpired").some(({ t, value }) => value.task === launch.task && t <= before)) return true; // I73
   const lag = before + evidence.watchLagMs;
   return mayBeKilled(evidence, launch, before) || (evidence.registry.firstEnd(launch)?.commit.t ?? Infinity) <= lag;
 }
