@@ -141,7 +141,7 @@ test.serial.skipIf(PrivateHost.missing)(
     t.deepEqual(await peer("other", "query", "web", "app"), [DB, "ENOTFOUND"]);
     await host.endContainer("first");
     await host.startContainer("second", CLIENT);
-    t.is(await lookUpDb("second"), "10.2.0.1");
+    t.is(await lookUpDb("second"), "10.2.0.1", `second, with the warnings: ${await host.logged()}`);
     t.is(await configuration(), before);
 
     await host.startContainer("far", "10.80.9.2", SHOP);
@@ -150,7 +150,7 @@ test.serial.skipIf(PrivateHost.missing)(
     await host.removeNetwork("far");
     await host.startAgent();
     await host.startContainer("near", "10.80.9.2");
-    t.is(await lookUpDb("near"), "10.2.0.1");
+    t.is(await lookUpDb("near"), "10.2.0.1", `near, with the warnings: ${await host.logged()}`);
 
     await eventually("a poll", async () => (await host.pollCount()) === 1);
     await host.endContainer("other");
