@@ -12,7 +12,7 @@ export async function openVolumes(
   { options, paths, scope, clock, log, agent }: Assembly,
   { processes, runtime }: TaskHost,
   { records }: Checkpoint,
-): Promise<Pick<AgentPorts, "volumes" | "taskVolumes"> & { readonly snapshots: SnapshotStore }> {
+): Promise<Pick<AgentPorts, "volumes"> & { readonly taskVolumes: HostTaskVolumes; readonly snapshots: SnapshotStore }> {
   const { disk, diskLimits: limits } = options;
   const onProblem = (error: unknown): void => log.warn("a persistent volume needs attention", { error });
   // Volumes are recovered while the agent is starting.

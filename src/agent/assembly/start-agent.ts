@@ -188,7 +188,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   activity.recoverySeconds = process.uptime();
   scope.run((signal) => authorities.keepCurrent(signal));
   network.isolation.start(agent.state);
-  startUsageReports(assembly, agent.state, host.containers);
+  startUsageReports(assembly, agent.state, host.containers, volumes.taskVolumes);
   startFirewallWatch();
   portGuard?.start();
   nested?.begin();

@@ -1,4 +1,4 @@
-/** Reports the CPU and memory usage of this agent's service instances to the services framework. */
+/** Reports the CPU, memory and volume usage of this agent's service instances to the services framework. */
 import type { RunUsage } from "../../core/interfaces/containers.ts";
 import type { ServicesApi } from "../../core/interfaces/services-api.ts";
 import {
@@ -10,6 +10,7 @@ import {
   TASK_USAGE_PATH,
   type TaskUsage,
   type TaskUsageReport,
+  type VolumeUsage,
 } from "../../core/model/usage-reports.ts";
 import { delay, withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
@@ -21,6 +22,8 @@ export interface UsageReporterOptions {
   /** Returns the task ids of the framework's running tasks, by run id. */
   readonly runningTasks: () => ReadonlyMap<string, string>;
   readonly measure: (runIds: readonly string[]) => Promise<ReadonlyMap<string, RunUsage>>;
+  /** Returns the last measurements of a run's volumes, without I/O. */
+  readonly volumesOf?: (runId: string) => readonly VolumeUsage[];
   readonly onError: (error: unknown) => void;
 }
 
@@ -44,11 +47,15 @@ export async function reportUsage(options: UsageReporterOptions, signal: AbortSi
       const latest = readCpu(runs, clock.now());
       const earlier = recentReadings(readings, latest.at);
       readings = [...earlier, latest];
-      const tasks = Array.from(runs, ([runId, { memRssBytes }]): TaskUsage => ({
-        taskId: taskIds.get(runId)!,
-        cpus: averageCpus(runId, earlier, latest),
-        memoryBytes: memRssBytes === undefined ? undefined : Number(memRssBytes),
-      }));
+      const tasks = Array.from(runs, ([runId, { memRssBytes }]): TaskUsage => {
+        const volumes = options.volumesOf?.(runId) ?? [];
+        return {
+          taskId: taskIds.get(runId)!,
+          cpus: averageCpus(runId, earlier, latest),
+          memoryBytes: memRssBytes === undefined ? undefined : Number(memRssBytes),
+          ...(volumes.length > 0 && { volumes }),
+        };
+      });
       const body: TaskUsageReport = { agentId: options.agentId(), tasks };
       using deadline = withDeadline(signal, TIMEOUT_MS, clock);
       pauseMs = pauseAfterResponse(await api.call({ method: "POST", path: TASK_USAGE_PATH, body, signal: deadline.signal }));

@@ -110,6 +110,13 @@ export class HostVolumes implements Volumes {
     return isShown ? this.pathOf(volume) : undefined;
   }
 
+  /** Whether a file system or a quota of its own limits the volume's files. */
+  isLimited(volume: VolumeSpec): boolean {
+    const paths = volumePaths(this.#options.workDirectory, volume);
+    if (this.snapshots.setOf(volume) !== undefined) return true;
+    return volume.disk.type === "MOUNT" || existsSync(imageOf(paths)) || this.#quotas.has(paths);
+  }
+
   destroy(volume: VolumeSpec): Promise<void> {
     return this.#inTurn(volume, "destroyed", async (paths, set) => {
       const record = await this.#records.read(paths.name);

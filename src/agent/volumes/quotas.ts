@@ -1,4 +1,5 @@
 /** Project quotas for volumes, on the disks that have them. */
+import { existsSync } from "node:fs";
 import { rm, symlink } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { ProjectQuotas, type ProjectQuotasOptions } from "../containers/disk/project-quotas.ts";
@@ -24,6 +25,10 @@ export class VolumeQuotas {
       if (error.code !== "EEXIST") throw error;
     });
     await quotas.limit(name, bytes);
+  }
+
+  has({ state, name }: VolumePaths): boolean {
+    return existsSync(linkOf(state, name));
   }
 
   async release({ state, name }: VolumePaths): Promise<void> {

@@ -3,6 +3,7 @@ import { stat } from "node:fs/promises";
 import type { RunSpec } from "../../core/interfaces/containers.ts";
 import type { RunContainer, RunVolume } from "../../core/interfaces/run-container.ts";
 import type { Fills, RunningRun, RunVolumes, TaskVolumes } from "../../core/interfaces/task-volumes.ts";
+import type { VolumeUsage } from "../../core/model/usage-reports.ts";
 import { mountContaining, type VolumeMount, type VolumeSpec } from "../../core/model/volume-spec.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
@@ -123,6 +124,13 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
   usedBytes(volume: VolumeSpec): number | undefined {
     const directory = this.directoryOf(volume);
     return directory === undefined ? undefined : this.#usage?.bytesOf(directory);
+  }
+
+  /** Undefined until the volume has been measured. */
+  usageOf(volume: VolumeSpec): VolumeUsage | undefined {
+    const { disk, volumes } = this.#options;
+    const usedBytes = this.usedBytes(volume);
+    return usedBytes === undefined ? undefined : { id: volume.id, usedBytes, isLimited: disk.isEnforced || volumes.isLimited(volume) };
   }
 
   [Symbol.dispose](): void {

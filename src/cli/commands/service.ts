@@ -257,10 +257,13 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             });
             return reply.body as ChangeReport;
           };
-          if (needsDurability === true) requireCopySupport(await send(true));
+          const preview = needsDurability === true ? await send(true) : undefined;
+          if (preview !== undefined) requireCopySupport(preview);
+          for (const warning of preview?.fullVolumes ?? []) client.note(`warning: ${warning}`);
           if (mayRemove === true && flags.yes !== true && flags.dryRun !== true && isInteractive(io)) await confirmRemoval(io, await send(true));
           if (storeSecrets !== undefined && flags.dryRun !== true) await send(true).then(storeSecrets);
           const report = await send(flags.dryRun === true);
+          if (preview === undefined) for (const warning of report.fullVolumes ?? []) client.note(`warning: ${warning}`);
           for (const line of removalNotes(report)) client.note(line);
           const warnings = isCompose === true ? explainIgnoredFields(report.warnings) : report.warnings.slice(printedWarnings);
           for (const warning of [...explainRouteFields(report.warnings), ...withoutRouteFields(warnings)]) client.note(`warning: ${warning}`);

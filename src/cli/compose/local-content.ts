@@ -1,14 +1,15 @@
 /** Decides with which files the volume for a local path starts, and how large it is. A deployed volume never follows later changes. */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
+import { DEFAULT_VOLUME_MIB } from "../../core/model/default-volumes.ts";
+import type { StoredVolume } from "../../frameworks/services/definitions/default-sizes.ts";
 import { listTree, type TreeEntry } from "./links.ts";
 import { addLocalImage } from "./local-images.ts";
 import { Report } from "./report.ts";
 import { attemptRead } from "./sources.ts";
-import { describeKey, isInside, type StoredVolume } from "./stores.ts";
+import { describeKey, isInside } from "./stores.ts";
 import type { VolumeUse } from "./volume-uses.ts";
 
-export const DEFAULT_SIZE_MIB = 1_024;
 /** The fingerprint has the content of small files up to this total, and only the size of the others. */
 const MAX_HASHED_BYTES = 8 * 1024 * 1024;
 const MAX_HASHED_FILE_BYTES = 256 * 1024;
@@ -33,7 +34,7 @@ export function contentOf(use: VolumeUse, listed: ReadonlyMap<string, StoredVolu
   }
   const entries = listTree(draft.project.local, mount.field, mount.path!);
   const mebibytes = entries.reduce((sum, { size }) => sum + Math.ceil(size / 4_096) * 4_096, 0) / 2 ** 20;
-  const size = DEFAULT_SIZE_MIB * (1 + Math.round((2 * mebibytes) / DEFAULT_SIZE_MIB));
+  const size = DEFAULT_VOLUME_MIB * (1 + Math.round((2 * mebibytes) / DEFAULT_VOLUME_MIB));
   if (use.size !== undefined && use.size < mebibytes) mount.field.refuse(`${name} has ${Math.ceil(mebibytes)} MiB`, "Raise x-mesarch.size.");
   const isEmpty = entries.length <= (kind === "file" ? 0 : 1);
   const start = isEmpty ? `empty${kind === "file" ? ", as a file" : ""}` : "with a copy of its content";
@@ -42,7 +43,7 @@ export function contentOf(use: VolumeUse, listed: ReadonlyMap<string, StoredVolu
   const image = { kind: "directory", path: isEmpty ? "/dev/null" : mount.path!, ...(kind === "file" && { isFile: true }) } as const;
   // Only the first apply has this image, so it must not take the name of one that every apply has.
   const reference = addLocalImage(draft.project.localImages, `initial-${draft.project.name}-${name}`, image);
-  return { size, content: fingerprintOf(use, entries), fillFrom: reference };
+  return { size, content: fingerprintOf(use, entries), fillFrom: reference, ...(size > DEFAULT_VOLUME_MIB && { isEstimated: true }) };
 }
 
 /** The path is not uploaded, so it may be unreadable, like a database's directory after a run with Docker. */

@@ -1,10 +1,11 @@
 /** Groups the services that share volumes, and chooses the store of each group. Data never moves from one store to another. */
 import { basename } from "node:path";
 import { type App, isStateful } from "../../frameworks/services/definitions/app.ts";
+import { listedVolumesOf } from "../../frameworks/services/definitions/default-sizes.ts";
 import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { keptImagePaths } from "../../frameworks/services/definitions/image-volumes.ts";
 import type { Draft, Project } from "./draft.ts";
-import { describeKey, isGeneratedHolder, keysIn, listedVolumesOf, overlaps } from "./stores.ts";
+import { describeKey, isGeneratedHolder, keysIn, overlaps } from "./stores.ts";
 import { idPartOf } from "./values.ts";
 import type { VolumeUse } from "./volume-uses.ts";
 

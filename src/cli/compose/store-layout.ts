@@ -1,11 +1,13 @@
 /** Lays out the volumes of one store: its persistent volumes, its label, and the path of each mount. */
 import { posix } from "node:path";
+import { DEFAULT_VOLUME_MIB } from "../../core/model/default-volumes.ts";
 import { type PersistentVolume, persistentVolumes } from "../../frameworks/services/definitions/app.ts";
+import { listedVolumesOf, type StoredVolume, VOLUMES_LABEL } from "../../frameworks/services/definitions/default-sizes.ts";
 import { addedVolumeOf, keptImagePaths, pathInAddedVolume } from "../../frameworks/services/definitions/image-volumes.ts";
 import type { Project } from "./draft.ts";
-import { contentOf, DEFAULT_SIZE_MIB } from "./local-content.ts";
+import { contentOf } from "./local-content.ts";
 import type { Store } from "./sharing.ts";
-import { describeKey, HOLDER_VOLUME, isInside, keysIn, listedVolumesOf, overlaps, type StoredVolume, VOLUMES_LABEL } from "./stores.ts";
+import { describeKey, HOLDER_VOLUME, isInside, keysIn, overlaps } from "./stores.ts";
 import type { VolumeUse } from "./volume-uses.ts";
 
 /** Where a mount finds its data. */
@@ -39,7 +41,8 @@ export function layOut(project: Project, store: Store): Layout {
     const use = { ...(same.find(({ mount }) => !mount.isReadOnly) ?? same[0]!), size };
     const isLocal = use.mount.path !== undefined;
     const local = isLocal ? use.draft.check(() => contentOf(use, earlier, deployedFill(project, store, sharedPathOf(key)))) : undefined;
-    const volume = { size: size ?? (local ?? earlier.get(key))?.size ?? DEFAULT_SIZE_MIB, content: local?.content };
+    const isEstimated = size === undefined ? local?.isEstimated : undefined;
+    const volume = { size: size ?? (local ?? earlier.get(key))?.size ?? DEFAULT_VOLUME_MIB, content: local?.content, isEstimated };
     if (use.kind === "named" && size === undefined) {
       for (const { draft } of same) draft.notes.push(`default for volumes.${use.mount.source}.x-mesarch.size: ${volume.size} MiB`);
     }

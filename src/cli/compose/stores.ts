@@ -11,31 +11,14 @@
  * because a service cannot get further ones. A label lists those keys and the local ones, so that later translations find them.
  */
 import { type App, persistentVolumes } from "../../frameworks/services/definitions/app.ts";
+import { listedVolumesOf, VOLUMES_LABEL } from "../../frameworks/services/definitions/default-sizes.ts";
 import { addedVolumeOf, storedNamesOf } from "../../frameworks/services/definitions/image-volumes.ts";
 
-export const VOLUMES_LABEL = "compose.volumes";
 /** The only persistent volume of a generated holder. */
 export const HOLDER_VOLUME = "volumes";
 
-export interface StoredVolume {
-  /** In MiB. */
-  readonly size: number;
-  /** The fingerprint of the local files with which it started. */
-  readonly content?: string | undefined;
-}
-
 export function isGeneratedHolder(app: App): boolean {
   return app.container?.docker === undefined && VOLUMES_LABEL in app.labels;
-}
-
-/** The entries of the label, by their keys. */
-export function listedVolumesOf(app: App | undefined): Map<string, StoredVolume> {
-  try {
-    const entries = Object.entries(JSON.parse(app?.labels[VOLUMES_LABEL] ?? "{}") as Record<string, StoredVolume>);
-    return new Map(entries.filter(([, { size }]) => Number.isInteger(size)));
-  } catch {
-    return new Map();
-  }
 }
 
 export function keysIn(app: App): string[] {

@@ -13,6 +13,7 @@ import { age, type Column, type Kind, table } from "../output/render.ts";
 import { autoscaleLines, rangeOf } from "./autoscaling.ts";
 import { releaseLines } from "./release.ts";
 import { sharingLines } from "./sharing.ts";
+import { volumeUsageLines } from "./volume-usage.ts";
 
 const MAX_VOLUME_LINES = 10;
 /** A failed move or recovery is shown for this long. The events keep it. */
@@ -63,6 +64,7 @@ export function statusText(service: ServiceDetails, output: readonly string[] = 
     ...problemsOf(service),
     ...transferLines(service),
     ...sharingLines(service),
+    ...volumeUsageLines(service),
     ...protectionLines(service),
     ...output,
     ...routes.flatMap(({ url, problem }) => (problem === undefined ? [] : [`warning (${url}): ${problem.message}`])),

@@ -25,6 +25,16 @@ export interface TaskUsage {
   /** Undefined at the first reading of a task. */
   readonly cpus?: number | undefined;
   readonly memoryBytes?: number | undefined;
+  /** Those of its persistent volumes that have been measured. Releases up to 0.4.0 do not send it. */
+  readonly volumes?: readonly VolumeUsage[] | undefined;
+}
+
+export interface VolumeUsage {
+  /** The persistence id. */
+  readonly id: string;
+  readonly usedBytes: number;
+  /** Whether anything but the host's disk limits its files. */
+  readonly isLimited: boolean;
 }
 
 export interface TrafficReport {

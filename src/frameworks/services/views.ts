@@ -7,6 +7,7 @@ import type { IndexBackupsView } from "./backup-views.ts";
 import type { IndexCopiesView } from "./copy-views.ts";
 import type { App, Network } from "./definitions/app.ts";
 import type { FieldChange } from "./definitions/difference.ts";
+import type { VolumeUsageView } from "./volume-views.ts";
 
 export interface ServiceView {
   readonly id: string;
@@ -39,6 +40,8 @@ export interface ServiceView {
   readonly copies?: readonly IndexCopiesView[] | undefined;
   /** For each index that has volumes. Undefined without `durability.backup`. */
   readonly volumeBackups?: readonly IndexBackupsView[] | undefined;
+  /** For each volume that has been measured. Absent if there is none, and in the responses of releases up to 0.4.0. */
+  readonly volumeUsage?: readonly VolumeUsageView[];
   /** Only for a guest, and for a holder that has some. */
   readonly sharing?: SharingView | undefined;
   /** Undefined if it has none. */

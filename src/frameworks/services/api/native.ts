@@ -23,6 +23,7 @@ import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
 import { changeOptions, flag } from "./requests.ts";
 import { applyWithImages, restartWithImages } from "./resolve-images.ts";
 import { listSecrets, storeSecret } from "./secrets.ts";
+import { compareSizes } from "./volume-sizes.ts";
 import { volumeRoutes } from "./volumes.ts";
 
 export interface ServiceDetails extends ServiceView {
@@ -51,6 +52,8 @@ export interface ChangeReport {
   readonly routes?: readonly RouteView[];
   /** The listed services for which a copy is recommended. Absent in the responses of releases up to 0.3.0, which have no copies. */
   readonly uncopied?: readonly CopyRecommendation[];
+  /** Describes the chosen sizes that the files of volumes nearly fill, or exceed. Absent if there are none. */
+  readonly fullVolumes?: readonly string[];
   readonly unresolved?: ChangeResult["unresolved"];
 }
 
@@ -186,6 +189,7 @@ async function report(context: ApiContext, request: ApiRequest, result: ChangeRe
   const { deploymentId, version, changes, warnings } = result;
   const waits = flag(request, "dryRun") ? await forecast(context, request.user, changes) : [];
   const copyWarnings = [...conversionWarnings(changes), ...(await singleHostWarnings(context, changes))];
+  const fullVolumes = compareSizes(services.queries, changes);
   const listed = changes.map(({ id, action, differences, volumes }) => ({ id, action, differences, volumes }));
   const steps = changes.flatMap(({ id, runsStep }) => (runsStep === true ? [id] : []));
   const backups = changes.filter(changesBackup).map(({ id }) => id);
@@ -201,6 +205,7 @@ async function report(context: ApiContext, request: ApiRequest, result: ChangeRe
     volumeRetentionMs,
     warnings: [...earlier, ...warnings, ...unopenedPortWarnings(changes), ...copyWarnings, ...waits],
     uncopied: recommendedCopies(changes),
+    ...(fullVolumes.length > 0 && { fullVolumes }),
     ...(routes.length > 0 && { routes }),
   } satisfies ChangeReport);
 }

@@ -7,6 +7,7 @@
  * `VOLUME/guests/ID/image/…` in a volume of its holder.
  */
 import { parameterValues } from "../../../core/model/container-requests.ts";
+import { DEFAULT_VOLUME_MIB } from "../../../core/model/default-volumes.ts";
 import { COPY_IMAGE_ANNOTATION } from "../../../core/model/docker-annotations.ts";
 import { MOUNT_PARAMETERS, parseMountParameter } from "../../../core/model/docker-mounts.ts";
 import { type App, type Image, isStep, type PersistentVolume, persistentVolumes, type Volume } from "./app.ts";
@@ -15,7 +16,6 @@ const ADDED_VOLUME = "image-volumes";
 const NAMED_DIRECTORY = `${ADDED_VOLUME}/named/`;
 /** Starts the annotation that records which named volume continues with the data of an image's path. Agents ignore it. */
 const CONTINUED_PREFIX = "mesarch.continued_volume=";
-const DEFAULT_SIZE_MIB = 1_024;
 
 interface VolumeChoice {
   readonly minimumSize?: number;
@@ -41,7 +41,7 @@ export function withImageVolumes(app: App, paths: readonly string[], { minimumSi
   const own = container.volumes.filter((volume) => !isKeptMount(app, volume));
   const existing = persistentVolumes(app).find(({ mode }) => mode === "RW");
   const name = existing?.containerPath ?? ADDED_VOLUME;
-  const size = Math.max(minimumSize, (app.imageVolumes || {}).size ?? existing?.persistent.size ?? DEFAULT_SIZE_MIB);
+  const size = Math.max(minimumSize, (app.imageVolumes || {}).size ?? existing?.persistent.size ?? DEFAULT_VOLUME_MIB);
   const added: PersistentVolume[] =
     name === ADDED_VOLUME && holderVolume === undefined ? [{ containerPath: name, mode: "RW", persistent: { type: "root", size } }] : [];
   const kept = [...new Set([...keptImagePaths(app), ...paths]).difference(mountPointsOf(own, container.docker!))].sort();

@@ -12,6 +12,7 @@ import type { Instance } from "../machine/instances/instance-state.ts";
 import { areIngressesKnown, liveIngresses } from "../machine/routing/ingresses.ts";
 import { DEPARTED_MS, departedEarlier, ingressKey } from "../machine/routing/known-ingresses.ts";
 import type { Service, State } from "../machine/state.ts";
+import { recordVolumeUsage } from "../machine/volumes/volume-usage.ts";
 import type { Sample } from "./history.ts";
 import type { ServiceLoad } from "./load.ts";
 
@@ -39,9 +40,11 @@ export class Meter {
   recordTasks(state: State, { agentId, tasks }: TaskUsageReport): ReportResponse {
     const intervalMs = agentInterval(state);
     const expiresAt = state.now + validFor(intervalMs);
-    for (const usage of tasks) {
+    for (const { volumes = [], ...usage } of tasks) {
       const instance = state.instances.byTaskId.get(usage.taskId);
-      if (instance?.record.launch?.agentId === agentId) this.#tasks.set(instance, { ...usage, expiresAt });
+      if (instance?.record.launch?.agentId !== agentId) continue;
+      this.#tasks.set(instance, { ...usage, expiresAt });
+      recordVolumeUsage(state, instance, volumes);
     }
     return { intervalMs };
   }

@@ -1,5 +1,5 @@
 /** Reads the bodies of usage reports. They are frequent and can be large, so they do not go through the reader of definitions. */
-import type { TaskUsageReport, TrafficReport } from "../../../core/model/usage-reports.ts";
+import type { TaskUsageReport, TrafficReport, VolumeUsage } from "../../../core/model/usage-reports.ts";
 import { type ApiRequest, MesarchError } from "../../../sdk/index.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -13,10 +13,11 @@ export function readTaskUsageReport(request: ApiRequest): TaskUsageReport {
   const { agentId, tasks } = readBody(request);
   return {
     agentId: text(agentId),
-    tasks: list(tasks).map(({ taskId, cpus, memoryBytes }) => ({
+    tasks: list(tasks).map(({ taskId, cpus, memoryBytes, volumes }) => ({
       taskId: text(taskId),
       cpus: optionalAmount(cpus),
       memoryBytes: optionalAmount(memoryBytes),
+      ...(volumes !== undefined && { volumes: list(volumes).map(readVolumeUsage) }),
     })),
   };
 }
@@ -33,6 +34,10 @@ export function readTrafficReport(request: ApiRequest): TrafficReport {
       errorsPerSecond: amount(errorsPerSecond),
     })),
   };
+}
+
+function readVolumeUsage({ id, usedBytes, isLimited }: Fields): VolumeUsage {
+  return { id: text(id), usedBytes: amount(usedBytes), isLimited: isLimited === true };
 }
 
 function readBody({ method, body }: ApiRequest): Fields {

@@ -27,6 +27,7 @@ import type {
   VolumeView,
   Waiting,
 } from "../../views.ts";
+import type { VolumeUsageView } from "../../volume-views.ts";
 import { autoscaleNotices, autoscaleView, isGrowing } from "../autoscale/autoscale-views.ts";
 import { backupViews, restoreWaits } from "../backups/backup-views.ts";
 import { jobAccess } from "../changes/job-access.ts";
@@ -53,6 +54,7 @@ import { unplacedPeers } from "../volumes/peers.ts";
 import { removalView } from "../volumes/removals.ts";
 import { volumesOf } from "../volumes/storage-changes.ts";
 import { volumeNotices } from "../volumes/volume-notices.ts";
+import { volumeUsageViews } from "../volumes/volume-usage.ts";
 import { volumeProblem } from "../volumes/volume-waits.ts";
 import { uploadNotices } from "./image-notices.ts";
 import { instanceView, shownHealthOf } from "./instance-view.ts";
@@ -90,6 +92,7 @@ export class Queries {
     const deploymentId = isDeploying(service) ? record.deployment!.id : undefined;
     const waiting = waitingOf(this.#state, service);
     const sharing = sharingView(this.#state, service);
+    const volumeUsage = volumeUsageViews(this.#state, service);
     const tenant = tenantOf(id, record.owner, (group) => this.groupOwner(group));
     return withHealth({
       id,
@@ -120,6 +123,7 @@ export class Queries {
         ...spreadNotices(this.#state, service),
       ],
       ...((service.volumes.size > 0 || record.seed !== undefined) && { copies: indexViews(this.#state, service, false) }),
+      ...(volumeUsage.length > 0 && { volumeUsage }),
       ...(sharing && { sharing }),
       volumeBackups: backupViews(this.#state, service),
       routes: routeViews(this.#state, id),
@@ -249,6 +253,11 @@ export class Queries {
   volumes(id: string): VolumeView[] {
     const service = this.#state.services.get(id);
     return service === undefined ? [] : volumesOf(service);
+  }
+
+  volumeUsage(id: string): VolumeUsageView[] {
+    const service = this.#state.services.get(id);
+    return service === undefined ? [] : volumeUsageViews(this.#state, service);
   }
 
   /** For each index that has volumes, with its snapshots. */

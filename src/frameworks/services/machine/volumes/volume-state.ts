@@ -1,4 +1,5 @@
 /** The part of the machine's state that concerns persistent volumes. */
+import type { VolumeUsage } from "../../../../core/model/usage-reports.ts";
 import { Counter, MultiMap } from "../indexes.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import type { RemovalRecord, VolumeRecord } from "../records.ts";
@@ -47,6 +48,8 @@ export class VolumeState {
   readonly removalsById = new MultiMap<string, Removal>();
   /** The instances that wait for their volumes, and some that no longer do; see `waitingOn`. */
   readonly waitingByAgent = new MultiMap<string, Instance>();
+  /** By service and index: the latest measurements. */
+  readonly usage = new WeakMap<VolumeHolder, Map<number, readonly VolumeUsage[]>>();
   readonly #byHost = new Counter<string>();
   readonly #byServiceAndHost = new Counter<string>();
 
