@@ -1,4 +1,4 @@
-/** I76: each channel gets a lasting problem once, in order, and then its recovery (27.1, 27.4). */
+/** I76: each channel gets a lasting problem once, in order, and then its recovery (27.1, 27.4, 27.5). */
 import type { EventOf } from "../history/event.ts";
 import type { Evidence } from "./evidence.ts";
 import { Periods } from "./hosts/periods.ts";
@@ -27,6 +27,8 @@ export function alerts(evidence: Evidence): readonly Verdict[] {
   }
   for (const delivery of evidence.of("alertReceived")) {
     if (!delivery.value.isStored && !log.wasFullBefore(delivery.t)) tally.violated(`${describe(delivery)} was sent before it was stored`, delivery);
+    if (delivery.value.isRefused === true && !hasSubstitute(evidence, delivery))
+      tally.violated(`${describe(delivery)} was given up without a substitute`, delivery);
   }
   checkServices(tally, evidence, log);
   for (const settled of evidence.of("alertsSettled")) {
@@ -67,6 +69,10 @@ class AlertLog {
   get limitedFrom(): number {
     return this.notifications[BURST - 1]?.value.createdAt ?? Infinity;
   }
+}
+
+function hasSubstitute(evidence: Evidence, { seq, value: { channel, id } }: Delivery): boolean {
+  return evidence.of("alertSubstituted").some((each) => each.seq < seq && each.value.channel === channel && each.value.id === id);
 }
 
 function checkOrder(tally: Tally, log: AlertLog, deliveries: readonly Delivery[]): void {

@@ -14,7 +14,11 @@ export interface MonitoringObservations {
     readonly isStored: boolean;
     /** The channel's response is lost, so the sender must repeat it. */
     readonly isUnanswered?: true;
+    /** The channel has not received it after all: the sender has given it up, and warns of that. */
+    readonly isRefused?: true;
   };
+  /** A channel has received a substitute for the notification with this id. */
+  readonly alertSubstituted: { readonly channel: string; readonly id: string };
   /** While this is on, each process of the service exits within a few seconds. */
   readonly serviceOutage: { readonly service: string; readonly on: boolean };
   /** All problems are over, and these channels have had the time to receive everything. */

@@ -132,6 +132,7 @@ const observations: Readonly<Record<ObservationName, true>> = {
   copyExpected: true,
   alertReceived: true,
   serviceOutage: true,
+  alertSubstituted: true,
   alertsSettled: true,
   autoscaleRange: true,
   autoscaleTerm: true,

@@ -18,8 +18,16 @@ export const monitoringBugs: readonly PlantedBug[] = [
   {
     name: "alerts: a failed delivery is not repeated",
     file: `${ALERTS}/alerts.ts`,
-    find: "await channels.deliver(channel, notification);",
-    replace: "await channels.deliver(channel, notification).catch(() => {});",
+    find: "if (!needsSubstitute(error, failures + 1)) throw error;",
+    replace: "return;",
+    breaks: ["I76"],
+    ...SEEDS,
+  },
+  {
+    name: "alerts: a refused notification blocks the later ones",
+    file: `${ALERTS}/alerts.ts`,
+    find: "if (!needsSubstitute(error, failures + 1)) throw error;",
+    replace: "throw error;",
     breaks: ["I76"],
     ...SEEDS,
   },

@@ -3,12 +3,12 @@ import type { Incident } from "../../../src/frameworks/services/alerts/incident.
 import type { Outbox } from "../../../src/frameworks/services/alerts/outbox.ts";
 import { keyOf } from "../../../src/frameworks/services/alerts/problem.ts";
 import { startAlerts } from "../../../src/frameworks/services/alerts/start.ts";
-import { DELIVERY_TIMEOUT_MS } from "../../../src/frameworks/services/notifications/channel.ts";
 import type { Notification } from "../../../src/frameworks/services/notifications/notification.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import { type FrameworkStore, MesarchError } from "../../../src/sdk/index.ts";
 import { delay } from "../../../src/util/async/abort.ts";
 import { SERVICE_DEADLINE_MS } from "../../checkers/alerts.ts";
+import type { MonitoringObservations } from "../../history/monitoring-events.ts";
 import type { ActiveTerm, Instances } from "../built-in/instances.ts";
 import { definitionOf } from "../built-in/service-definitions.ts";
 import type { BuiltInWorkload } from "../built-in/workload.ts";
@@ -23,6 +23,7 @@ import { complainingLog, FORCE, repairAfterRestore, termName, unmetOf } from "./
 /** Only the second one fails. */
 const CHANNELS = ["ops", "chat"] as const;
 const LATENCIES_MS = [5, 50, 2_000];
+const DELIVERY_TIMEOUT_MS = 10_000;
 /** An instance is ready after 2 s. Two failures before that are a crash loop, but two later ones are not. */
 const SERVICES: Readonly<Record<Outage["service"], { readonly lifetimeMs: number; readonly fields: object }>> = {
   "/down": { lifetimeMs: 3_000, fields: { backoffSeconds: 600, maxLaunchDelaySeconds: 600 } },
@@ -101,7 +102,12 @@ export class AlertsWorkload implements BuiltInWorkload {
       { store, signal: term.signal },
       {
         services,
-        channels: { names: () => CHANNELS, deliver: (channel, notification) => this.#deliver(active, channel, notification) },
+        channels: {
+          names: () => CHANNELS,
+          deliver: (channel, notification) => this.#deliver(active, channel, notification),
+          noteRefusal: (channel, notification) =>
+            this.framework.observe("alertReceived", { ...this.#describe(active, channel, notification), isRefused: true }),
+        },
         operator: new SimOperator(this.#cluster.network, process, term.session),
         log: complainingLog(this.framework, /^notifications cannot be stored/),
         clock: process.clock,
@@ -111,21 +117,33 @@ export class AlertsWorkload implements BuiltInWorkload {
   }
 
   /** A failing channel refuses a request, or takes it and never responds. */
-  async #deliver({ framework: services, term, process }: ActiveTerm<Services>, channel: string, notification: Notification): Promise<void> {
+  async #deliver(active: ActiveTerm<Services>, channel: string, notification: Notification): Promise<void> {
+    const { term, process } = active;
     const { time } = this.#cluster;
     const { id, event, items } = notification;
-    const isStored = this.#stores.get(services)!.storedIds.has(id);
+    const value = this.#describe(active, channel, notification);
     await delay(this.#chance.pick(LATENCIES_MS), term.signal, process.clock);
     const isFailing = channel === CHANNELS[1] && this.#plan.channelFailures.some((window) => isWithin(window, time.now));
     if (isFailing && this.#chance.happens(0.7)) throw new MesarchError("unavailable", "the channel refused the connection");
-    const subjects = items.map(({ kind, subject }) => keyOf(kind, subject));
-    const createdAt = Date.parse(notification.time) - WALL_START;
-    const value = { channel, term: termName(term), id, event, subjects, createdAt, isStored };
-    this.framework.observe("alertReceived", isFailing ? { ...value, isUnanswered: true } : value);
+    if (channel === CHANNELS[1] && event === this.#plan.refusedEvent && items.length > 0) throw new MesarchError("refused", "the filter refused it");
+    const substituted = /^(.*)-(title|notice)$/.exec(id)?.[1];
+    if (substituted !== undefined) this.framework.observe("alertSubstituted", { channel, id: substituted });
+    else this.framework.observe("alertReceived", isFailing ? { ...value, isUnanswered: true } : value);
     if (event === "problem") this.#notifyUser(notification);
     if (time.now + RESTART_MS < healAt(this.#cluster.plan) && this.#chance.happens(this.#plan.crashShare)) this.#crash(process.host);
     await delay(isFailing ? DELIVERY_TIMEOUT_MS : LATENCIES_MS[0]!, term.signal, process.clock);
     if (isFailing) throw new MesarchError("timed_out", "the channel did not respond");
+  }
+
+  #describe(
+    { framework: services, term }: ActiveTerm<Services>,
+    channel: string,
+    notification: Notification,
+  ): MonitoringObservations["alertReceived"] {
+    const { id, event, items, time } = notification;
+    const subjects = items.map(({ kind, subject }) => keyOf(kind, subject));
+    const isStored = this.#stores.get(services)!.storedIds.has(id);
+    return { channel, term: termName(term), id, event, subjects, createdAt: Date.parse(time) - WALL_START, isStored };
   }
 
   #crash(host: string): void {

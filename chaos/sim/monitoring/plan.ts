@@ -20,6 +20,8 @@ export interface AlertsPlan {
   readonly outages: readonly Outage[];
   /** When the second channel fails. */
   readonly channelFailures: readonly Window[];
+  /** The second channel refuses each notification of this event that has items, as a spam filter would. */
+  readonly refusedEvent?: "problem" | "recovery" | undefined;
   /** The share of the deliveries after which the sender dies, before it has stored the delivery. */
   readonly crashShare: number;
 }
@@ -51,7 +53,8 @@ export function withMonitoring(plan: Plan): Plan {
     at: chance.integer(FIRST_OUTAGE_MS, service === "/down" ? healAt(plan) / 2 : 2 * QUIET_MS),
     repairMs: chance.pick([0, 10_000, 40_000]),
   }));
-  const alerts = { outages, channelFailures: drawWindows(plan, "channel"), crashShare: chance.pick([0, 0.3]) };
+  const refusedEvent = new Chance(plan.seed, "monitoring/filter").pick([undefined, undefined, "problem", "recovery"] as const);
+  const alerts = { outages, channelFailures: drawWindows(plan, "channel"), ...(refusedEvent && { refusedEvent }), crashShare: chance.pick([0, 0.3]) };
   // With so few tasks, the kills of an operator would put every service into a crash loop.
   const orders = plan.orders.filter(({ name }) => name !== "killTask");
   return { ...plan, faults, orders, builtIn: { ...plan.builtIn!, commands: [], alerts, autoscale: drawAutoscale(plan) } };

@@ -2,6 +2,7 @@
 import { backoff } from "../../util/base/backoff.ts";
 import { systemRandom } from "../../util/async/system-random.ts";
 import { type ErrorCode, type ErrorDetail, MesarchError } from "../../util/base/errors.ts";
+import { parseRetryAfter } from "../../util/net/retry-after.ts";
 
 /** With pauses of up to 0.5, 1, 2, 4 and 8 s, these outlast the restart of a registry or its load balancer. */
 const MAX_ATTEMPTS = 6;
@@ -24,8 +25,7 @@ export function isTemporaryStatus(status: number): boolean {
 
 /** Parses Retry-After, which is a number of seconds or a date. Returns 0 if it is absent or invalid. */
 export function retryAfterMs(header: string | undefined, wallMs: number): number {
-  if (header === undefined) return 0;
-  return /^\d+$/.test(header) ? Number(header) * 1000 : Math.max(0, Date.parse(header) - wallMs) || 0;
+  return parseRetryAfter(header, undefined, wallMs) ?? 0;
 }
 
 /** Limits the retries of one request, in number and in the sum of their pauses. */

@@ -4,8 +4,9 @@ import {
   type ChannelChange,
   CHANNELS_PATH,
   type ChannelView,
-  DELIVERY_TIMEOUT_MS,
+  type Delivery,
   requireChannelName,
+  TEST_TIMEOUT_MS,
 } from "../../frameworks/services/notifications/channel.ts";
 import type { ApiCall } from "../../sdk/delegation/api-client.ts";
 import { scaled } from "../../util/async/timeout.ts";
@@ -34,7 +35,7 @@ const channels: Kind<ChannelView> = {
     { header: "KIND", value: ({ kind }) => kind },
     { header: "ADDRESS", value: ({ address }) => address },
     { header: "LAST DELIVERY", value: ({ lastDelivery: last }) => last && `${age(Date.now() - Date.parse(last.time))} ago` },
-    { header: "RESULT", value: ({ lastDelivery: last }) => last && (last.error === undefined ? "delivered" : `failed: ${last.error}`) },
+    { header: "RESULT", value: ({ lastDelivery: last }) => last && resultOf(last) },
   ],
 };
 
@@ -42,7 +43,13 @@ export const define: Define = (command, io) => {
   defineAdd(command.command("add <name>").description("add a webhook, a chat, a mail address or a heartbeat URL; replaces one of that name"), io);
 
   const list = command.command("list").alias("ls").description("list the channels, with the result of their last delivery");
-  clientCommand(list).action(() => withClient(list, io, async (client) => client.list(channels, await listChannels(client))));
+  clientCommand(list).action(() =>
+    withClient(list, io, async (client) => {
+      const views = await listChannels(client);
+      await client.list(channels, views);
+      noteRefusals(client, views);
+    }),
+  );
 
   const test = command.command("test [name]").description("make the cluster send a test message to one channel, or to all");
   clientCommand(test)
@@ -82,13 +89,25 @@ async function testChannels(client: Client, name: string | undefined): Promise<v
   const names = name === undefined ? (await listChannels(client)).map((view) => view.name) : [name];
   if (names.length === 0) throw new MesarchError("not_found", "there are no channels", { remedy: "Add one with mesarch notify add." });
   const paths = names.map((each) => `${channelPath(each)}/test`);
-  const patient = { ...client, config: { ...client.config, timeout: client.config.timeout + scaled(DELIVERY_TIMEOUT_MS) } };
+  const patient = { ...client, config: { ...client.config, timeout: client.config.timeout + scaled(TEST_TIMEOUT_MS) } };
   client.note(`testing ${names.join(", ")}`);
   const views = (await Promise.all(paths.map((path) => callChannel(patient, { method: "POST", path })))) as ChannelView[];
   await client.list({ ...channels, columns: channels.columns.filter(({ header }) => header !== "LAST DELIVERY") }, views);
+  noteRefusals(client, views);
   const failed = views.filter(({ lastDelivery }) => lastDelivery?.error !== undefined);
   for (const view of failed) client.note(`error: the test of ${view.name} failed. ${view.lastDelivery?.remedy ?? ""}`);
   if (failed.length > 0) throw new Exit(1);
+}
+
+function noteRefusals(client: Client, views: readonly ChannelView[]): void {
+  for (const { name, lastRefusal: refusal } of views) {
+    if (refusal !== undefined) client.note(`warning: ${name} did not accept "${refusal.title}" at ${refusal.time}: ${refusal.error}`);
+  }
+}
+
+function resultOf({ error, reply, retryAt }: Delivery): string {
+  if (error !== undefined) return `failed: ${error}${retryAt === undefined ? "" : `; paused until ${retryAt}`}`;
+  return reply === undefined ? "delivered" : `delivered; the server replied: ${reply}`;
 }
 
 async function listChannels(client: Client): Promise<ChannelView[]> {

@@ -29,6 +29,12 @@ test("I76: problems and recoveries alternate, and a repeated id is not a second 
   rejected(t, receive(calm(), "p1 r1 r2"), "I76", /which was not open/);
 });
 
+test("I76: a notification is given up only after its channel has received a substitute", (t) => {
+  const substituted = (channel) => calm().observe("alertSubstituted", ACTOR, { channel, id: "p1" });
+  accepted(t, receive(substituted("ops"), "p1", { isRefused: true }), "I76");
+  rejected(t, receive(substituted("chat"), "p1", { isRefused: true }), "I76", /given up without a substitute/);
+});
+
 test("I76: a service in the notification of a host opens no incident, but the host does", (t) => {
   const ofHost = () => receive(calm(), "p1", { subjects: ["host/a", SUBJECT] });
   accepted(t, receive(ofHost(), "p2"), "I76");

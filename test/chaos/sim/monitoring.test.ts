@@ -13,6 +13,7 @@ test("I76 and I77: a problem and a count outlast a takeover, a failing channel a
     answered.map(({ event, subjects }) => `${event} ${subjects}`),
     ["problem service//down", "recovery service//down"],
   );
+  t.like(answered, [{ isRefused: undefined }, { isRefused: true }]);
   t.deepEqual(
     valuesOf("autoscaleResize").map(({ to }) => to),
     [3, 1],

@@ -1,4 +1,5 @@
 /** Reads an authority's requests to wait (RFC 8555, sections 6.6 and 7.5.1). */
+import { parseRetryAfter } from "../../../util/net/retry-after.ts";
 import type { Pause } from "../machine/routing/acme-orders.ts";
 import { MAX_PAUSE_MS } from "../machine/routing/order-budgets.ts";
 
@@ -19,9 +20,9 @@ const RATE_LIMIT_PAUSE_MS = 3_600_000;
 const UNAVAILABLE_PAUSE_MS = 60_000;
 
 /** Returns undefined if the header is missing or invalid. A date is compared with the authority's own clock, if that is known. */
-export function retryAfterMs({ retryAfter = "", date = "" }: Pick<Refusal, "retryAfter" | "date">, now: number): number | undefined {
-  const ms = /^\d+$/.test(retryAfter) ? Number(retryAfter) * 1_000 : Date.parse(retryAfter) - (Date.parse(date) || now);
-  return Number.isNaN(ms) ? undefined : Math.min(Math.max(ms, 0), MAX_PAUSE_MS);
+export function retryAfterMs({ retryAfter, date }: Pick<Refusal, "retryAfter" | "date">, now: number): number | undefined {
+  const ms = parseRetryAfter(retryAfter, date, now);
+  return ms === undefined ? undefined : Math.min(ms, MAX_PAUSE_MS);
 }
 
 /** The protocol does not define what a limit applies to. It is taken to be the owner's, unless the response shows that it is the account's. */

@@ -5,7 +5,9 @@ import { delay } from "../../../util/async/abort.ts";
 import { backoffMs } from "../../../util/base/backoff.ts";
 import type { Log } from "../../common/framework.ts";
 import { pacer } from "../../common/machine-runner.ts";
-import type { Channels } from "../notifications/notification.ts";
+import { ChannelWideError } from "../notifications/delivery-errors.ts";
+import type { Channels, Notification } from "../notifications/notification.ts";
+import { needsSubstitute, substitutesOf } from "../notifications/substitutes.ts";
 import { type AlertState, AlertStore, NO_ALERTS, type TermStore } from "./alert-store.ts";
 import { announce } from "./announce.ts";
 import type { Incidents } from "./incident.ts";
@@ -138,16 +140,35 @@ export class Alerts {
       const notification = nextFor(this.#state.outbox, channel);
       if (notification === undefined || !this.#released.has(notification.id)) break;
       try {
-        await channels.deliver(channel, notification);
+        await channels.deliver(channel, notification).catch(async (error: unknown) => {
+          if (!needsSubstitute(error, failures + 1)) throw error;
+          await this.#deliverSubstitute(channel, notification);
+        });
         failures = 0;
         this.#state = { ...this.#state, outbox: delivered(this.#state.outbox, channel, notification.id) };
         // A takeover then repeats at most this notification, so the order is kept.
         await this.#save();
-      } catch {
-        // The channel logs its failure, and `mesarch status` warns of it.
-        await delay(backoffMs(failures++, RETRY_MS.min, RETRY_MS.max), this.#signal, clock).catch(() => {});
+      } catch (error) {
+        // The channel logs its failure, and `mesarch status` warns of it. It also enforces a pause that is longer than the longest here.
+        const requestedMs = error instanceof ChannelWideError ? Math.min(error.retryAfterMs, RETRY_MS.max) : 0;
+        await delay(Math.max(backoffMs(failures++, RETRY_MS.min, RETRY_MS.max), requestedMs), this.#signal, clock).catch(() => {});
       }
     }
     this.#busy.delete(channel);
+  }
+
+  /** Rejects if the channel accepts no substitute either. The channel is then at fault, and the notification waits for it (27.5). */
+  async #deliverSubstitute(channel: string, notification: Notification): Promise<void> {
+    const { channels } = this.#deps;
+    const [title, notice] = substitutesOf(notification);
+    await channels.deliver(channel, title).catch(async (error: unknown) => {
+      if (error instanceof ChannelWideError) throw error;
+      await channels.deliver(channel, notice);
+    });
+    // The channel may have recovered just now.
+    await channels.deliver(channel, notification).catch((error: unknown) => {
+      this.#signal.throwIfAborted();
+      channels.noteRefusal(channel, notification, error);
+    });
   }
 }

@@ -2,13 +2,30 @@
 import { unescape } from "node:querystring";
 import { MesarchError } from "../../../sdk/index.ts";
 import { certificateError, describeConnectionError } from "../../../util/base/connection-errors.ts";
-import { errorChain } from "../../../util/base/errors.ts";
+import { errorChain, type ErrorCode } from "../../../util/base/errors.ts";
 import { printable } from "../../../util/base/printable.ts";
 import { ProxyError } from "../../../util/net/send-request.ts";
 
 const MAX_QUOTE_LENGTH = 200;
 /** Shorter parts of a URL, such as `v1` or `api`, are no secrets. */
 const MIN_SECRET_LENGTH = 4;
+
+/** A failure that any other message would have met too, such as a rejected login or a rate limit. */
+export class ChannelWideError extends MesarchError {
+  /** The pause that the server has asked for, or 0. */
+  readonly retryAfterMs: number;
+
+  constructor(code: ErrorCode, message: string, { remedy, retryAfterMs = 0 }: { readonly remedy: string; readonly retryAfterMs?: number }) {
+    super(code, message, { remedy });
+    this.retryAfterMs = retryAfterMs;
+  }
+}
+
+export function timeoutFailure(url: URL, limitMs: number, hint: string = ""): MesarchError {
+  return new MesarchError("timed_out", `${url.host} did not respond within ${limitMs / 1_000} s`, {
+    remedy: `Check the address, and that the hosts of the services framework can reach it.${hint}`,
+  });
+}
 
 export function connectionFailure(url: URL, error: unknown): MesarchError {
   const details = errorChain(error).join(": ");

@@ -24,4 +24,6 @@ export interface Channels {
   names(): readonly string[];
   /** Makes one attempt, with a time limit. Rejects with `MesarchError`. */
   deliver(name: string, notification: Notification): Promise<void>;
+  /** Records that a notification was given up, because the channel accepts only a substitute for it. */
+  noteRefusal(name: string, notification: Notification, error: unknown): void;
 }

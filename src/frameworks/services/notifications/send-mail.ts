@@ -1,12 +1,14 @@
 /** Submits one mail to an SMTP server. */
 import { createHash } from "node:crypto";
 import { once } from "node:events";
+import { hostname } from "node:os";
 import { unescape } from "node:querystring";
 import { hostOf } from "../../../core/model/host-port.ts";
-import { MesarchError } from "../../../sdk/index.ts";
+import { type Clock, MesarchError } from "../../../sdk/index.ts";
+import { scaled } from "../../../util/async/timeout.ts";
 import { dial, secureContext } from "../../../util/net/send-request.ts";
-import type { MailChannel } from "./channel.ts";
-import { connectionFailure, quote } from "./delivery-errors.ts";
+import { DELIVERY_TIMEOUT_MS, type MailChannel } from "./channel.ts";
+import { ChannelWideError, connectionFailure, quote, timeoutFailure } from "./delivery-errors.ts";
 import { mailText } from "./message-text.ts";
 import type { Notification } from "./notification.ts";
 
@@ -18,6 +20,8 @@ interface SmtpError {
 
 const DEFAULT_PORTS: Readonly<Record<string, string>> = { "smtp:": "587", "smtps:": "465", "smtp+plain:": "25" };
 const MAX_RESPONSE_BYTES = 16 * 1024;
+/** Some servers delay their greeting to deter spam. One that has sent nothing after this time is not waited for. */
+const GREETING_TIMEOUT_MS = 60_000;
 
 /** By the first word of the SMTP command that failed. */
 const REJECTIONS: Readonly<Record<string, readonly [what: string, remedy: string]>> = {
@@ -28,17 +32,24 @@ const REJECTIONS: Readonly<Record<string, readonly [what: string, remedy: string
 };
 
 /** Rejects with `MesarchError`. */
-export async function sendMail({ url: address, ca, from, to }: MailChannel, notification: Notification, signal: AbortSignal): Promise<void> {
+export async function sendMail(channel: MailChannel, notification: Notification, limit: AbortSignal, clock: Clock): Promise<undefined> {
+  const { url: address, ca, from, to } = channel;
   const { createTransport } = await import("nodemailer");
   const url = new URL(address);
   url.port ||= DEFAULT_PORTS[url.protocol]!;
   // Nodemailer would ask DNS before it reads /etc/hosts, so it gets an open connection.
   const connection = dial(url).on("error", () => {});
+  const silence = new AbortController();
+  const cancel = clock.after(scaled(GREETING_TIMEOUT_MS, clock), () => connection.bytesRead === 0 && silence.abort());
+  const signal = AbortSignal.any([limit, silence.signal]);
   try {
     await once(connection, "connect", { signal });
     const transport = createTransport({
       connection,
       host: hostOf(url.hostname),
+      name: greetingName(hostname(), channel),
+      connectionTimeout: DELIVERY_TIMEOUT_MS.mail,
+      greetingTimeout: DELIVERY_TIMEOUT_MS.mail,
       secure: url.protocol === "smtps:",
       requireTLS: url.protocol === "smtp:",
       ignoreTLS: url.protocol === "smtp+plain:",
@@ -57,15 +68,23 @@ export async function sendMail({ url: address, ca, from, to }: MailChannel, noti
       signal,
     });
   } catch (error) {
-    throw mailFailure(url, error);
+    throw silence.signal.aborted ? timeoutFailure(url, GREETING_TIMEOUT_MS, " Port 465 needs smtps://.") : mailFailure(url, error);
   } finally {
+    cancel();
     connection.destroy();
   }
+}
+
+/** The name in `EHLO`. Servers refuse one without a dot, and those of the loopback interface. */
+export function greetingName(host: string, { from, to }: Pick<MailChannel, "from" | "to">): string {
+  const names = [host, ...[from, to].map((address) => address.slice(address.indexOf("@") + 1))];
+  return names.find((name) => /^(?!localhost\b)([a-z\d-]+\.)+(?!localdomain$)[a-z][a-z\d-]*$/i.test(name)) ?? "mesarch.internal";
 }
 
 function mailFailure(url: URL, error: unknown): MesarchError {
   const { command = "", response } = error as SmtpError;
   if (response === undefined) return connectionFailure(url, error);
   const [what, remedy] = REJECTIONS[command.split(" ")[0]!] ?? ["rejected the mail", "Check the port, and the log of the mail server."];
-  return new MesarchError(response.startsWith("5") ? "refused" : "unavailable", `${url.host} ${what}: ${quote(url, response)}`, { remedy });
+  const Failure = command === "DATA" ? MesarchError : ChannelWideError;
+  return new Failure(response.startsWith("5") ? "refused" : "unavailable", `${url.host} ${what}: ${quote(url, response)}`, { remedy });
 }

@@ -8,8 +8,19 @@ import { withDeadline } from "../../../util/async/abort.ts";
 import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
 import { scaled } from "../../../util/async/timeout.ts";
 import { toMesarchError } from "../../../util/base/errors.ts";
+import { printable } from "../../../util/base/printable.ts";
 import type { Log } from "../../common/framework.ts";
-import { type Channel, type ChannelChange, type ChannelView, type Delivery, DELIVERY_TIMEOUT_MS, describeAddress } from "./channel.ts";
+import {
+  type Channel,
+  type ChannelChange,
+  type ChannelView,
+  type Delivery,
+  DELIVERY_TIMEOUT_MS,
+  describeAddress,
+  type Refusal,
+  TEST_TIMEOUT_MS,
+} from "./channel.ts";
+import { ChannelWideError, timeoutFailure } from "./delivery-errors.ts";
 import { chatText } from "./message-text.ts";
 import type { Channels, Notification } from "./notification.ts";
 import { sendHttp } from "./send-http.ts";
@@ -27,11 +38,13 @@ export interface ChannelsOptions {
 interface ChannelRecord {
   readonly channel: Channel;
   lastDelivery?: Delivery;
+  lastRefusal?: Refusal;
 }
 
 const PREFIX = "channel/";
 const MAX_CHANNELS = 16;
 const FAILURES_BEFORE_WARNING = 3;
+const REFUSAL_WARNING_MS = 24 * 3_600_000;
 /** All writes share one queue, so that the limit of channels holds for concurrent requests. */
 const WRITES = "writes";
 
@@ -63,7 +76,7 @@ export class StoredChannels implements Channels {
   }
 
   list(): ChannelView[] {
-    return [...this.#records.keys()].sort().map((name) => viewOf(name, this.#find(name)));
+    return [...this.#records.keys()].sort().map((name) => viewOf(name, this.#find(name), this.#options.clock.wall()));
   }
 
   names(): string[] {
@@ -71,11 +84,19 @@ export class StoredChannels implements Channels {
   }
 
   warnings(): string[] {
-    return this.list().flatMap(({ name, lastDelivery: last }) =>
-      last !== undefined && last.failures >= FAILURES_BEFORE_WARNING
-        ? [`notification channel ${name} keeps failing: ${last.error}; check it with mesarch notify test ${name}`]
-        : [],
-    );
+    const warnings: string[] = [];
+    for (const { name, lastDelivery: last, lastRefusal: refusal } of this.list()) {
+      if (last !== undefined && last.failures >= FAILURES_BEFORE_WARNING)
+        warnings.push(`notification channel ${name} keeps failing: ${last.error}; check it with mesarch notify test ${name}`);
+      // A test would pass, because its text is another one. So no success ends this warning.
+      if (refusal !== undefined) {
+        warnings.push(
+          `notification channel ${name} did not accept "${refusal.title}" at ${refusal.time}: ${refusal.error}; ` +
+            "exempt these messages from the server's filter. This warning ends after a day",
+        );
+      }
+    }
+    return warnings;
   }
 
   /** Resolves when the channel is stored. */
@@ -102,13 +123,23 @@ export class StoredChannels implements Channels {
   }
 
   async deliver(name: string, notification: Notification): Promise<void> {
-    const error = await this.#attempt(name, this.#find(name), notification);
+    const record = this.#find(name);
+    const error = this.#pauseOf(record) ?? (await this.#attempt(name, record, notification));
     if (error !== undefined) throw error;
+  }
+
+  noteRefusal(name: string, { title }: Notification, cause: unknown): void {
+    const record = this.#records.get(name);
+    if (record === undefined) return;
+    const [time, error] = [new Date(this.#options.clock.wall()).toISOString(), toMesarchError(cause).message];
+    record.lastRefusal = { time, title: printable(title), error };
+    this.#options.log.warn("a channel did not accept a notification", { channel: name, title, reason: error });
+    this.#saveLater(name, record);
   }
 
   /** Calls each heartbeat URL once. It never rejects. */
   async sendHeartbeats(): Promise<void> {
-    const heartbeats = [...this.#records].filter(([, { channel }]) => channel.kind === "heartbeat");
+    const heartbeats = [...this.#records].filter(([, record]) => record.channel.kind === "heartbeat" && this.#pauseOf(record) === undefined);
     await Promise.allSettled(heartbeats.map(([name, record]) => this.#attempt(name, record)));
   }
 
@@ -124,28 +155,44 @@ export class StoredChannels implements Channels {
       items: [],
     };
     await this.#attempt(name, record, notification);
-    return viewOf(name, record);
+    return viewOf(name, record, this.#options.clock.wall());
+  }
+
+  /** Returns the last error again while the pause lasts that the server has asked for with it. */
+  #pauseOf({ lastDelivery: last }: ChannelRecord): ChannelWideError | undefined {
+    const retryAfterMs = last?.retryAt === undefined ? 0 : Date.parse(last.retryAt) - this.#options.clock.wall();
+    return retryAfterMs > 0 ? new ChannelWideError("unavailable", last!.error!, { remedy: last!.remedy!, retryAfterMs }) : undefined;
   }
 
   /** Resolves with the error if the delivery fails. Rejects if the term has ended. */
   async #attempt(name: string, record: ChannelRecord, notification?: Notification): Promise<MesarchError | undefined> {
     const { clock } = this.#options;
     this.#requireActive();
-    using deadline = withDeadline(this.#term.signal, scaled(DELIVERY_TIMEOUT_MS, clock), clock);
-    const error = await send(record.channel, notification, deadline.signal).then(
-      () => undefined,
-      (cause: unknown) => (deadline.signal.aborted ? timedOut(record.channel) : toMesarchError(cause)),
-    );
-    if (error !== undefined) this.#requireActive();
-    this.#noteDelivery(name, record, error);
-    return error;
+    const limitMs = Math.min(DELIVERY_TIMEOUT_MS[record.channel.kind], notification?.event === "test" ? TEST_TIMEOUT_MS : Infinity);
+    using deadline = withDeadline(this.#term.signal, scaled(limitMs, clock), clock);
+    try {
+      this.#noteDelivery(name, record, undefined, await send(record.channel, notification, deadline.signal, clock));
+      return undefined;
+    } catch (cause) {
+      this.#requireActive();
+      const error = deadline.signal.aborted ? timeoutFailure(new URL(record.channel.url), limitMs) : toMesarchError(cause);
+      this.#noteDelivery(name, record, error);
+      return error;
+    }
   }
 
-  #noteDelivery(name: string, record: ChannelRecord, error: MesarchError | undefined): void {
+  #noteDelivery(name: string, record: ChannelRecord, error: MesarchError | undefined, reply?: string): void {
     const previous = record.lastDelivery;
     const failures = error === undefined ? 0 : (previous?.failures ?? 0) + 1;
-    const time = new Date(this.#options.clock.wall()).toISOString();
-    record.lastDelivery = { time, failures, ...(error && { error: error.message, remedy: error.remedy }) };
+    const now = this.#options.clock.wall();
+    const pauseMs = error instanceof ChannelWideError ? error.retryAfterMs : 0;
+    record.lastDelivery = {
+      time: new Date(now).toISOString(),
+      failures,
+      ...(error && { error: error.message, remedy: error.remedy }),
+      ...(reply !== undefined && { reply }),
+      ...(pauseMs > 0 && { retryAt: new Date(now + pauseMs).toISOString() }),
+    };
     if (error !== undefined && error.message !== previous?.error)
       this.#options.log.warn("a notification channel has failed", { channel: name, reason: error.message });
     // A heartbeat's unchanged result is not written every minute.
@@ -198,20 +245,15 @@ function encode(record: ChannelRecord): Uint8Array {
   return Buffer.from(JSON.stringify(record));
 }
 
-function viewOf(name: string, { channel, lastDelivery }: ChannelRecord): ChannelView {
-  return { name, kind: channel.kind, address: describeAddress(channel), lastDelivery };
+function viewOf(name: string, { channel, lastDelivery, lastRefusal }: ChannelRecord, now: number): ChannelView {
+  const isRecent = lastRefusal !== undefined && now < Date.parse(lastRefusal.time) + REFUSAL_WARNING_MS;
+  return { name, kind: channel.kind, address: describeAddress(channel), lastDelivery, ...(isRecent && { lastRefusal }) };
 }
 
-/** Only a heartbeat needs no notification. */
-function send(channel: Channel, notification: Notification | undefined, signal: AbortSignal): Promise<void> {
-  if (channel.kind === "mail") return sendMail(channel, notification!, signal);
-  if (channel.kind === "slack") return sendHttp(channel, { text: chatText(notification!) }, signal);
-  return sendHttp(channel, channel.kind === "webhook" ? notification : undefined, signal);
-}
-
-function timedOut({ kind, url }: Channel): MesarchError {
-  const ports = kind === "mail" ? " Port 465 needs smtps://." : "";
-  return new MesarchError("timed_out", `${new URL(url).host} did not respond within ${DELIVERY_TIMEOUT_MS / 1_000} s`, {
-    remedy: `Check the address, and that the hosts of the services framework can reach it.${ports}`,
-  });
+/** Only a heartbeat needs no notification. Resolves with the server's reply, if that is of interest. */
+function send(channel: Channel, notification: Notification | undefined, signal: AbortSignal, clock: Clock): Promise<string | undefined> {
+  if (channel.kind === "mail") return sendMail(channel, notification!, signal, clock);
+  const options = { signal, clock, wantsReply: notification === undefined || notification.event === "test" };
+  if (channel.kind === "slack") return sendHttp(channel, { text: chatText(notification!) }, options);
+  return sendHttp(channel, channel.kind === "webhook" ? notification : undefined, options);
 }

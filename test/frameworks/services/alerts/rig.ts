@@ -29,6 +29,10 @@ export class Rig {
   /** Replaces the scripted findings. */
   find;
   onDelivery = () => {};
+  /** Throws to make the channels fail for a notification. */
+  filter = (_notification) => {};
+  /** The titles of the notifications that were given up. */
+  readonly refused: string[] = [];
   check = (incidents) => this.#check(incidents);
   #term = new AbortController();
 
@@ -57,9 +61,11 @@ export class Rig {
       names: () => [...this.inboxes.keys()],
       deliver: async (name, notification) => {
         if (this.deadChannels.has(name)) throw new Error("refused");
+        this.filter(notification);
         this.inboxes.get(name).push(notification);
         this.onDelivery();
       },
+      noteRefusal: (_name, { title }) => this.refused.push(title),
     };
     const log = { warn: (message, { error }) => this.warnings.push(`${message} ${error?.stack ?? ""}`) };
     void new Alerts({ store: fenced, signal }, { channels, check: (incidents) => this.check(incidents), clock: this.clock, log }).run();

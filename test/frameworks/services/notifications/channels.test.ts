@@ -3,8 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import test from "ava";
+import { ChannelWideError } from "../../../../src/frameworks/services/notifications/delivery-errors.ts";
 import { runHeartbeats } from "../../../../src/frameworks/services/notifications/heartbeat.ts";
 import { chatText } from "../../../../src/frameworks/services/notifications/message-text.ts";
+import { greetingName } from "../../../../src/frameworks/services/notifications/send-mail.ts";
 import { StoredChannels } from "../../../../src/frameworks/services/notifications/stored-channels.ts";
 import { MemoryStore } from "../../../../src/sdk/index.ts";
 import { eventually } from "../../../support/eventually.ts";
@@ -159,7 +161,7 @@ test("a delivery follows no redirect, does not read an endless response, and has
   t.regex((await failure(channel)).remedy, /Redirects are not followed/);
   hook.respond = (response) => response.writeHead(500).write("x".repeat(10_000));
   t.regex((await failure(channel)).message, /status 500$/);
-  hook.respond = () => clock.advance(10_000);
+  hook.respond = () => clock.advance(30_000);
   t.is((await failure(channel)).code, "timed_out");
   t.is(hook.requests.length, 3);
 });
@@ -234,8 +236,98 @@ test("a rejected login is named without the password, and a silent mail server t
   await using silent = await smtpServer("plain", undefined, { EHLO: "250-unfinished" });
   const pending = failure({ ...channel, url: `smtp://${silent.host}` });
   await eventually("the greeting", () => silent.commands.length > 0);
-  clock.advance(10_000);
+  clock.advance(600_000);
   t.is((await pending).code, "timed_out");
+});
+
+test("a mail server may take minutes to confirm a mail, but not to begin its greeting", async (t) => {
+  const { add, failure, channels, clock } = await start(t);
+  await using slow = await smtpServer("plain", undefined, { ".": () => nextTurn(clock.advance(590_000)).then(() => "250 queued") });
+  await add("mail", { kind: "mail", to: "ops@a.test", url: `smtp+plain://${slow.host}` });
+  await channels.deliver("mail", PROBLEM);
+  t.is(slow.mails.length, 1);
+
+  await using silent = await webhookServer();
+  const pending = failure({ kind: "mail", to: "ops@a.test", url: `smtp://127.0.0.1:${silent.port}` });
+  await eventually("the limit of the greeting", () => clock.nextDue() === clock.now() + 60_000);
+  clock.advance(60_000);
+  t.regex((await pending).remedy, /Port 465 needs smtps/);
+});
+
+test("the greeting has a name with a dot, which is never that of the loopback interface", async (t) => {
+  const cases = [
+    ["a.shop.test", "bot@from.test", "a.shop.test"],
+    ["a", "bot@from.test", "from.test"],
+    ["localhost.localdomain", "bot@from.test", "from.test"],
+    ["127.0.0.1", "root@localhost", "to.test"],
+  ];
+  for (const [host, from, name] of cases) t.is(greetingName(host, { from, to: "ops@to.test" }), name);
+  await using server = await smtpServer("plain");
+  const { add, channels } = await start(t);
+  await add("mail", { kind: "mail", to: "ops@a.test", url: `smtp+plain://${server.host}` });
+  await channels.deliver("mail", PROBLEM);
+  t.regex(server.commands[0].line, /^EHLO [\w-]+\.[\w.-]+$/);
+});
+
+test("27.5 a mail server's refusal may concern the message only after the data", async (t) => {
+  const { failure } = await start(t);
+  for (const [replies, isChannelWide] of [
+    [{ ".": () => "554 spam" }, false],
+    [{ RCPT: "550 unknown" }, true],
+  ]) {
+    await using server = await smtpServer("plain", undefined, replies);
+    const error = await failure({ kind: "mail", to: "ops@a.test", url: `smtp+plain://${server.host}` });
+    t.deepEqual([error.code, error instanceof ChannelWideError], ["refused", isChannelWide]);
+  }
+});
+
+test("27.5 a refused notification is a warning for a day, whatever succeeds afterwards", async (t) => {
+  await using hook = await webhookServer();
+  const first = await start(t);
+  await first.add("ops", { kind: "webhook", url: hook.url });
+  first.channels.noteRefusal("ops", PROBLEM, new Error("554 spam"));
+  t.like(await first.call(`POST ${PATH}/ops/test`), { lastDelivery: { failures: 0 }, lastRefusal: { title: PROBLEM.title } });
+  await first.add("other", { kind: "webhook", url: hook.url });
+  const { channels, clock } = await start(t, first.store);
+  clock.advance(24 * 3_600_000 - 1);
+  t.regex(channels.warnings().join(), /^notification channel ops did not accept "Host b is lost" at 1970.*: 554 spam/);
+  clock.advance(1);
+  t.deepEqual(channels.warnings(), []);
+});
+
+for (const [headers, pauseMs] of [
+  [{ "retry-after": "60" }, 60_000],
+  [{ "retry-after": "Fri, 01 Jan 2027 00:02:00 GMT", date: "Fri, 01 Jan 2027 00:00:00 GMT" }, 120_000],
+  [{ "retry-after": "9".repeat(400) }, 3_600_000],
+]) {
+  test(`Retry-After pauses notifications and heartbeats for ${pauseMs} ms, also in the next term`, async (t) => {
+    await using hook = await webhookServer();
+    hook.respond = (response) => response.writeHead(503, headers).end();
+    const first = await start(t);
+    await first.add("alive", { kind: "heartbeat", url: hook.url });
+    await first.channels.sendHeartbeats();
+    t.is((await first.failure({ kind: "webhook", url: hook.url })).retryAfterMs, pauseMs);
+    await first.add("other", { kind: "webhook", url: hook.url });
+    hook.respond = (response) => response.end();
+    const { channels, clock } = await start(t, first.store);
+    const sendBoth = () => channels.sendHeartbeats().then(() => channels.deliver("failing", PROBLEM));
+    clock.advance(pauseMs - 1);
+    t.is((await t.throwsAsync(sendBoth)).retryAfterMs, 1);
+    t.is(hook.requests.length, 2);
+    clock.advance(1);
+    await sendBoth();
+    t.is(hook.requests.length, 4);
+  });
+}
+
+test("a test shows the server's short reply, and fails for a heartbeat that its monitor does not know", async (t) => {
+  await using hook = await webhookServer();
+  const { add, call } = await start(t);
+  await add("alive", { kind: "heartbeat", url: `${hook.url}/${TOKEN}` });
+  hook.respond = (response) => response.end(`ignored ${TOKEN}`);
+  t.like(await call(`POST ${PATH}/alive/test`), { lastDelivery: { failures: 0, reply: "ignored …" } });
+  hook.respond = (response) => response.end("OK (not found)");
+  t.regex((await call(`POST ${PATH}/alive/test`)).lastDelivery.error, /status 200: OK \(not found\)$/);
 });
 
 test("the heartbeat URL is called every minute, but only while the store answers", async (t) => {

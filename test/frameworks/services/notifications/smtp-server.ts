@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { TLSSocket } from "node:tls";
 
-/** `mode` is "starttls", "implicit" or "plain". `replies` replaces the reply to a command, by its first word. */
+/** `mode` is "starttls", "implicit" or "plain". `replies` replaces the reply to a command, by its first word. The key `.` may have a function, which returns the reply to a mail or a promise of it. */
 export async function smtpServer(mode: string, tls?: object, replies: object = {}) {
   const commands = [];
   const mails = [];
@@ -17,7 +17,7 @@ export async function smtpServer(mode: string, tls?: object, replies: object = {
       if (mail !== undefined) {
         mails.push(mail);
         mail = undefined;
-        return reply("250 queued");
+        return void Promise.resolve(replies["."]?.() ?? "250 queued").then(reply);
       }
       commands.push({ line, isSecure });
       const [verb] = line.split(" ");
