@@ -9,6 +9,7 @@ import { core } from "./core.ts";
 import { convergence } from "./convergence.ts";
 import { copyAvailability } from "./copies/availability.ts";
 import { guests } from "./copies/guests.ts";
+import { copyImages } from "./copies/images.ts";
 import { copyKeeping } from "./copies/keeping.ts";
 import { copySuccession } from "./copies/succession.ts";
 import { coverage } from "./coverage.ts";
@@ -93,6 +94,7 @@ const CHECKERS: readonly Checker[] = [
   copyKeeping,
   copyAvailability,
   guests,
+  copyImages,
   releaseSteps,
   everyHost,
   routes,
@@ -163,6 +165,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I66",
   "I76",
   "I77",
+  "I80",
   ...Array.from({ length: 9 }, (_, index) => `I${index + 67}`),
 ]);
 

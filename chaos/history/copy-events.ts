@@ -41,6 +41,8 @@ export interface CopyObservations {
   readonly guestTask: { readonly task: string; readonly holder: string };
   readonly guestStart: { readonly task: string; readonly holder: string; readonly host: string };
   readonly guestEnd: { readonly task: string };
+  /** An agent has pulled an image for a copy. */
+  readonly imagePulled: { readonly host: string; readonly reference: string };
   /** The watchdog has killed a task. */
   readonly leaseExpired: { readonly task: string; readonly host: string };
   /** A user has asked for a recovery. With `as`, another service gets the data of `snapshot`. */
@@ -59,6 +61,7 @@ export interface CopyObservations {
     readonly id: string;
     readonly kind: "move" | "recovery";
     readonly stage: string;
+    readonly toHost?: string | undefined;
     readonly lost?: { readonly from: number; readonly until: number } | undefined;
     readonly message?: string | undefined;
   };

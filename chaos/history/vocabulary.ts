@@ -124,6 +124,7 @@ const observations: Readonly<Record<ObservationName, true>> = {
   guestTask: true,
   guestStart: true,
   guestEnd: true,
+  imagePulled: true,
   leaseExpired: true,
   recoveryRequested: true,
   returnRequested: true,

@@ -16,6 +16,7 @@ import { Chance } from "./chance.ts";
 import { SimChecks } from "./checks.ts";
 import { SimContainers, SimHost } from "./containers.ts";
 import type { HostData } from "./copies/host-data.ts";
+import { SimImages } from "./copies/images.ts";
 import { SimLeases } from "./copies/leases.ts";
 import { SimCopyTransport } from "./copies/transport.ts";
 import { SimDisk } from "./disk.ts";
@@ -45,13 +46,6 @@ export interface AgentsWorld {
 const RESTART_MS = 2_000;
 /** How often somebody has seen by then why it ended, and set the host up anew. */
 const SET_UP_ANEW = 0.7;
-
-/** A guest must have an image. A simulated host has none, and runs the command like any other. */
-class WithoutImages extends Provisioner {
-  override isNeededFor(): boolean {
-    return false;
-  }
-}
 
 export class AgentHost {
   readonly name: string;
@@ -247,7 +241,7 @@ export class AgentHost {
 
   #provisioner(process: SimProcess): Provisioner | undefined {
     if (this.tables !== undefined) return new Provisioner({ isolation: new Set(), ...this.tables.open(process, () => this.id) });
-    return this.data && new WithoutImages({ isolation: new Set() });
+    return this.data && new SimImages(process.clock, (reference) => this.#say("imagePulled", { host: this.name, reference }));
   }
 
   #ended({ left }: Agent): void {

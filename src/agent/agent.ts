@@ -51,6 +51,7 @@ import { commandBehind, containerBehind, diskLimitOf, limitsOfAll, noGpuVariable
 import { type PortWatchSettings, watchPorts } from "./runs/port-watch.ts";
 import { type ContainerRequest, Provisioner } from "./runs/provisioner.ts";
 import { sharedGroupOf, sharedLimitsOf } from "./runs/shared-limits.ts";
+import { standbyIdsOf, StandbyImages } from "./runs/standby-images.ts";
 import { endWithoutProcess, taskContainerOf } from "./nested/task-container.ts";
 import { TaskRunner } from "./runs/task-runner.ts";
 import { observeTaskUsage } from "./reporting/task-usage.ts";
@@ -132,6 +133,7 @@ export class Agent implements Component {
   readonly #provisioner: Provisioner;
   readonly #links: MasterLinks;
   readonly #copies: Copies | undefined;
+  readonly #standbyImages: StandbyImages;
   #left: AgentLeft | undefined;
 
   /** `masters`: host:port of each. Rejects when the runs of earlier processes cannot be looked at. */
@@ -171,7 +173,10 @@ export class Agent implements Component {
       telemetry.log.warn(`cannot ${what} a run`, { ...runLogFields(this.state, runId), error });
     const kill = (runId: string): void => this.#runner.kill(runId, 0);
     const { signal } = this.#scope;
-    const copies = ports.copies && new Copies({ ...ports.copies, state: this.state, clock, random, log: telemetry.log, signal, deliver, kill });
+    const onImageProblem = (error: unknown): void => telemetry.log.warn("cannot release the images of a volume's copy", { error });
+    const standbyImages = new StandbyImages({ provisioner: this.#provisioner, clock, signal, onProblem: onImageProblem });
+    this.#standbyImages = standbyImages;
+    const copies = ports.copies && new Copies({ ...ports.copies, standbyImages, state: this.state, clock, random, log: telemetry.log, signal, deliver, kill });
     this.#copies = copies;
     this.launchVolumes =
       ports.taskVolumes &&
@@ -279,7 +284,7 @@ export class Agent implements Component {
     if (this.#copies !== undefined) await this.#copies.recover(runs, (input) => this.#step(input));
     this.#step({ kind: "started", runs, evicted: this.#ports.evicted });
     const isLiving = (runId: string): boolean => livingIn(this.state.runs.get(runId)).length > 0;
-    const runIds = [...this.state.runs.keys()];
+    const runIds = [...this.state.runs.keys(), ...standbyIdsOf(this.state)];
     let isTold = false;
     const onProblem = (error: unknown): void => {
       if (!isTold) telemetry.log.warn("cannot release the networks and file systems of containers that ended while the agent was down; retrying", { error });
@@ -381,6 +386,7 @@ export class Agent implements Component {
     }
     for (const { task } of step.ended) if (!hasProcess(task.run)) onRun?.(task.run.id, endWithoutProcess(task)!);
     for (const { task } of step.ended) this.launchVolumes?.taskEnded(task);
+    for (const { task } of step.ended) this.#standbyImages.taskEnded(task);
     this.#copies?.stepped(step);
     this.#durability.push(step);
     this.#timer.armAt(this.#machine.nextDeadline());
@@ -511,6 +517,7 @@ export class Agent implements Component {
   async #changeVolumes({ uuid, ...changes }: Extract<Output, { kind: "changeVolumes" }>): Promise<void> {
     const { volumes, clock, random, telemetry } = this.#ports;
     const options = { clock, random, signal: this.#scope.signal, log: telemetry.log };
+    for (const volume of changes.destroy) this.#standbyImages.release(volume);
     const warning = volumes === undefined ? "This agent keeps no volumes on disk" : await changeVolumes(changes, { ...options, volumes });
     this.#mailbox.deliver({ kind: "volumesChanged", uuid, warning });
   }

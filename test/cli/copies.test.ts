@@ -136,13 +136,14 @@ test("the index is required if several instances have volumes", async (t) => {
   t.is((await run("move", "db", "2")).code, 3);
 });
 
-test("copies lists each copy and snapshot, and warns of an old copy", async (t) => {
-  const view = service({ copies: [{ host: "h2", state: "old", takenAt: TAKEN, problem: "h2 is full" }] });
+test("copies lists each copy and snapshot, and warns of an old copy and of a missing image", async (t) => {
+  const image = { state: "failed", message: "h2 cannot fetch an image: denied" };
+  const view = service({ copies: [{ host: "h2", state: "old", takenAt: TAKEN, problem: "h2 is full", image }] });
   const snapshots = [{ id: `7-${TAKEN}`, takenAt: TAKEN, host: "h2", kind: "history" }];
   const { run } = await start(t, [view], () => [{ ...view.copies[0], snapshots }]);
   const { out, err } = await run("copies", "db");
-  t.regex(out, /0 +live +h1 +up.*\n +0 +copy +h2 +old +\w+ +2026-01-01T10.*\n +0 +snapshot +h2 .*7-\d+\n/);
-  t.regex(err, /its copy is old: h2 is full/);
+  t.regex(out, /0 +live +h1 +up.*\n +0 +copy +h2 +old +\w+ +2026-01-01T10.* failed\n +0 +snapshot +h2 .*7-\d+[ -]*\n/);
+  t.regex(err, /its copy is old: h2 is full\nh2 cannot fetch an image: denied/);
 });
 
 test("a framework of release 0.3.0 gets no definition that asks for a copy", async (t) => {

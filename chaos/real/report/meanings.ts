@@ -76,6 +76,7 @@ export const meanings: Readonly<Record<string, string>> = {
   I73: "A lease outlasts the loss of the masters or of the copy",
   I74: "Each instance has a current copy in the end",
   I75: "A guest runs only beside its holder",
+  I80: "A move stops nothing until the target has the images",
   I76: "A lasting problem is reported once, and so is its end",
   I77: "Autoscaling follows the measured load, within its range",
   I60: "A claim has one set of victims",

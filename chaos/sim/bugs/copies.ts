@@ -88,6 +88,14 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
     plan: "guests",
   },
   {
+    name: "a move does not wait for the images on its target",
+    file: `${MACHINE}/transfers.ts`,
+    find: 'if (image?.state === "fetching")',
+    replace: "if (false)",
+    breaks: ["I80"],
+    plan: "guests",
+  },
+  {
     name: "a stop-first guest starts beside its predecessor",
     file: "src/frameworks/services/machine/guests/holders.ts",
     find: "(maxSurge ?? maximumOverCapacity) === 0",

@@ -166,9 +166,9 @@ export class CopiesWorkload implements BuiltInWorkload {
       this.#recordChange(service, "copiesWanted", { service, isWanted: wantsCopy(view.app) });
       for (const { index, transfer } of view.copies ?? []) {
         if (transfer === undefined) continue;
-        const { id, kind, stage, message } = transfer;
+        const { id, kind, stage, toHost, message } = transfer;
         const lost = transfer.lost && { from: transfer.lost.from - WALL_START, until: transfer.lost.until - WALL_START };
-        this.#recordChange(`${service} ${index}`, "transferShown", { service, index, id, kind, stage, lost, message });
+        this.#recordChange(`${service} ${index}`, "transferShown", { service, index, id, kind, stage, toHost, lost, message });
       }
     }
   }

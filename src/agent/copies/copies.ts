@@ -19,6 +19,7 @@ import type { Random } from "../../util/base/random.ts";
 import { runLogFields } from "../reporting/run-log-fields.ts";
 import { heldMountsOf, instructionIn } from "../runs/launch-volumes.ts";
 import type { Preparation } from "../runs/preparation/pipeline.ts";
+import type { StandbyImages } from "../runs/standby-images.ts";
 import { CopyTask, type Instructed } from "./copy-task.ts";
 import { SnapshotFetcher } from "./fetching.ts";
 import { follow } from "./following.ts";
@@ -45,6 +46,7 @@ export interface CopiesOptions extends CopyPorts {
   readonly log: Telemetry["log"];
   readonly signal: AbortSignal;
   readonly deliver: (input: Input) => void;
+  readonly standbyImages: Pick<StandbyImages, "keep">;
   /** Kills a run without a grace period. */
   readonly kill: (runId: string) => void;
 }
@@ -256,11 +258,15 @@ export class Copies {
 
   /** Starts what accompanies a running task, also after an agent restart. */
   #accompany(task: CopyTask): void {
-    const { transport, clock } = this.#options;
+    const { transport, clock, standbyImages } = this.#options;
     const { instruction } = task;
     const { leaseSeconds } = task.findings;
     if (instruction.action === "follow") {
-      task.startOnce((signal) => follow(task, instruction, { sets: this.#sets, fetcher: this.#fetcher, transport, clock }, signal));
+      task.startOnce((signal) => {
+        // The end of the task does not wait for a pull, because a recovery waits for that end.
+        void standbyImages.keep(task.task, instruction.images ?? [], (images) => task.report("ifChanged", { images }), signal);
+        return follow(task, instruction, { sets: this.#sets, fetcher: this.#fetcher, transport, clock }, signal);
+      });
     } else if (leaseSeconds !== undefined) task.startOnce((signal) => this.#leaseFor(task, leaseSeconds).keep(signal));
     task.report("ifChanged");
   }

@@ -16,7 +16,7 @@ const PROGRESS_MS = 5_000;
 export type Instructed<Action extends CopyInstruction["action"]> = Extract<CopyInstruction, { action: Action }>;
 type Send = Extract<Input, { kind: "copyReported" }>["send"];
 /** The part of a report that belongs to the task, and not to its set. */
-type Findings = Pick<CopyReport, "snapshot" | "leaseSeconds" | "progress" | "problem">;
+type Findings = Pick<CopyReport, "snapshot" | "leaseSeconds" | "progress" | "problem" | "images">;
 
 export interface CopyTaskOptions {
   readonly address: string;
@@ -59,7 +59,7 @@ export class CopyTask {
 
   report(send: Send, findings: Findings = {}): void {
     this.findings = { ...this.findings, ...findings };
-    this.#options.deliver({ kind: "copyReported", runId: this.runId, report: this.#report(), send });
+    this.#options.deliver({ kind: "copyReported", runId: this.runId, report: { ...this.#report(), ...this.#images() }, send });
   }
 
   /** Runs `work`, and reports the bytes that it counts once it takes long. The next report has no progress. */
@@ -86,6 +86,12 @@ export class CopyTask {
   async stop(): Promise<void> {
     this.#stopping.abort();
     await this.#work;
+  }
+
+  /** Every report has them, because the framework takes a report without them for that of an older agent. */
+  #images(): Pick<CopyReport, "images"> {
+    const { instruction, findings } = this;
+    return instruction.action === "follow" && instruction.images?.length ? { images: findings.images ?? { state: "fetching" } } : {};
   }
 
   #report(): CopyReport {

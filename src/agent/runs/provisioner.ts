@@ -7,7 +7,7 @@ import { splitUser, type UserIds } from "../../core/model/run-user.ts";
 import type { RunSpec } from "../../core/interfaces/containers.ts";
 import type { GroupIpc } from "../../core/interfaces/group-ipc.ts";
 import type { GroupTables } from "../../core/interfaces/group-tables.ts";
-import type { Images, RootFileSystem } from "../../core/interfaces/images.ts";
+import type { ImageRequest, Images, RootFileSystem } from "../../core/interfaces/images.ts";
 import type { NameFiles, Networks, NetworkRequest } from "../../core/interfaces/networks.ts";
 import type { Fills, RunVolumes } from "../../core/interfaces/task-volumes.ts";
 import type { CommandInfo, ContainerInfo, NetworkInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -73,11 +73,7 @@ export class Provisioner {
     const volumes = containerRequest.container === undefined ? [] : imageVolumesOf(containerRequest.container);
     if (image === undefined && volumes.length === 0) return preparation;
     if (images === undefined) throw unsupported(IMAGES);
-    const access = {
-      ...(await this.#restriction(spec)),
-      ...(spec.owner && { owner: spec.owner }),
-      ...(containerRequest.command.uris.length > 0 && { sandbox: spec.sandbox }),
-    };
+    const access = { ...(await this.#rightsOf(spec)), ...(containerRequest.command.uris.length > 0 && { sandbox: spec.sandbox }) };
     const pin = containerRequest.instance && { pin: imagePinOf(containerRequest.instance) };
     const root = image && (await images.rootFor(spec.runId, { ...image, ...access, ...pin }, signal));
     const imageVolumes = [];
@@ -87,6 +83,18 @@ export class Provisioner {
       imageVolumes.push({ target, isReadOnly, mounts, ...(paths.has(target) && { path: paths.get(target) }) });
     }
     return { ...preparation, provided: { ...preparation.provided, root, images: imageVolumes }, imageAccess: access };
+  }
+
+  /** Pulls an image with the rights of a run, and keeps it until `releaseImages`. `rootId` is `<id>/<name>`. Rejects like `pullImages`. */
+  async keepImage(rootId: string, image: ImageRequest, spec: RunSpec, signal: AbortSignal): Promise<void> {
+    const { images } = this.#options;
+    if (images === undefined) throw unsupported(IMAGES);
+    await images.rootFor(rootId, { ...image, ...(await this.#rightsOf(spec)) }, signal);
+  }
+
+  /** Propagates the errors of `Images`. */
+  async releaseImages(id: string): Promise<void> {
+    await this.#options.images?.release(id);
   }
 
   /** The images are provided only when they are asked for, and with the same rights as the run's own. */
@@ -170,11 +178,10 @@ export class Provisioner {
     return { ...imageFactsOf(task, config), ...(digest !== undefined && { digest, address: this.#options.address }) };
   }
 
-  async #restriction({ grant, user = "" }: RunSpec): Promise<{ readonly user?: UserIds }> {
+  async #rightsOf({ grant, user = "", owner }: RunSpec): Promise<Pick<ImageRequest, "user" | "owner">> {
     const { findUser } = this.#options;
-    if (grant === undefined) return {};
-    if (findUser === undefined) throw unsupported(IMAGES);
-    return { user: await findUser(splitUser(user).name) };
+    if (grant !== undefined && findUser === undefined) throw unsupported(IMAGES);
+    return { ...(grant && { user: await findUser!(splitUser(user).name) }), ...(owner && { owner }) };
   }
 
   /** Releases the networks of an ended run, which can still be inspected. Propagates the errors of `Networks`. */

@@ -1,6 +1,6 @@
 /** The commands for the standby copies of volumes: copies, move and recover. */
 import type { Command } from "commander";
-import type { IndexCopiesView } from "../../frameworks/services/copy-views.ts";
+import type { CopyImageView, IndexCopiesView } from "../../frameworks/services/copy-views.ts";
 import { printable } from "../../util/base/printable.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
 import { duration } from "../config/declare.ts";
@@ -19,6 +19,8 @@ interface Row {
   readonly state?: string;
   readonly takenAt?: number | undefined;
   readonly id?: string;
+  /** For a copy: whether its host has the service's images. */
+  readonly image?: CopyImageView["state"] | undefined;
 }
 
 const rows: Kind<Row> = {
@@ -31,6 +33,7 @@ const rows: Kind<Row> = {
     { header: "AGE", value: ({ takenAt }) => (takenAt === undefined ? undefined : age(Date.now() - takenAt)) },
     { header: "TAKEN", value: ({ takenAt }) => (takenAt === undefined ? undefined : new Date(takenAt).toISOString()) },
     { header: "ID", value: ({ id }) => id },
+    { header: "IMAGE", value: ({ image }) => image },
   ],
 };
 
@@ -70,12 +73,14 @@ async function listCopies(client: Client, name: string): Promise<void> {
   else if (service.app.durability === undefined) client.note("To get a copy, add durability: { copies: 1 } to its definition. See docs/copies.md.");
   if (service.volumeBackups !== undefined) client.note(`To list its backups, run mesarch service backups ${service.id}.`);
   for (const line of protectionLines(service)) if (line.startsWith("warning")) client.note(printable(line));
+  const reasons = indexes.flatMap(({ copies }) => copies.flatMap(({ image }) => image?.message ?? []));
+  for (const reason of new Set(reasons)) client.note(printable(reason));
 }
 
 function rowsOf({ index, host, hostState, copies, snapshots = [] }: IndexCopiesView): Row[] {
   return [
     { index, type: "live", host, state: hostState === "up" ? "up" : `host ${hostState}` },
-    ...copies.map(({ host, state, takenAt }): Row => ({ index, type: "copy", host, state, takenAt })),
+    ...copies.map(({ host, state, takenAt, image }): Row => ({ index, type: "copy", host, state, takenAt, image: image?.state })),
     ...snapshots.toReversed().map(({ kind, ...snapshot }): Row => ({ index, type: kind === "history" ? "snapshot" : kind, ...snapshot })),
   ];
 }

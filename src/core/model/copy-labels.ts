@@ -4,6 +4,7 @@ import { COPY_LABEL, type CopyInstruction, type CopyReport, type SnapshotId } fr
 import { parseHostPort } from "./host-port.ts";
 import { idError } from "./ids.ts";
 import { jsonLabelOf } from "./image-facts.ts";
+import { MAX_IMAGE_PEERS } from "./image-pins.ts";
 import { type Labelled, labelOf } from "./labels.ts";
 
 export const COPY_LIMITS = {
@@ -15,6 +16,8 @@ export const COPY_LIMITS = {
   /** For `everySeconds` and `leaseSeconds`. */
   seconds: 7 * 86_400,
   paths: 64,
+  images: 16,
+  referenceLength: 1_024,
   messageLength: 1_000,
 } as const;
 
@@ -57,6 +60,16 @@ const keep = fields({ hourly: integer(COPY_LIMITS.hourly), daily: integer(COPY_L
 const setAddress = { agentId: id, address, volumeId: id };
 const source = fields(setAddress);
 const state = fields({ lineage: id, generation: count, role: oneOf("writer", "copy", "sealed") });
+const flag = oneOf(true, false);
+const message = text((value) => value.length <= COPY_LIMITS.messageLength);
+const shortText = text((value) => value.length <= 1024);
+const image = fields({
+  reference: text((value) => value.length <= COPY_LIMITS.referenceLength),
+  isCached: flag,
+  pin: optional(fields({ isFromTag: flag, peers: listOf(shortText, MAX_IMAGE_PEERS) })),
+  credentials: optional(integer(COPY_LIMITS.images)),
+  mayLackAccess: optional(flag),
+});
 
 const ACTIONS: Readonly<Record<CopyInstruction["action"], Check>> = {
   write: fields({
@@ -66,7 +79,14 @@ const ACTIONS: Readonly<Record<CopyInstruction["action"], Check>> = {
     keep,
     dissolve: optional(oneOf(true, false)),
   }),
-  follow: fields({ source, everySeconds: seconds, keep, leaseSerial: optional(count), isPaused: optional(oneOf(true, false)) }),
+  follow: fields({
+    source,
+    everySeconds: seconds,
+    keep,
+    leaseSerial: optional(count),
+    isPaused: optional(flag),
+    images: optional(listOf(image, COPY_LIMITS.images)),
+  }),
   handover: fields({ source }),
   seal: fields({}),
   read: fields({
@@ -82,7 +102,7 @@ const INSTRUCTION = fields({ action: oneOf(...Object.keys(ACTIONS)), lineage: id
 
 const problem = fields({
   code: oneOf("unsupported", "outdated", "expired", "unreachable", "full", "failed"),
-  message: text((value) => value.length <= COPY_LIMITS.messageLength),
+  message,
 });
 
 const REPORT = fields({
@@ -95,9 +115,9 @@ const REPORT = fields({
   leaseSeconds: optional(seconds),
   progress: optional(fields({ bytes: count, totalBytes: optional(count) })),
   problem: optional(problem),
+  images: optional(fields({ state: oneOf("fetching", "present", "failed", "unknown"), message: optional(message) })),
 });
 
-const shortText = text((value) => value.length <= 1024);
 const request = {
   source,
   target: source,

@@ -2,8 +2,12 @@
  * The messages between a framework and an agent about the copies of volumes (section 21). A task has an instruction, and its statuses have
  * a report. Both are JSON in the label `COPY_LABEL`.
  */
+import type { ImagePin } from "./image-pins.ts";
 
 export const COPY_LABEL = "mesarch.copy";
+
+/** A `follow` task has one secret variable of this name for each Docker `config.json` that its images need (21.10). */
+export const IMAGE_CREDENTIALS_VARIABLE = "MESARCH_IMAGE_CREDENTIALS";
 
 /** `GENERATION-TIME`: the generation of the writer, and the milliseconds since 1970 on its host. */
 export type SnapshotId = string;
@@ -58,6 +62,26 @@ export interface FollowInstruction {
   readonly leaseSerial?: number | undefined;
   /** The task only renews the lease, and neither fetches nor deletes snapshots. */
   readonly isPaused?: boolean | undefined;
+  /** The agent pulls these images, and keeps them for as long as the set is a copy (21.10). */
+  readonly images?: readonly StandbyImage[] | undefined;
+}
+
+export interface StandbyImage {
+  readonly reference: string;
+  /** If false, the image registry is checked for a newer image. */
+  readonly isCached: boolean;
+  readonly pin?: ImagePin | undefined;
+  /** The position of its credentials among the task's variables `IMAGE_CREDENTIALS_VARIABLE`. */
+  readonly credentials?: number | undefined;
+  /** An instance may have rights that this task lacks, so a refusal does not show that the instance cannot start. */
+  readonly mayLackAccess?: boolean | undefined;
+}
+
+export interface ImagesReport {
+  /** `unknown`: an image with `mayLackAccess` was refused, and the others are present. */
+  readonly state: "fetching" | "present" | "failed" | "unknown";
+  /** The error, for `failed` and `unknown`. */
+  readonly message?: string | undefined;
 }
 
 /** The writer, whose task has ended, becomes a copy, and its last snapshot is fetched. Then the task finishes (21.4). */
@@ -115,6 +139,8 @@ export interface CopyReport {
   /** Set while a conversion or a transfer takes long. */
   readonly progress?: { readonly bytes: number; readonly totalBytes?: number | undefined } | undefined;
   readonly problem?: CopyProblem | undefined;
+  /** For a `follow` task with `images`. An agent of release 0.4.0 sends none. */
+  readonly images?: ImagesReport | undefined;
 }
 
 export function snapshotId(generation: number, takenAt: number): SnapshotId {

@@ -18,12 +18,27 @@ export interface CopyView {
   readonly progress?: { readonly bytes: number; readonly totalBytes?: number | undefined } | undefined;
   /** Why it is not current, with a remedy. */
   readonly problem?: string | undefined;
+  /** Absent if neither the service nor its guests have an image, and in the responses of releases up to 0.4.0. */
+  readonly image?: CopyImageView | undefined;
+}
+
+/** Whether the copy's host has all images of the service and its guests. */
+export interface CopyImageView {
+  /** `failed`: a recovery onto this copy would probably not start. `unknown`: the images are pulled only when the instance starts. */
+  readonly state: "present" | "fetching" | "failed" | "unknown";
+  /** Set unless they are present. It names the host. */
+  readonly message?: string | undefined;
 }
 
 /** A move or a recovery. The latest one of an index stays visible after it has ended. */
 export interface TransferView {
   readonly id: string;
   readonly kind: "move" | "recovery";
+  /**
+   * For a recovery. `declared`, `automatic`: from a lost host, by a command or after the lease. `rewind`: to an earlier snapshot.
+   * `seed`: into a new service. Absent in the responses of releases up to 0.4.0.
+   */
+  readonly cause?: "declared" | "automatic" | "rewind" | "seed" | undefined;
   /** `copying`: the instance still runs. `fencing`: the lease of the old instance is running out. */
   readonly stage: "copying" | "fencing" | "stopping" | "starting" | "done" | "failed";
   readonly fromHost: string;

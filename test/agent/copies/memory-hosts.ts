@@ -4,6 +4,7 @@ import { MemorySnapshots, type StoreCall } from "../../../chaos/sim/snapshot-sto
 import { MemoryVolumes } from "../../../chaos/twins/memory-volumes.ts";
 import { SimulatedHost } from "../../../chaos/twins/simulated-containers.ts";
 import { Agent } from "../../../src/agent/agent.ts";
+import type { Provisioner } from "../../../src/agent/runs/provisioner.ts";
 import { violations } from "../../../src/core/agent/invariants.ts";
 import { defaultAgentTimings } from "../../../src/core/agent/settings.ts";
 import type { SetRecord } from "../../../src/core/copies/set-record.ts";
@@ -36,6 +37,8 @@ export class MemoryHost extends CopyLeader {
   beforeCall: (call: StoreCall) => Promise<void> | void = () => {};
   /** The kernel has not freed the space of deleted snapshots yet. */
   isFreeing = false;
+  /** For the next start of the agent. */
+  provisioner: Provisioner | undefined;
   agent: Agent | undefined;
   readonly #world: MemoryHosts;
   readonly #leases = new Map<string, number>();
@@ -110,6 +113,7 @@ export class MemoryHost extends CopyLeader {
       checks: { run: async () => ({ kind: "exited", status: 0 }) },
       fetcher: { fetch: async () => {} },
       sandboxes: { path: (id) => `/sandboxes/${id}`, forgotten: async () => {}, showTask: async () => {}, collect: async () => {} },
+      provisioner: this.provisioner,
       volumes: this.#volumes,
       copies: { store: { ...store, space }, transport, watchdog: this.#watchdog() },
       dialer: this.#dialer(checkpoint.starts),

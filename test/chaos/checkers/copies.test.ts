@@ -2,7 +2,7 @@ import test from "ava";
 import type { CopyObservations, Data } from "../../../chaos/history/copy-events.ts";
 import type { SetRole, SetState } from "../../../src/core/model/copy-tasks.ts";
 import { calm, type Story } from "../history-builder.ts";
-import { accepted, exempt, rejected } from "../verdicts.ts";
+import { accepted, exempt, rejected, untested } from "../verdicts.ts";
 
 const FRAMEWORK = "framework/services";
 const INDEX = { service: "db", index: 0 };
@@ -153,4 +153,16 @@ test("I75: a guest starts beside its holder, and has ended before the next write
   rejected(t, guestEnds(starts(holderEnds(), "b", "h-s2", 2).after(10)), "I75", /g still ran when b started/);
   rejected(t, guestEnds(holderEnds().after(5_000)), "I75", /g has outlasted its holder a/);
   rejected(t, withGuest("h-s2"), "I75", /its holder a had not started/);
+});
+
+test("I80: a move stops its instance only after the target's task has pulled its images", (t) => {
+  const instruction = { action: "follow", lineage: "L", generation: 1, images: [{ reference: "app", isCached: true }] };
+  const follows = (history: Story): Story => history.observe("copyTask", "agent/h-s2", { task: "db_.copy-1", host: "h-s2", instruction }).after(10);
+  const pulls = (history: Story, host = "h-s2"): Story => history.observe("imagePulled", `agent/${host}`, { host, reference: "app" }).after(10);
+  const stops = (history: Story, kind = "move"): Story =>
+    history.observe("transferShown", FRAMEWORK, { service: "/db", index: 0, id: "m", kind, stage: "stopping", toHost: "h-s2" });
+  accepted(t, stops(pulls(follows(calm()))), "I80");
+  rejected(t, stops(follows(pulls(calm()))), "I80", /before h-s2 had the image app/);
+  rejected(t, stops(pulls(follows(calm()), "h-s1")), "I80", /before h-s2 had the image app/);
+  untested(t, stops(follows(calm()), "recovery"), "I80");
 });

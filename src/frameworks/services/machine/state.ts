@@ -59,6 +59,8 @@ export interface Service extends VolumeHolder {
   wasRouted?: boolean;
   /** For a holder: the task beside which its guests could start at its last convergence. */
   sharedTaskId?: string | undefined;
+  /** For a guest: its images at its last convergence, which the copy of its holder keeps. */
+  guestImages?: string | undefined;
   /** The task id of the release step that waits for an offer. */
   waitingStep?: string | undefined;
   /** When a step whose launch was dropped is launched again. */

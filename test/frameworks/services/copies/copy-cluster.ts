@@ -5,6 +5,7 @@ import {
   type CopyInstruction,
   type CopyProblem,
   type CopyReport,
+  type ImagesReport,
   type SetState,
   snapshotId,
   takenAtOf,
@@ -36,6 +37,8 @@ export class CopyCluster extends SimulatedCluster {
   readonly sets = new Map<string, VolumeSet>();
   /** By agent id. An `old` agent ignores instructions. */
   readonly defects = new Map<string, "old" | "unsupported">();
+  /** By agent id: what it reports about the images of a copy. Undefined is an agent of release 0.4.0. Default: they are present. */
+  readonly imageReports = new Map<string, ImagesReport | undefined>();
   /** `after`: the writer becomes a copy, but its last snapshot does not arrive. */
   handoverFails: "before" | "after" | undefined;
   /** How far the clocks of the agents are ahead. */
@@ -167,6 +170,7 @@ export class CopyCluster extends SimulatedCluster {
       source: set.source,
       snapshot,
       problem,
+      images: instruction.images && (this.imageReports.has(task.agent.id) ? this.imageReports.get(task.agent.id) : { state: "present" }),
     };
     const isRefused = starts && problem?.code === "outdated";
     super.report(task, { ...changes, ...(isRefused && { state: TaskState.TASK_FAILED }), labels: { labels: [copyLabel(report)] } });

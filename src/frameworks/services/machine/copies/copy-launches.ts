@@ -12,6 +12,7 @@ import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { RESOURCE_WAIT_MS } from "../volumes/reservation-plan.ts";
 import { reservedScalar, volumeResources } from "../volumes/volume-resources.ts";
+import { imageRequestFor, imagesKeyOf, needsOtherImages } from "./copy-images.ts";
 import { isPinned } from "./seeds.ts";
 import type { CopyRecord, CopyTask, SetRecord, Writer } from "./set-records.ts";
 import { updateCopy } from "./set-updates.ts";
@@ -36,19 +37,19 @@ export function reviewCopyTask(state: State, service: Service, writer: Writer, c
   if (copy.task !== undefined) {
     // The writer lets only the highest serial renew its lease.
     const isOutranked = (copy.task.leaseSerial ?? Infinity) < (writer.set.lastSerial ?? 0);
-    if (copy.task.signature !== signature || isOutranked) state.tracker.kill(copy.task.taskId);
+    if (copy.task.signature !== signature || isOutranked || needsOtherImages(state, service, writer, copy)) state.tracker.kill(copy.task.taskId);
     return;
   }
   if (purpose === undefined || watch.waiting !== undefined) return;
   if (purpose !== "handover" && purpose !== "offers" && !isDue(state, writer, watch.retryAt)) return;
   const build = ({ key, offer }: LaunchContext): LaunchPlan => {
     const current = state.copies.writers.get(copy.token)!;
-    const { task, instruction, serials } = newTask(state, currentVersion(service).app, current, copy.token, purpose, { key, offer });
+    const { task, instruction, credentials, serials } = newTask(state, service, current, copy.token, purpose, { key, offer });
     updateCopy(state, current, copy.token, { task }, serials);
     watch.waiting = undefined;
     watch.unsettledSince = undefined;
     watch.operateAt = 0;
-    return { operations: [], task: taskOn(service.record.owner, app, volumeOf(current, copy), key, instruction) };
+    return { operations: [], task: taskOn(service.record.owner, app, volumeOf(current, copy), key, instruction, credentials) };
   };
   const isAvailable = forOffers([availabilityRule(state)]);
   requestCopyTask(state, writer, copy.token, signature!, {
@@ -71,23 +72,28 @@ export function reviewCopyTask(state: State, service: Service, writer: Writer, c
 /** Returns what to store and to launch. */
 export function newTask(
   state: State,
-  app: App,
+  service: Service,
   writer: Writer,
   token: string,
   purpose: Purpose,
   { key: taskId, offer }: Pick<LaunchContext, "key" | "offer">,
-): { task: CopyTask; instruction: CopyInstruction; serials: Partial<SetRecord> } {
+): { task: CopyTask; instruction: CopyInstruction; credentials: readonly Uint8Array[]; serials: Partial<SetRecord> } {
+  const { app } = currentVersion(service);
   const { lineage, generation, address, lastSerial } = writer.set;
   const common = { lineage, generation, source: addressOf(writer, address!) };
   const leaseSerial = purpose !== "handover" && isRenewer(state, writer, token) ? numberAfter(state, lastSerial) : undefined;
   const { everySeconds, keep } = app.durability ?? FALLBACK_SETTINGS;
   const seconds = purpose === "sync" ? Math.min(everySeconds, SYNC_SECONDS) : everySeconds;
   const isPaused = purpose === "renew" || undefined;
+  const imagesKey = purpose === "handover" ? undefined : imagesKeyOf(state, service, writer.index);
+  const { images, credentials = [] } = imagesKey === undefined ? {} : imageRequestFor(state, service, writer.index);
   const instruction: CopyInstruction =
-    purpose === "handover" ? { ...common, action: "handover" } : { ...common, action: "follow", everySeconds: seconds, keep, leaseSerial, isPaused };
+    purpose === "handover"
+      ? { ...common, action: "handover" }
+      : { ...common, action: "follow", everySeconds: seconds, keep, leaseSerial, isPaused, images };
   const signature = signatureOf(state, app, writer, token, purpose);
   const task = { taskId, action: instruction.action, signature, generation, leaseSerial, launchedAt: state.now, origin: originOf(offer), rounds: 0 };
-  return { task, instruction, serials: { lastSerial: leaseSerial ?? lastSerial } };
+  return { task: { ...task, imagesKey }, instruction, credentials, serials: { lastSerial: leaseSerial ?? lastSerial } };
 }
 
 export function taskOn(
@@ -96,8 +102,9 @@ export function taskOn(
   volume: VolumeRecord,
   taskId: string,
   instruction: CopyInstruction,
+  credentials: readonly Uint8Array[] = [],
 ): LaunchPlan["task"] {
-  return { ...forOwner(copyTaskOf(app, volume.index, taskId, instruction), owner), resources: taskResources(volume, app) };
+  return { ...forOwner(copyTaskOf(app, volume.index, taskId, instruction, credentials), owner), resources: taskResources(volume, app) };
 }
 
 export function isSyncTask(state: State, app: App, writer: Writer, { token, task }: CopyRecord): boolean {

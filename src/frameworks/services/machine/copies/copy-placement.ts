@@ -77,14 +77,14 @@ function obstacleOf(state: State, app: App, writer: Writer, offer: Offer, strict
 function createCopy(state: State, service: Service, app: App, writer: Writer, { key, offer }: LaunchContext): LaunchPlan {
   const { disks, claim } = chooseDisks(app, offer)!;
   const token = state.newId();
-  const { task, instruction, serials } = newTask(state, currentVersion(service).app, writer, token, "follow", { key, offer });
+  const { task, instruction, credentials, serials } = newTask(state, service, writer, token, "follow", { key, offer });
   const copy: CopyRecord = { ...locationOf(app, offer), token, amounts: COPY_AMOUNTS, disks, isConfirmed: false, snapshots: [], task };
   claim();
   state.copies.watch(writer.token).waiting = undefined;
   state.copies.tasks.set(key, copy.token);
   updateSet(state, writer, { ...serials, copies: [...writer.set.copies, copy] });
   const volume = volumeOf(writer, copy);
-  return { operations: createOperations(volume, app), task: taskOn(service.record.owner, app, volume, key, instruction) };
+  return { operations: createOperations(volume, app), task: taskOn(service.record.owner, app, volume, key, instruction, credentials) };
 }
 
 /** The other indexes count where they are, and also where they are about to move. */

@@ -62,7 +62,7 @@ function applyStatus(state: State, writer: Writer, token: string, status: TaskSt
 
 function changesFor(state: State, writer: Writer, copy: CopyRecord, report: CopyReport): [Partial<CopyRecord>, Partial<SetRecord>] {
   const { set } = writer;
-  const { address, snapshots, replaced, problem, snapshot, source, state: found } = report;
+  const { address, snapshots, replaced, problem, snapshot, source, images, state: found } = report;
   const task = copy.task!;
   const isFresh = !predatesRestore(state, parseCopyTaskId(task.taskId)!.uuid);
   const isOurs = found?.lineage === set.lineage;
@@ -75,6 +75,7 @@ function changesFor(state: State, writer: Writer, copy: CopyRecord, report: Copy
     {
       address,
       problem,
+      ...(task.imagesKey !== undefined && { images: { state: images?.state ?? "unknown", message: images?.message, key: task.imagesKey } }),
       ...(isOurs && { snapshots, replaced }),
       ...(isFresh && isBehind && { reportedIn: currentLineage(state) }),
       ...(hasFetched && { clock, task: { ...task, snapshot, rounds: task.rounds + 1 } }),

@@ -6,11 +6,12 @@ import { leaseSecondsOf, wantsCopy } from "../../definitions/durability.ts";
 import type { Waiting } from "../../views.ts";
 import type { VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
+import { imageViewOf } from "./copy-images.ts";
 import { SEARCH_MS } from "./copy-placement.ts";
 import { isWriter } from "./copy-state.ts";
 import { whyNotAutomatic } from "./leases.ts";
 import { type CopyRecord, type Reported, type Transfer, type TransferStage, UNCONFIRMED_SUCCESSOR, type Writer } from "./set-records.ts";
-import { byNewest, isCopyAway, isLaunchHeld, isTransferring, isVerified, isWriterAway, launchedAt, newestOf } from "./sets.ts";
+import { byNewest, isCopyAway, isLaunchHeld, isTransferring, isVerified, isWriterAway, launchedAt, newestOf, targetOf } from "./sets.ts";
 import { oldAt, timeOf } from "./snapshot-times.ts";
 import { isMove } from "./transfer-log.ts";
 
@@ -40,18 +41,26 @@ export function indexViews(state: State, service: Service, withSnapshots: boolea
     copies: copyViews(state, service, volume),
     divergedOn: divergedOf(state, service, volume.index).map(({ host }) => host),
     ...(withSnapshots && { snapshots: snapshotViews(state, service, volume) }),
-    ...(volume.set?.transfer && { transfer: transferView(volume.set.transfer, volume.set.problem?.message) }),
+    ...(volume.set?.transfer && { transfer: transferView(volume.set.transfer, delayOf(state, service, volume as Writer)) }),
   }));
 }
 
-/** `problem` is what the agent of the writer has reported. */
-export function transferView(transfer: Transfer, problem?: string): TransferView {
-  const { id, fromHost, toHost, startedAt, lost, message } = transfer;
+/** Why the stage of the transfer takes longer than usual: the target's images, or what the agent of the new writer has reported. */
+function delayOf(state: State, service: Service, writer: Writer): string | undefined {
+  const [{ stage }, target] = [writer.set.transfer!, targetOf(writer)];
+  if (stage === "starting") return writer.set.problem?.message;
+  const hasSnapshot = stage === "syncing" && target?.task !== undefined && target.task.rounds > 0;
+  const image = hasSnapshot ? imageViewOf(state, service, writer, target) : undefined;
+  return image?.state === "fetching" ? `the instance keeps running while ${image.message}` : undefined;
+}
+
+export function transferView(transfer: Transfer, delay?: string): TransferView {
+  const { id, reason, fromHost, toHost, startedAt, lost, message } = transfer;
   const [stage, waitsFor] = STAGES[transfer.stage];
   const awaitsCapacity = transfer.stage === "syncing" && transfer.reason === "drain";
   const usual = awaitsCapacity ? `${waitsFor}, and waiting until the service can do without the instance` : waitsFor;
-  const shown = message ?? (stage === "starting" ? problem : undefined) ?? usual;
-  return { id, kind: isMove(transfer) ? "move" : "recovery", stage, fromHost, toHost, startedAt, lost, message: shown };
+  const kind = reason === "move" || reason === "drain" ? ({ kind: "move" } as const) : ({ kind: "recovery", cause: reason } as const);
+  return { id, ...kind, stage, fromHost, toHost, startedAt, lost, message: message ?? delay ?? usual };
 }
 
 /** The kept volumes of this index that a recovery has replaced. */
@@ -105,7 +114,8 @@ function copyViews(state: State, service: Service, volume: VolumeRecord): CopyVi
     const isOld = state.now >= (oldAt(state, volume as Writer, copy) ?? 0);
     const shown = takenAt === undefined ? "missing" : isOld ? "old" : "current";
     const problem = shown === "current" ? copy.problem?.message : whyBehind(state, volume as Writer, copy);
-    return { host: copy.host, state: shown, takenAt, progress: state.copies.watches.get(copy.token)?.progress, problem };
+    const image = imageViewOf(state, service, volume, copy);
+    return { host: copy.host, state: shown, takenAt, progress: state.copies.watches.get(copy.token)?.progress, problem, ...(image && { image }) };
   });
 }
 

@@ -2,7 +2,7 @@
  * The stored state of the copies of one index (section 21). All of it is part of the writer's `VolumeRecord`, so one write changes it,
  * and the copies stay with their data through removals, wipes and restores.
  */
-import type { CopyProblem, CopyReport, SetAddress, SnapshotId } from "../../../../core/model/copy-tasks.ts";
+import type { CopyProblem, CopyReport, ImagesReport, SetAddress, SnapshotId } from "../../../../core/model/copy-tasks.ts";
 import type { LaunchOrigin } from "../../../../sdk/index.ts";
 import type { TransferView } from "../../copy-views.ts";
 import type { Location, VolumeRecord } from "../records.ts";
@@ -55,6 +55,8 @@ export interface CopyRecord extends Location, Reported, Pick<VolumeRecord, "toke
   readonly clock?: { readonly generation: number; readonly offsetMs: number } | undefined;
   /** Its newest snapshot when it was last found to be old although the writer was up. */
   readonly leftBehindAt?: SnapshotId | undefined;
+  /** The last report about the images that `key` identifies. It is `unknown` without a message if the agent is too old (21.10). */
+  readonly images?: (ImagesReport & { readonly key: string }) | undefined;
 }
 
 export interface CopyTask {
@@ -62,6 +64,8 @@ export interface CopyTask {
   readonly action: "follow" | "handover";
   /** The task is replaced when the wanted one has another signature. */
   readonly signature: string;
+  /** Identifies the images that it pulls; see copy-images.ts. */
+  readonly imagesKey?: string | undefined;
   readonly generation: number;
   readonly leaseSerial?: number | undefined;
   readonly launchedAt: number;
@@ -74,7 +78,7 @@ export interface CopyTask {
 /**
  * - `copying`: the target has no volume yet.
  * - `reserving`: room for the instance is being reserved on the target.
- * - `syncing`: the target fetches a recent snapshot while the instance runs.
+ * - `syncing`: the target fetches a recent snapshot and the images while the instance runs.
  * - `fencing`: the lease of the instance is running out.
  * - `stopping`: the instance and the target's task are ending.
  * - `handover`: the target fetches the last snapshot, and the old writer becomes a copy.

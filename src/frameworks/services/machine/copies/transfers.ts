@@ -8,6 +8,7 @@ import { ownedOrphans } from "../instances/orphan-traffic.ts";
 import { stopOrphan } from "../instances/orphans.ts";
 import { countReady, DrainCapacity } from "../placement/drain-capacity.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
+import { imageViewOf, launchObstacle } from "./copy-images.ts";
 import { isSyncTask } from "./copy-launches.ts";
 import { requestCopy } from "./copy-placement.ts";
 import { isDrainCancelled } from "./drains.ts";
@@ -25,6 +26,8 @@ const OFFER_TIMEOUT_MS = 30_000;
 const ROOM_TIMEOUT_MS = 6_000;
 /** How long a round may report a problem, or a handover no progress. */
 const STALL_TIMEOUT_MS = 120_000;
+/** A pull that stalls fails by itself. This bounds one that is merely slow. */
+const IMAGE_TIMEOUT_MS = 3_600_000;
 /** A first round that took longer is not recent, so a move waits for a second one. */
 const RECENT_MS = 10_000;
 
@@ -52,8 +55,13 @@ const STEPS: Readonly<Record<Exclude<TransferStage, "done" | "failed">, Step>> =
     const { task, problem, token } = target;
     const isSyncing = task !== undefined && isSyncTask(state, currentVersion(service).app, writer, target);
     const rounds = isSyncing && problem === undefined ? task.rounds : 0;
+    // Until this task has reported a round, the state of the images may be that of an earlier task.
+    const image = rounds > 0 ? imageViewOf(state, service, writer, target) : undefined;
+    if (image?.state === "failed") return image.message;
+    if (image?.state === "fetching") return isDue(state, writer, transfer.since + IMAGE_TIMEOUT_MS) ? `after an hour, ${image.message}` : undefined;
     if (rounds > 1 || (rounds === 1 && state.now < task!.launchedAt + RECENT_MS)) {
-      return mayStop(service, writer, transfer) ? advanceTransfer(state, service, setStage(state, writer, "stopping")) : undefined;
+      if (!mayStop(service, writer, transfer)) return;
+      return launchObstacle(state, service, writer.index) ?? advanceTransfer(state, service, setStage(state, writer, "stopping"));
     }
     const isWorking = isSyncing && problem === undefined && (rounds > 0 || state.copies.watch(token).progress !== undefined);
     if (isWorking || !isOverdue(state, writer, transfer.since + STALL_TIMEOUT_MS)) return;

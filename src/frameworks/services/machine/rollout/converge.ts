@@ -4,6 +4,7 @@ import { dropBackups } from "../backups/backup-tasks.ts";
 import { awaitsRestore, isRestoring } from "../backups/restores.ts";
 import { reviewBackups } from "../backups/review.ts";
 import { deleteService } from "../changes/catalog.ts";
+import { wakeHolderForImages } from "../copies/copy-images.ts";
 import { reviewSets } from "../copies/review.ts";
 import { isLaunchHeld } from "../copies/sets.ts";
 import { convergeHosts } from "../every-host/converge.ts";
@@ -37,7 +38,7 @@ import { awaitDependencies, leaveDeployment, wakeDependentsAfterStart } from "./
 import { advanceStep, giveUpStep } from "./release-steps.ts";
 import { rollBackIfAsked, watchProgress } from "./rollout-deadline.ts";
 import { followDependencies } from "./rollout-failures.ts";
-import { fallbackIndexesOf, isHalted } from "./rollout-rules.ts";
+import { fallbackIndexesOf, isHalted, modeOf } from "./rollout-rules.ts";
 import { isStopped, needsStep } from "./rollout-view.ts";
 import { type Member, type Mode, type Plan, planRollout } from "./rollout.ts";
 
@@ -64,6 +65,7 @@ export function converge(state: State, service: Service): void {
   restartUnhealthy(state, service);
   advanceRollout(state, service);
   if (rollBackIfAsked(state, service)) return;
+  wakeHolderForImages(state, service);
   const mode = modeOf(service);
   if (isStopped(service)) withdrawFailedVersion(state, service);
   const isFinished = runsOnEveryHost(service) ? convergeHosts(state, service) : convergeIndexes(state, service, mode);
@@ -72,12 +74,6 @@ export function converge(state: State, service: Service): void {
     updateService(state, service, {});
     recordEvent(state, service, { kind: "rollout", message: "the rollout has finished" });
   }
-}
-
-/** The new version must not start before its dependencies and its release step. */
-function modeOf(service: Service): Mode {
-  if (service.record.deployment?.phase === "blocked") return "blocked";
-  return isHalted(service) || isStopped(service) ? "paused" : "rolling";
 }
 
 /** For a service with a fixed number of instances. Returns whether its deployment has nothing left to do. */

@@ -4,7 +4,8 @@ import { awaitedPortsOf, lacksAwaitedPort } from "./awaited-ports.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import type { RolloutRules, VersionRecord } from "../records.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
-import { capacityOf } from "./rollout.ts";
+import { isStopped } from "./rollout-view.ts";
+import { capacityOf, type Mode } from "./rollout.ts";
 
 /** The wait for a port is limited, because the new version may use none, and an older agent reports nothing. */
 export const LISTEN_TIMEOUT_MS = 120_000;
@@ -85,6 +86,12 @@ export function isHeldForLoopback(instance: Instance): boolean {
 
 export function isHalted({ record }: Service): boolean {
   return record.deployment?.isHalted === true;
+}
+
+/** The new version must not start before its dependencies and its release step. */
+export function modeOf(service: Service): Mode {
+  if (service.record.deployment?.phase === "blocked") return "blocked";
+  return isHalted(service) || isStopped(service) ? "paused" : "rolling";
 }
 
 function rulesOf(instance: Instance): RolloutRules {
