@@ -90,11 +90,12 @@ test("21.2 one line converts existing volumes, and copies them to another host",
     const { host, copies } = await untilCopied(name);
     t.is(host, "h2");
     t.not(copies[0].host, "h2");
+    await eventually("the image on the copy's host", async () => (await copiesOf(name)).copies[0].image.state === "present");
     await assertData(t, name);
   });
 });
 
-test("21.5 after a power cut during a round, one command recovers each database and states what is lost", async (t) => {
+test("21.5 after a power cut during a round, one command recovers both databases and states what is lost", async (t) => {
   t.timeout(900_000);
   await stallTransfers(h2);
   await h2.cutPower();
@@ -102,13 +103,20 @@ test("21.5 after a power cut during a round, one command recovers each database 
     await eventually("the silence", async () => (await copiesOf(name)).hostState === "silent");
     const refusal = await h1.run(`mesarch service recover bank/${name} --yes`);
     t.regex(refusal.err, /--host-is-off/);
-
-    const start = Date.now();
-    t.regex(await h1.sh(`mesarch service recover bank/${name} --host-is-off --yes 2>&1`), /lost/);
+  });
+  const start = Date.now();
+  const { items, warnings } = JSON.parse(await h1.sh("mesarch service recover --host h2 --host-is-off --yes -o json"));
+  t.log(`both were ready ${Date.now() - start} ms after the command`);
+  t.like(items, [
+    { id: "/bank/postgres", state: "recovered" },
+    { id: "/bank/sqlite", state: "recovered" },
+  ]);
+  t.is(warnings.length, items[0].moment === items[1].moment ? 0 : 1);
+  await forEach(async (name) => {
+    t.regex(await h1.sh(`mesarch service recover bank/${name} --host-is-off --yes 2>&1`), /already recovered.*lost/);
     const { host, transfer } = await copiesOf(name);
     t.not(host, "h2");
     t.like(transfer, { kind: "recovery", stage: "done" });
-    t.log(`${name}: ready ${Date.now() - start} ms after the command`);
 
     const missing = await assertData(t, name, transfer.lost.from);
     t.true(missing.length > 0, "the interrupted round is not used");

@@ -26,7 +26,7 @@ const KINDS: readonly (readonly [RegExp, Completion])[] = [
   [/^(agent .*|wait agent) id$| (--)?agent$/, "agent"],
   [/^(framework .*|wait framework) id$| --framework$/, "framework"],
   [/ signal$/, ["HUP", "INT", "QUIT", "KILL", "USR1", "USR2", "TERM", "CONT", "STOP", "WINCH"].map((value) => ({ value }))],
-  [/ hosts$/, "host"],
+  [/ hosts$|^service recover --host$/, "host"],
   [/ (--)?role$/, "role"],
   [/^store delete /, "store"],
   [/^service (?!restore|purge)\w+ id$/, "service"],

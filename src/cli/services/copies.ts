@@ -4,8 +4,10 @@ import type { CopyImageView, IndexCopiesView } from "../../frameworks/services/c
 import { printable } from "../../util/base/printable.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
 import { duration } from "../config/declare.ts";
+import { UsageError } from "../config/usage-error.ts";
 import type { Io } from "../io.ts";
 import { age, type Kind } from "../output/render.ts";
+import { recoverAll, type ScopeFlags } from "./recover-all.ts";
 import { recover, type RecoverFlags } from "./recover.ts";
 import { call, pathOf } from "./requests.ts";
 import { chooseVolumes, copiesDetails, followTransfer, isActive, startTransfer, type TransferOptions } from "./transfers.ts";
@@ -39,6 +41,7 @@ const rows: Kind<Row> = {
 
 const waitOptions = { wait: duration({ doc: "Maximum time to wait for the instance; the transfer continues afterwards", default: "1h", min: 1 }) };
 const DETACH_HELP = "return when the request is stored";
+const repeated = (text: string, earlier: string[] | undefined): string[] => [...(earlier ?? []), text];
 
 export function defineCopyCommands(command: Command, io: Io): void {
   const copies = command.command("copies <id>").description("list the copies and snapshots of a service's volumes, with their hosts and ages");
@@ -52,17 +55,25 @@ export function defineCopyCommands(command: Command, io: Io): void {
       withClient(moving, io, (client, { wait: waitMs }) => move(client, id, index, to, { waitMs, detach }), waitOptions),
     );
 
-  const recovering = command.command("recover <id> [index]").description("continue an instance from its copy or from an earlier snapshot");
+  const recovering = command
+    .command("recover [id] [index]")
+    .description("continue an instance, or all of a host or a project, from a copy or an earlier snapshot");
   clientCommand(recovering, undefined, waitOptions)
+    .option("--host <host>", "in place of an id: every instance with volumes on this lost host; may be repeated", repeated)
+    .option("--project <name>", "in place of an id: the services of this project or group")
     .option("--from <snapshot>", "a snapshot's id, latest, a time such as 2027-01-31T09:00Z, or an age such as 2h")
     .option("--as <new-id>", "start a new service with the data, and leave the instance alone")
     .option("--host-is-off", "state that the instance's silent host is off or cut off from all clients")
     .option("--dry-run", "show what would be lost, and change nothing")
     .option("-y, --yes", "confirm; required without a terminal")
     .option("-d, --detach", DETACH_HELP)
-    .action((id: string, index: string | undefined, flags: RecoverFlags) =>
-      withClient(recovering, io, (client, { wait: waitMs }) => recover(client, id, index, { ...flags, waitMs }), waitOptions),
-    );
+    .action((id: string | undefined, index: string | undefined, flags: RecoverFlags & ScopeFlags) => {
+      if ((id === undefined) === ((flags.host ?? flags.project) === undefined))
+        throw new UsageError("give either the id of a service, or --host or --project");
+      const run = (client: Client, waitMs: number): Promise<void> =>
+        id === undefined ? recoverAll(client, { ...flags, waitMs }) : recover(client, id, index, { ...flags, waitMs });
+      return withClient(recovering, io, (client, { wait }) => run(client, wait), waitOptions);
+    });
 }
 
 async function listCopies(client: Client, name: string): Promise<void> {

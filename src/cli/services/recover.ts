@@ -20,6 +20,7 @@ import {
   isActive,
   outcomeText,
   printResult,
+  REPEAT_MS,
   startTransfer,
   type TransferOptions,
 } from "./transfers.ts";
@@ -36,9 +37,7 @@ type Options = RecoverFlags & TransferOptions;
 
 const POLL_MS = 250;
 /** The masters notice within this time that a host has been switched off. */
-const SILENCE_MS = 10_000;
-/** For this long after a recovery, the same command counts as a repetition. */
-const REPEAT_MS = 15 * 60_000;
+export const SILENCE_MS = 10_000;
 
 export async function recover(client: Client, name: string, given: string | undefined, options: Options): Promise<void> {
   const service = await copiesDetails(client, name, options.from !== undefined && options.as === undefined && options.dryRun !== true);
@@ -55,7 +54,7 @@ export async function recover(client: Client, name: string, given: string | unde
 
   // The statement is not passed on for a host that is evidently up.
   const hostIsOff = options.hostIsOff === true && hostState !== "up";
-  const request = { index, from: await snapshotFor(client, id, index, options.from), hostIsOff };
+  const request = { index, from: (await snapshotFor(client, id, index, options.from))?.id, hostIsOff };
   const preview = await startTransfer(client, "recover", id, { ...request, dryRun: true });
   const plan = planText(id, index, preview);
   if (options.dryRun === true) return printResult(client, { id, index, transfer: preview }, plan);
@@ -65,7 +64,7 @@ export async function recover(client: Client, name: string, given: string | unde
       remedy: "Switch that host off, or cut it off from all clients. Then repeat the command with --host-is-off.",
     });
   }
-  if (options.yes !== true) await confirmLoss(client);
+  if (options.yes !== true) await confirmLoss(client, "the instance");
   const started = await startTransfer(client, "recover", id, request);
   await followTransfer(client, { id, index, transfer: started }, options);
 }
@@ -79,7 +78,7 @@ async function recoverAs(client: Client, source: string, index: number, name: st
   const running = target.id === source ? undefined : existing?.copies?.[0]?.transfer;
   if (running?.kind === "recovery" && isActive(running) && options.dryRun !== true)
     return followTransfer(client, { ...target, transfer: running }, options);
-  const from = await snapshotFor(client, source, index, options.from);
+  const from = (await snapshotFor(client, source, index, options.from))?.id;
   const transfer = await startTransfer(client, "recover", source, { index, from, as: target.id, dryRun: options.dryRun });
   if (options.dryRun !== true) return followTransfer(client, { ...target, transfer }, options);
   const time = transfer.lost === undefined ? "" : ` of ${new Date(transfer.lost.from).toISOString()}`;
@@ -114,12 +113,12 @@ async function explainHostIsUp(
   });
 }
 
-async function snapshotFor(client: Client, id: string, index: number, from: string | undefined): Promise<string | undefined> {
+export async function snapshotFor(client: Client, id: string, index: number, from: string | undefined): Promise<SnapshotView | undefined> {
   // The next round replaces the newest snapshot, so the framework chooses that one when it acts.
   if (from === undefined || from === "latest") return undefined;
   const all = (await call(client, { path: pathOf("copies", id) })) as IndexCopiesView[];
   const chosen = chooseSnapshot(all.find((each) => each.index === index)?.snapshots ?? [], from, Date.now());
-  if (chosen !== undefined) return chosen.id;
+  if (chosen !== undefined) return chosen;
   throw new MesarchError("not_found", printable(`instance ${index} of ${id} has no snapshot for --from ${from}`), {
     remedy: `mesarch service copies ${id} lists its snapshots.`,
   });
@@ -127,9 +126,13 @@ async function snapshotFor(client: Client, id: string, index: number, from: stri
 
 /** A time selects the newest snapshot that is not later. Replaced and diverged data is chosen only by its id. */
 export function chooseSnapshot(snapshots: readonly SnapshotView[], from: string, nowMs: number): SnapshotView | undefined {
-  if (/^\d+-\d{5,}$/.test(from)) return snapshots.find(({ id }) => id === from);
+  if (isSnapshotIdText(from)) return snapshots.find(({ id }) => id === from);
   const limit = timeOf(from, nowMs);
   return snapshots.findLast(({ kind, takenAt }) => kind === "history" && takenAt <= limit);
+}
+
+export function isSnapshotIdText(from: string): boolean {
+  return /^\d+-\d{5,}$/.test(from);
 }
 
 export function timeOf(text: string, nowMs: number, option: string = "--from"): number {
@@ -146,7 +149,7 @@ function planText(id: string, index: number, { fromHost, toHost, lost }: Transfe
   return `${place} with the data of ${new Date(lost.from).toISOString()} (${age(Date.now() - lost.from)} ago). ${loss}`;
 }
 
-async function confirmLoss({ io }: Client): Promise<void> {
+export async function confirmLoss({ io }: Client, subject: string): Promise<void> {
   if (isInteractive(io)) return confirm(io, "Continue without these writes?");
-  throw new MesarchError("invalid", "not confirmed: the instance would continue without these writes", { remedy: "To confirm, add --yes." });
+  throw new MesarchError("invalid", `not confirmed: ${subject} would continue without these writes`, { remedy: "To confirm, add --yes." });
 }

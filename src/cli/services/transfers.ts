@@ -29,7 +29,9 @@ export interface Followed {
   readonly isNewService?: boolean;
 }
 
-const POLL_MS = 200;
+export const POLL_MS = 200;
+/** For this long after a recovery, the same command counts as a repetition. */
+export const REPEAT_MS = 15 * 60_000;
 const PROGRESS_MS = 5_000;
 /** The instance is reported as failing when this many of its launches have failed. */
 const MAX_FAILURES = 3;
@@ -70,32 +72,45 @@ export async function startTransfer(
   return (await call(client, { method: "POST", path: `${pathOf(endpoint, id)}?${query}`, isIdempotent: true })) as TransferView;
 }
 
-/** An outage of the framework or of the masters does not end the wait. The transfer continues whatever this reports. */
 export async function followTransfer(client: Client, followed: Followed, { waitMs, detach }: TransferOptions): Promise<void> {
-  const { id, index, transfer } = followed;
-  const subject = `the ${transfer.kind} of ${id}, instance ${index}`;
-  if (detach === true) return printResult(client, followed, `${subject} has begun; mesarch service status ${id} shows its progress`);
+  if (detach === true)
+    return printResult(client, followed, `${subjectOf(followed)} has begun; mesarch service status ${followed.id} shows its progress`);
   using stop = stopSignal(client.io);
+  const { transfer, downtimeMs } = await awaitTransfer(client, followed, { waitMs, pollMs: POLL_MS }, stop.signal);
+  const result = { ...followed, transfer };
+  await printResult(client, result, outcomeText(result, downtimeMs), downtimeMs);
+}
+
+/** An outage of the framework or of the masters does not end the wait. The transfer continues whatever this reports. */
+export async function awaitTransfer(
+  client: Client,
+  followed: Followed,
+  { waitMs, pollMs }: { readonly waitMs: number; readonly pollMs: number },
+  signal: AbortSignal,
+): Promise<{ transfer: TransferView; downtimeMs: number | undefined }> {
+  const { id, transfer } = followed;
   const api = frameworkApi(client, "services");
   const watch = new TransferWatch(followed, (line) => client.note(printable(`${id}: ${line}`)));
-  for (const deadline = performance.now() + waitMs; performance.now() < deadline; await delay(POLL_MS, stop.signal)) {
+  for (const deadline = performance.now() + waitMs; performance.now() < deadline; await delay(pollMs, signal)) {
     const sentAt = performance.now();
-    const reply = await api.call({ path: pathOf("services", id), signal: stop.signal }).catch((error: unknown) => {
-      if (stop.signal.aborted || !errorTable[toMesarchError(error).code].retryable) throw error;
+    const reply = await api.call({ path: pathOf("services", id), signal }).catch((error: unknown) => {
+      if (signal.aborted || !errorTable[toMesarchError(error).code].retryable) throw error;
       client.note(toMesarchError(error).message);
     });
     if (reply === undefined || !watch.isDone(reply.body as ServiceDetails, sentAt)) continue;
-    const result = { ...followed, transfer: watch.transfer };
     const { sharing } = reply.body as ServiceDetails;
     const doneAt = performance.now();
-    if (sharing !== undefined) await awaitGuests(client, sharing, deadline - doneAt, stop.signal);
+    if (sharing !== undefined) await awaitGuests(client, sharing, deadline - doneAt, signal);
     const guestsMs = sharing === undefined ? 0 : Math.ceil(performance.now() - doneAt);
     const downtimeMs = transfer.kind === "move" && watch.downtimeMs !== undefined ? watch.downtimeMs + guestsMs : undefined;
-    return printResult(client, result, outcomeText(result, downtimeMs), downtimeMs);
+    return { transfer: watch.transfer, downtimeMs };
   }
-  throw new MesarchError("timed_out", printable(`${subject} is not complete after ${age(waitMs)}, and continues: ${stageText(watch.transfer)}`), {
-    remedy: `See mesarch service status ${id}.`,
-  });
+  const message = `${subjectOf(followed)} is not complete after ${age(waitMs)}, and continues: ${stageText(watch.transfer)}`;
+  throw new MesarchError("timed_out", printable(message), { remedy: `See mesarch service status ${id}.` });
+}
+
+function subjectOf({ id, index, transfer }: Followed): string {
+  return `the ${transfer.kind} of ${id}, instance ${index}`;
 }
 
 export async function printResult(client: Client, { id, index, transfer }: Followed, text: string, downtimeMs?: number): Promise<void> {

@@ -35,7 +35,7 @@ function recovered(): CopyCluster {
 test("21.5: a recovery needs the statement that the host is off, and states the lost interval", (t) => {
   const cluster = withoutWriter();
   cluster.run(5 * MINUTE);
-  t.regex(cluster.service().waiting[0]!.message, /mesarch service recover \/web 0/);
+  t.regex(cluster.service().waiting[0]!.message, /switch agent0 off, and run mesarch service recover \/web 0 --host-is-off/);
   const { takenAt } = cluster.view().copies[0]!;
   t.like(cluster.recover({ isPreview: true }), { kind: "recovery", toHost: "agent1", lost: { from: takenAt, until: cluster.now } });
   t.throws(() => cluster.recover(), { message: /may still be running/ });

@@ -9,7 +9,7 @@ import { change } from "../changes/commit.ts";
 import { liveService } from "../commands.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { isWriter } from "./copy-state.ts";
-import { divergedOf, transferView } from "./index-views.ts";
+import { divergedOf, recoveryStep, transferView } from "./index-views.ts";
 import { lostSince } from "./promotion.ts";
 import { pinSeed } from "./seeds.ts";
 import type { CopyRecord, Transfer, Writer } from "./set-records.ts";
@@ -31,10 +31,7 @@ export function move(state: State, id: string, { index, requestId, to }: MoveReq
   const name = `instance ${index} of ${id}`;
   if (!wantsCopy(currentVersion(service).app)) throw noCopy(id);
   if (isWriterAway(state, writer)) {
-    throw conflict(
-      `${name} cannot move, because ${writer.host} is out of contact`,
-      `Wait for that host, or run mesarch service recover ${id} ${index}.`,
-    );
+    throw conflict(`${name} cannot move, because ${writer.host} is out of contact`, `Wait for that host, or ${recoveryStep(writer)}`);
   }
   if (writer.set.from !== undefined || writer.set.address === undefined) {
     throw conflict(`${name} has not started with snapshots on ${writer.host}`, `See mesarch service copies ${id}.`);

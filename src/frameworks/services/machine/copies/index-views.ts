@@ -86,7 +86,13 @@ export function recoveryAdvice(service: Service, volume: VolumeRecord): string |
   const obstacle = whyNotAutomatic(service, volume);
   if (obstacle === undefined) return `It is recovered automatically from ${source} when its lease has ended`;
   const note = leaseSecondsOf(currentVersion(service).app) === undefined ? "" : `It is not recovered automatically, because ${obstacle}. `;
-  return `${note}To continue from ${source}, run mesarch service recover ${volume.serviceId} ${volume.index}`;
+  return `${note}To continue from ${source}, ${recoveryStep(volume)}`;
+}
+
+/** A recovery from a silent host needs the statement that it is off. */
+export function recoveryStep({ serviceId, index, host, set }: Writer): string {
+  const command = `run mesarch service recover ${serviceId} ${index}`;
+  return set.isGone === true ? command : `switch ${host} off, and ${command} --host-is-off`;
 }
 
 function holdMessage(state: State, service: Service, writer: Writer): string {
