@@ -111,9 +111,12 @@ async function preview(client: Client, candidate: Candidate, scope: RecoveryScop
   const { id, index, state, moment = NaN, volumes } = candidate;
   if (state !== "planned" && !(state === "recovered" && from !== undefined)) return candidate;
   try {
-    const snapshot = await snapshotFor(client, id, index, from);
-    // A repeated command must not discard the writes since the recovery that it has made.
-    if (state === "recovered" && Math.abs(snapshot!.takenAt - moment) < SAME_SNAPSHOT_MS) return candidate;
+    // A repeated command must not discard the writes since the recovery that it has made, even if a round has deleted that snapshot.
+    const isEarlyEnough = state === "recovered" && moment < Date.parse(from!) + SAME_SNAPSHOT_MS;
+    const snapshot = await snapshotFor(client, id, index, from).catch((error: unknown) => {
+      if (!isEarlyEnough) throw error;
+    });
+    if (isEarlyEnough && (snapshot?.takenAt ?? 0) < moment + SAME_SNAPSHOT_MS) return candidate;
     const planned = { ...candidate, host: volumes.host, snapshot: snapshot?.id };
     const transfer = await startTransfer(client, "recover", id, { ...requestOf(planned, scope), dryRun: true });
     return { ...planned, state: "planned", moment: transfer.lost?.from, transfer };

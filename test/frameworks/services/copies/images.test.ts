@@ -58,7 +58,7 @@ test("21.10: the task has the owner's current credentials, and its process does 
   t.deepEqual(credentials(), ["second"]);
 });
 
-test("21.10: a move leaves the instance running while the target pulls, also after a takeover, and says why", (t) => {
+test("21.10: a move leaves the instance running while the target pulls, also after a takeover, and shows the reason", (t) => {
   const cluster = CopyCluster.running(withImage("db:1"), 2);
   cluster.imageReports.set("agent1", { state: "fetching" });
   cluster.move();
@@ -91,7 +91,7 @@ test("21.10: a failed pull ends the move with the instance untouched, and does n
   t.like(cluster.view(), { host: "agent1", transfer: { stage: "done" } });
 });
 
-test("21.10: a move does not stop an instance whose secret was removed, and the copy goes on", (t) => {
+test("21.10: a move does not stop an instance whose secret was removed, and the copy continues", (t) => {
   const cluster = withCredentials();
   cluster.command((state) => removeSecret(state, "", "login"));
   cluster.move();
