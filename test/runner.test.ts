@@ -102,7 +102,7 @@ test("each file is in one job, clusters have their own process, and the shared p
   const { files, jobs } = plan("--all");
   t.deepEqual(jobs.flatMap((job) => job.files).sort(), files);
   t.like(
-    jobs.find((job) => job.files.includes("test/e2e/patroni.test.ts")),
+    jobs.find((job) => job.files.includes("test/e2e/application.test.ts")),
     { files: { length: 1 }, hasCluster: true },
   );
   const costs = new Map(plan("test/core").files.map((file, index) => [file, { seconds: index % 10, busySeconds: 1 }]));

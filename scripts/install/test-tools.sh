@@ -18,7 +18,6 @@ install_programs() {
     wireguard-tools:usr/bin/wg wireguard-go:usr/bin/wireguard-go tcpdump:usr/bin/tcpdump
   scripts/install/conda-programs.sh restic rclone traefik
   [ -x /usr/lib/postgresql/15/bin/initdb ] || scripts/install/common-programs.sh postgresql-15:usr/lib/postgresql/15/bin/initdb
-  scripts/install/patroni.sh
 }
 
 install_browser() {

@@ -1,7 +1,8 @@
 #!/bin/sh
-# Installs the Python packages of the image in examples/patroni into .tools/patroni, for Debian 12's Python.
+# Installs the programs of a cluster with containers, and the Python packages of the image in examples/patroni, for Debian 12's Python.
 set -eu
 cd "$(dirname "$0")/../.."
+scripts/install/test-tools.sh programs
 list=examples/patroni/image/requirements.txt
 target=.tools/patroni
 if cmp -s $list $target/.made-from || [ ! -x /usr/bin/python3.11 ]; then exit 0; fi
