@@ -105,6 +105,18 @@ test("I72: the last copy goes only with its writer's volume, or when it is no lo
   rejected(t, changed(full, "h-s2", "deleteSnapshot", stateOf("copy", 1), {}), "I72", /removed the last copy/);
 });
 
+test("I72: writes that a recovery has replaced may go with a copy, but only if the copy was switched off", (t) => {
+  const destroys = (isWanted) => {
+    const { history, copied, all } = written();
+    changed(history, "h-s3", "receive", stateOf("copy", 1), all).observe("recoveryRequested", FRAMEWORK, INDEX);
+    starts(shown(history, "recovery", "starting", copied["a"], all["a"]), "b", "h-s2", 2, copied);
+    changed(history, "h-s1", "restore", stateOf("copy", 2), copied).observe("copiesWanted", FRAMEWORK, { service: "db", isWanted });
+    return changed(history, "h-s3", "destroy", stateOf("copy", 1), {});
+  };
+  accepted(t, destroys(false), "I72");
+  rejected(t, destroys(true), "I72", /removed the last writes of a/);
+});
+
 test("I73: a lease outlasts the loss of the masters or of the copy, but not of both", (t) => {
   const set = { lineage: "L", generation: 1, keep: KEEP };
   const source = { agentId: "s1", address: "h-s1:6051", volumeId: "v" };

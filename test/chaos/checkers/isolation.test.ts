@@ -46,6 +46,13 @@ test("I26: what its own framework kills may die, whoever else asked for it", (t)
   accepted(t, teardown.journals("t1", "TASK_KILLED").written("t1").forgets("t1").past("t1"), "I26");
 });
 
+test("I26: a task whose own lease has ended may be killed, whoever else asked for it", (t) => {
+  const killedAfterLeaseOf = (task) =>
+    running().kill("t1", 1_000, "f2").ok().observe("leaseExpired", "agent/h-s1", { task, host: "h-s1" }).ordered("kill", "t1");
+  accepted(t, killedAfterLeaseOf("t1"), "I26");
+  rejected(t, killedAfterLeaseOf("t2"), "I26", /f2 killed t1, which is f1's/);
+});
+
 test("I26: an update that another's acknowledgement retires is found", (t) => {
   const meddled = (): Story => two().launched("t1").witnessStarts("t1").journals("t1", "TASK_RUNNING").written("t1").told("t1").acknowledge("t1", { framework: "f2" }).ok();
   rejected(t, meddled().retires("t1"), "I26", /f2 acknowledged TASK_RUNNING of t1, which is another's, and it was retired/);
