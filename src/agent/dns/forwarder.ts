@@ -123,7 +123,7 @@ export class Forwarder {
 
   /** Rejects with a system error. */
   clearView(address: string): Promise<void> {
-    return this.#views.clear(address);
+    return this.#serialized(() => this.#views.clear(address));
   }
 
   /** Records why the tables of stable addresses cannot be fetched. `maintain` stores it for `mesarch doctor`. */

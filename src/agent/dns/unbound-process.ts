@@ -10,7 +10,7 @@
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmod, open, readFile } from "node:fs/promises";
+import { open, readFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -64,9 +64,8 @@ export class UnboundProcess {
     const path = join(this.directory, "unbound.conf");
     // Unbound rejects a configuration that includes files from a missing directory.
     await makeDirectory(join(this.directory, VIEWS_DIRECTORY), 0o755);
-    await replaceFile(path, config);
-    // It reloads the file as its own user, whatever the agent's umask is.
-    await chmod(path, 0o644);
+    // It reloads the file as its own user.
+    await replaceFile(path, config, { mode: 0o644 });
   }
 
   async isRunning(): Promise<boolean> {

@@ -6,7 +6,7 @@
  *
  *     <Unbound's directory>/views/<address>.conf     its first line is a comment with the container's network namespace
  */
-import { chmod, readdir, readFile, rm } from "node:fs/promises";
+import { readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import { MesarchError } from "../../util/base/errors.ts";
@@ -52,15 +52,16 @@ export class Views {
 
   /** Returns whether `blocks` has changed. Rejects with a system error. Call `send` afterwards. */
   async store(address: string, namespace: string, records: ViewRecords): Promise<boolean> {
-    const path = this.#pathOf(address);
-    await replaceFile(path, `# ${namespace}\n${viewConfig(records)}`);
-    // Unbound reloads them as its own user, whatever the agent's umask is.
-    await chmod(path, 0o644);
+    // Unbound may be reloading as its own user, and exits if it cannot read a file.
+    await replaceFile(this.#pathOf(address), `# ${namespace}\n${viewConfig(records)}`, { mode: 0o644 });
     this.#unsent.set(address, records);
     return this.#add(address);
   }
 
-  /** Rejects with a system error. If Unbound does not respond, `sendAll` empties the view later. */
+  /**
+   * Do not call it during a start or a reload: Unbound exits if a file that it has listed is gone.
+   * Rejects with a system error. If Unbound does not respond, `sendAll` empties the view later.
+   */
   async clear(address: string): Promise<void> {
     if (!this.#addresses.has(address)) return;
     await rm(this.#pathOf(address), { force: true });

@@ -1,5 +1,5 @@
 /** The duties of a master towards an etcd that `mesarch setup` created: its certificate, its members, and new masters. */
-import { chmod, readFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { backgroundClock, type Clock } from "../../util/async/clock.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { replaceFile } from "../../util/files/replace-file.ts";
@@ -26,9 +26,8 @@ export async function keepEtcdCertificate(config: CertificateFiles, log: Log, cl
     const [authority, current, key] = await Promise.all([readAuthority(config), readFile(path, "utf8"), readFile(config.etcdKey!, "utf8")]);
     const renewed = await renewedEtcdCertificate(authority, current, key, clock.wall());
     if (renewed !== undefined) {
+      // etcd runs as another user.
       await replaceFile(path, renewed, { mode: 0o644, isDurable: true });
-      // etcd runs as another user, and must be able to read the file whatever the umask is.
-      await chmod(path, 0o644);
       log.info("the certificate for etcd was renewed", { path });
     }
   } catch (error) {

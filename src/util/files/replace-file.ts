@@ -4,7 +4,7 @@ import { open, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
 export interface ReplaceOptions {
-  /** The file's permission bits. By default the umask decides. */
+  /** The file's permission bits, which it has from the moment it appears. By default the umask decides. */
   readonly mode?: number;
   /** Whether the new content must survive a power loss. Default false. */
   readonly isDurable?: boolean;
@@ -23,7 +23,7 @@ export async function replaceFile(
 ): Promise<void> {
   const temporary = temporaryPath(path);
   try {
-    await writeFile(temporary, content, { mode, flush: isDurable });
+    await write(temporary, content, { mode, isDurable });
     await rename(temporary, path);
   } catch (error) {
     await rm(temporary, { force: true }).catch(() => {});
@@ -32,6 +32,18 @@ export async function replaceFile(
   if (!isDurable) return;
   await syncDirectory(dirname(path));
   await removeAbandoned(path).catch(() => {});
+}
+
+async function write(
+  path: string,
+  content: string | Uint8Array | AsyncIterable<string>,
+  { mode, isDurable }: { readonly mode: number | undefined; readonly isDurable: boolean },
+): Promise<void> {
+  await using file = await open(path, "w", mode);
+  // The umask may have removed bits that another user needs.
+  if (mode !== undefined && (mode & 0o077) !== 0) await file.chmod(mode);
+  await writeFile(file, content);
+  if (isDurable) await file.sync();
 }
 
 /** Removes temporary files left by writers that crashed, because they may contain a key. */

@@ -22,6 +22,12 @@ test("concurrent writers leave one complete version and no temporary files", asy
   t.deepEqual(readdirSync(root), ["file"]);
 });
 
+test("a file appears with its mode, whatever the umask is", async (t) => {
+  const path = join(folder(t), "file");
+  await replaceFile(path, "text", { mode: 0o666 });
+  t.is(statSync(path).mode & 0o777, 0o666);
+});
+
 test("a failed replacement changes nothing", async (t) => {
   const root = folder(t);
   mkdirSync(join(root, "directory"));
