@@ -1,10 +1,10 @@
 /** Carries out the copy instructions of this agent's tasks (section 21). */
 import type { Input } from "../../core/agent/input.ts";
-import type { AgentState, AgentTask } from "../../core/agent/state.ts";
+import { type AgentState, type AgentTask, phaseOf } from "../../core/agent/state.ts";
 import type { StepResult } from "../../core/agent/step.ts";
 import { admitPlainTask } from "../../core/copies/admission.ts";
 import { ownershipOf } from "../../core/copies/ownership.ts";
-import { historyOf, type SetRecord } from "../../core/copies/set-record.ts";
+import { historyOf, type SetRecord, type VolumeSet } from "../../core/copies/set-record.ts";
 import type { RunSpec, RunState } from "../../core/interfaces/containers.ts";
 import type { CopySource, CopyTransport, Ownership } from "../../core/interfaces/copy-transport.ts";
 import type { LeaseWatchdog } from "../../core/interfaces/lease-watchdog.ts";
@@ -32,6 +32,11 @@ import { nameOf, VolumeSets } from "./volume-sets.ts";
 
 const KILLED_STATUS = 137;
 const EXPIRED: CopyProblem = { code: "expired", message: "its lease expired: this host could reach neither its copy nor its framework" };
+
+const READ_ONLY: CopyProblem = {
+  code: "failed",
+  message: "its volumes became read-only after a failed write, so it was stopped to mount them again",
+};
 
 export interface CopyPorts {
   readonly store: SnapshotStore<SetRecord>;
@@ -85,7 +90,8 @@ export class Copies {
         options.kill(runId);
       },
       onShortage: (key) => this.#writerOf(key)?.report("ifChanged", { problem: SHORT_OF_SPACE }),
-      onProblem: ({ id }, error) => log.warn("cannot delete the old snapshots of a volume; retrying", { volume: id, error }),
+      onReadOnly: (set) => this.#endUsers(set),
+      onProblem: ({ id }, error) => log.warn("cannot check the space and the snapshots of a volume; retrying", { volume: id, error }),
     });
     this.#sets = sets;
     this.#fetcher = new SnapshotFetcher({ sets, transport, clock, address: state.settings.address, agentId });
@@ -127,6 +133,7 @@ export class Copies {
       if (instruction.action === "read") task.findings = { ...task.findings, snapshot: set?.state.readers?.[run.id] };
       const isDone = (instruction.action === "handover" || instruction.action === "seal") && ["starting", "running", "exited"].includes(is.kind);
       if (isDone && set !== undefined) task.findings = { snapshot: historyOf(set).at(-1) };
+      if (set?.state.role === "writer" && task.grows) await store.allowGrowth?.(set.key);
       if (isFinal(is)) await this.#finish(task, is);
       else task.report("never");
     }
@@ -279,6 +286,18 @@ export class Copies {
     const mayHaveExpired = task.findings.leaseSeconds !== undefined && !endedByItself;
     const until = mayHaveExpired ? await watchdog.endOf(task.runId).catch(() => undefined) : undefined;
     task.report("never", watchdog.now() >= (until ?? Infinity) ? { problem: EXPIRED } : {});
+  }
+
+  /** The next task mounts the image again. One that is still starting is about to do that. */
+  #endUsers({ key, state: { readers = {} } }: VolumeSet): void {
+    const writer = this.#writerOf(key);
+    const users = [writer, ...Object.keys(readers).map((runId) => this.#tasks.get(runId))];
+    for (const task of users) {
+      if (task === undefined || phaseOf(task.task) !== "running") continue;
+      task.report("ifChanged", { problem: READ_ONLY });
+      this.#options.log.warn("stopping a task whose volume has become read-only", runLogFields(this.#options.state, task.runId));
+      this.#options.kill(task.runId);
+    }
   }
 
   #writerOf(key: SetKey): CopyTask | undefined {

@@ -7,7 +7,8 @@ import type { Ownership } from "../../core/interfaces/copy-transport.ts";
 import type { SetKey } from "../../core/interfaces/snapshot-store.ts";
 import { reportIn } from "../../core/model/copy-labels.ts";
 import type { CopyInstruction, CopyReport } from "../../core/model/copy-tasks.ts";
-import { volumeMountsOf, type VolumeSpec } from "../../core/model/volume-spec.ts";
+import { DEFAULT_VOLUME_MIB, isGeneratedVolume } from "../../core/model/default-volumes.ts";
+import { type VolumeMount, volumeMountsOf, type VolumeSpec } from "../../core/model/volume-spec.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import type { Lease } from "./lease.ts";
 
@@ -50,6 +51,13 @@ export class CopyTask {
 
   get runId(): string {
     return this.task.run.id;
+  }
+
+  /** Whether nobody chose the size of its volumes. A task that release 0.4.0 launched shows that only by the volumes themselves. */
+  get grows(): boolean {
+    if (this.instruction.action !== "write") return false;
+    const isDefault = ({ path, volume }: VolumeMount): boolean => isGeneratedVolume(path) && volume.bytes === DEFAULT_VOLUME_MIB * 1024 ** 2;
+    return this.instruction.grows ?? volumeMountsOf(this.task.accepted.task!.resources).some(isDefault);
   }
 
   /** One for each of its volumes. */

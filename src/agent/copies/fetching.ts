@@ -88,6 +88,7 @@ export class SnapshotFetcher {
     const snapshot = answer.snapshot!;
     if (request.snapshots.includes(snapshot)) return snapshot;
     if (request.purpose !== "seed") await this.#keepLeftBehind(key, answer.set!);
+    await store.matchSource?.(key, answer.set!.growingBytes);
     try {
       await store.receive(key, snapshot, await data.begin(), data.signal);
     } catch (error) {

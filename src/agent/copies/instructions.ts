@@ -57,6 +57,7 @@ export class Instructions {
     const set = store.find(task.key);
     if (set === undefined) return;
     if (dissolve) await this.#sets.exclusively(set.key, () => this.#orReport(task, signal, () => this.#dissolve(task, set.key, signal)));
+    else if (task.grows) await store.allowGrowth?.(set.key);
     this.#sets.watch(set.key);
   }
 

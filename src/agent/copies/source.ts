@@ -4,7 +4,16 @@ import { isSameOwnership } from "../../core/copies/ownership.ts";
 import { isShort } from "../../core/copies/retention.ts";
 import { afterRound, followerId, parentFor, serviceFor } from "../../core/copies/serving.ts";
 import { historyOf, stateOf, type VolumeSet } from "../../core/copies/set-record.ts";
-import type { CopySource, FetchAnswer, FetchRequest, Ownership, Receiver, RenewAnswer, RenewRequest } from "../../core/interfaces/copy-transport.ts";
+import type {
+  CopySource,
+  FetchAnswer,
+  FetchRequest,
+  Ownership,
+  Receiver,
+  RenewAnswer,
+  RenewRequest,
+  SourceSet,
+} from "../../core/interfaces/copy-transport.ts";
 import type { SetKey } from "../../core/interfaces/snapshot-store.ts";
 import type { CopyProblem, SnapshotId } from "../../core/model/copy-tasks.ts";
 import { abortable } from "../../util/async/abort.ts";
@@ -74,7 +83,7 @@ export class SnapshotSource implements CopySource {
       try {
         const { snapshot, parent } = await this.#offer(key, request);
         held.use(sets.pin(key, [snapshot, parent ?? snapshot], () => transfer.abort(new MesarchError("exhausted", SHORT_OF_SPACE.message))));
-        return { set: describe(sets.get(key)), snapshot, parent };
+        return { set: { ...describe(sets.get(key)), growingBytes: sets.store.growingBytes?.(key) }, snapshot, parent };
       } catch (error) {
         return { set: describe(sets.get(key)), problem: problemOf(error) };
       }
@@ -143,7 +152,7 @@ export class SnapshotSource implements CopySource {
   }
 }
 
-function describe(set: VolumeSet): FetchAnswer["set"] {
+function describe(set: VolumeSet): SourceSet {
   return { state: stateOf(set.state), snapshots: historyOf(set), began: set.state.began };
 }
 

@@ -1,5 +1,5 @@
 /** The volume sets of this agent: orders the changes to each, and deletes the snapshots that nothing needs (21.3). */
-import { expendableOf, nextSpaceCheckMs, surplusOf } from "../../core/copies/retention.ts";
+import { CHECK_MS, expendableOf, isShort, nextSpaceCheckMs, surplusOf } from "../../core/copies/retention.ts";
 import { nextSnapshotId, type SetRecord, type VolumeSet } from "../../core/copies/set-record.ts";
 import type { SetKey, SnapshotStore } from "../../core/interfaces/snapshot-store.ts";
 import type { SnapshotId } from "../../core/model/copy-tasks.ts";
@@ -21,6 +21,8 @@ export interface VolumeSetsOptions {
   readonly evictReader: (runId: string) => void;
   /** A writer has given up snapshots for space. */
   readonly onShortage: (key: SetKey) => void;
+  /** A writer has turned read-only, and needs the end of the tasks that use it. */
+  readonly onReadOnly: (set: VolumeSet) => void;
   readonly onProblem: (key: SetKey, error: unknown) => void;
 }
 
@@ -105,6 +107,10 @@ export class VolumeSets {
       const set = this.get(key);
       const [next] = expendableOf(set, space).toSorted((a, b) => this.#rank(set, a) - this.#rank(set, b));
       if (next === undefined) return;
+      if (!isShort(space)) {
+        if (space.isFreeing === true || !(await this.drop(key, [next]))) return;
+        continue;
+      }
       if (set.state.role === "copy" && space.isFreeing === true) throw new CopyError(STILL_FREEING);
       if (set.state.role === "writer") this.#options.onShortage(key);
       if (await this.drop(key, [next])) continue;
@@ -113,7 +119,7 @@ export class VolumeSets {
     }
   }
 
-  /** Checks the set soon, and again for as long as it is a writer with snapshots, whether or not a copy calls. */
+  /** Checks the set soon, and again for as long as it is a writer, whether or not a copy calls. */
   watch(key: SetKey, afterMs: number = 0): void {
     const { clock, signal, onProblem } = this.#options;
     const name = nameOf(key);
@@ -143,15 +149,21 @@ export class VolumeSets {
   }
 
   async #check(key: SetKey): Promise<void> {
-    const needsChecks = (): boolean => this.get(key).state.role === "writer" && this.get(key).snapshots.length > 0;
+    const isWriter = this.get(key).state.role === "writer";
+    if (isWriter && (await this.store.needsRemount?.(key)) === true) {
+      this.#options.onReadOnly(this.get(key));
+      return this.watch(key, RETRY_MS);
+    }
+    const needsChecks = (): boolean => isWriter && this.get(key).snapshots.length > 0;
     // A copy is pruned only by its rounds, because a recovery may be about to start from any of its snapshots.
     if (needsChecks()) {
       await this.prune(key);
       await this.makeRoom(key);
     }
     await this.#forgetReaders(key);
-    if (!needsChecks()) return;
-    const afterMs = nextSpaceCheckMs(await this.store.space(key));
+    if (!isWriter) return;
+    const space = await this.store.space(key);
+    const afterMs = needsChecks() ? nextSpaceCheckMs(space) : CHECK_MS.max;
     if (!this.#checks.has(nameOf(key))) this.watch(key, afterMs);
   }
 

@@ -21,11 +21,16 @@ const OBSTACLES: Readonly<Record<string, string>> = {
   programs: "it lacks the programs btrfs and mkfs.btrfs. Install the package btrfs-progs; the agent needs no restart",
 };
 
-/** mkfs chooses a random file system id. A second copy of the metadata in the same file would only slow every fsync. */
+/**
+ * mkfs chooses a random file system id. A second copy of the metadata in the same file would only slow every fsync, and so would larger
+ * nodes. A node cannot be smaller than a page. If the host's disk is Btrfs too, only a file with the attribute C keeps its allocation.
+ */
 const MAKE = `
 umask 077
+touch "$image"
+chattr +C "$image" 2> /dev/null || :
 truncate -s "$bytes" "$image"
-mkfs.btrfs -q --nodiscard --metadata single --data single "$image" > /dev/null
+mkfs.btrfs -q --nodesize "$(getconf PAGESIZE)" --nodiscard --metadata single --data single "$image" > /dev/null
 sync "$image" "\${image%/*}"`;
 
 /**
@@ -36,7 +41,7 @@ const MOUNT = `
 device=$(losetup --find --show --nooverlap --sector-size 4096 "$image")
 trap 'losetup --detach "$device"' EXIT
 losetup --direct-io=on "$device" 2> /dev/null || :
-mount -t btrfs -o noatime,nodatacow,nodev,nosuid,discard=async,metadata_ratio=8 "$device" "$root" 2>&1 | head -n 1 >&2
+mount -t btrfs -o noatime,nodatacow,nodev,nosuid,$discard,metadata_ratio=8 "$device" "$root" 2>&1 | head -n 1 >&2
 mountpoint -q "$root"`;
 
 /** Removing a mount point detaches the copies of its mount in other namespaces, which would keep the data and the loop device. */
@@ -54,6 +59,12 @@ btrfs -q filesystem resize "$bytes" "$root"
 sync -f "$root"
 truncate -s "$bytes" "$image"
 losetup --set-capacity "$device"`;
+
+/** A discard would return the blocks to the host's disk. */
+const ALLOCATE = `
+mount -o remount,nodiscard "$root"
+fallocate --length "$bytes" "$image"
+sync "$image"`;
 
 /** A task may have made subvolumes of its own, even read-only ones. The root of a subvolume has the inode number 256. */
 const REMOVE = `
@@ -91,8 +102,13 @@ export async function makeFileSystem(image: string, bytes: number): Promise<void
   await run(MAKE, { image, bytes: String(bytes) });
 }
 
-export async function mountFileSystem(image: string, root: string): Promise<void> {
-  await run(MOUNT, { image, root });
+export async function mountFileSystem(image: string, root: string, isAllocated: boolean): Promise<void> {
+  await run(MOUNT, { image, root, discard: isAllocated ? "nodiscard" : "discard=async" });
+}
+
+/** Gives the first `bytes` of a mounted image their blocks on the host's disk. */
+export async function allocateImage(image: string, root: string, bytes: number): Promise<void> {
+  await run(ALLOCATE, { image, root, bytes: String(bytes) });
 }
 
 /**
@@ -157,7 +173,7 @@ export async function hasDeletedSubvolumes(root: string): Promise<boolean> {
   return (await run('[ -z "$(btrfs subvolume list -d "$root")" ] || echo yes', { root })) !== "";
 }
 
-/** The kernel gives free blocks back to the host's disk only after minutes. Not every file system can take them back. */
+/** Gives the free blocks back to the host's disk, which undoes an allocation. Not every file system can take them back. */
 export async function returnFreedSpace(root: string): Promise<void> {
   await run('fstrim "$root" 2> /dev/null || :', { root });
 }

@@ -1,7 +1,7 @@
 /** The volume sets of this host, in Btrfs images. It finds the set of each call, and orders the calls of a set. */
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
-import type { SetKey, SnapshotStore, StoredSet } from "../../core/interfaces/snapshot-store.ts";
+import type { SetKey, SnapshotStore, Space, StoredSet } from "../../core/interfaces/snapshot-store.ts";
 import type { SetState, SnapshotId } from "../../core/model/copy-tasks.ts";
 import { volumeKey, type VolumeSpec } from "../../core/model/volume-spec.ts";
 import { KeyedQueue } from "../../util/async/keyed-queue.ts";
@@ -139,12 +139,43 @@ export class HostSnapshots implements SnapshotStore {
     });
   }
 
-  space(key: SetKey): Promise<{ readonly freeBytes: number; readonly totalBytes: number }> {
-    return explained(key, "measured", async () => (await this.#withOpenSet(key, async ({ image }) => image)).space());
+  space(key: SetKey): Promise<Space> {
+    return explained(key, "measured", async () => (await this.#adjusted(key)).space());
+  }
+
+  async allowGrowth(key: SetKey): Promise<void> {
+    await this.#setGrowth(key, true, undefined);
+  }
+
+  growingBytes(key: SetKey): number | undefined {
+    const set = this.setOf(key);
+    return set?.grows === true ? set.image.space.usedBytes : undefined;
+  }
+
+  async matchSource(key: SetKey, growingBytes: number | undefined): Promise<void> {
+    await this.#setGrowth(key, growingBytes !== undefined, growingBytes);
+  }
+
+  async needsRemount(key: SetKey): Promise<boolean> {
+    return (await this.setOf(key)?.needsRemount()) === true;
   }
 
   directoriesOf(key: SetKey, id: SnapshotId): readonly string[] {
     return required(this.setOf(key)).directoriesOf(id);
+  }
+
+  /** A failure leaves the set as usable as it was. */
+  async #setGrowth(key: SetKey, grows: boolean, sourceBytes: number | undefined): Promise<void> {
+    try {
+      await this.withSetOf(key, (set) => required(set).setGrowth(grows, sourceBytes));
+      await this.#adjusted(key);
+    } catch (error) {
+      this.#options.onProblem(failure(key, "resized", error));
+    }
+  }
+
+  #adjusted(key: SetKey): Promise<VolumeSet> {
+    return this.#withOpenSet(key, (set) => set.image.adjust().then(() => set));
   }
 
   #ownSets(): VolumeSet[] {
@@ -185,7 +216,9 @@ export class HostSnapshots implements SnapshotStore {
   async #thenSettle(set: VolumeSet, change: Promise<void>): Promise<void> {
     const settle = async (): Promise<void> => {
       await set.settle();
-      if (set.volumes.length > 0) await set.open();
+      if (set.volumes.length === 0) return;
+      await set.open();
+      await set.image.adjust();
     };
     await change.then(settle, async (error: unknown) => {
       await settle().catch(this.#options.onProblem);

@@ -113,7 +113,8 @@ export class HostVolumes implements Volumes {
   /** Whether a file system or a quota of its own limits the volume's files. */
   isLimited(volume: VolumeSpec): boolean {
     const paths = volumePaths(this.#options.workDirectory, volume);
-    if (this.snapshots.setOf(volume) !== undefined) return true;
+    const set = this.snapshots.setOf(volume);
+    if (set !== undefined) return !set.grows;
     return volume.disk.type === "MOUNT" || existsSync(imageOf(paths)) || this.#quotas.has(paths);
   }
 

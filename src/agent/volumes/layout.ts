@@ -11,7 +11,7 @@
  *         └── trash-<name>-<random>      data that is being removed, or an image that is being made
  *     <work dir>/volume-records
  *     ├── <name>.json                    the record of a volume on any disk
- *     ├── set-<random>.json              the record of a volume set
+ *     ├── set-<random>.json              the record of a volume set; see rewrite-file.ts for the files beside it
  *     └── disk-<hash>                    where the file system of a PATH or MOUNT disk is mounted
  *
  * The volume of a MOUNT disk is the root of that disk. Records are beside the journal, so they are there when a disk is not.

@@ -27,6 +27,10 @@ export class VolumeQuotas {
     await quotas.limit(name, bytes);
   }
 
+  async areAvailable({ state }: VolumePaths): Promise<boolean> {
+    return (await this.#quotasOf(state)) !== undefined;
+  }
+
   has({ state, name }: VolumePaths): boolean {
     return existsSync(linkOf(state, name));
   }

@@ -10,6 +10,7 @@ import { mountPoints } from "../../util/files/remove-tree.ts";
 import { replaceFile, syncDirectory } from "../../util/files/replace-file.ts";
 import type { Access } from "./access.ts";
 import { hashOf } from "./layout.ts";
+import { rewriteFile, sparesOf } from "./rewrite-file.ts";
 
 export interface VolumeRecord {
   /** Identifies the journal that has the volume. After a journal is lost, its volumes belong to no agent. */
@@ -38,6 +39,8 @@ export interface SetRecord {
   /** As they were when the set was created. The image is on the disk of the first. */
   readonly volumes: readonly VolumeSpec[];
   readonly state: SetState;
+  /** The set grows with its files for as long as its volumes have this total size. Another size is one that the owner has chosen. */
+  readonly growsAtBytes?: number | undefined;
 }
 
 export class VolumeRecords {
@@ -72,10 +75,13 @@ export class VolumeRecords {
   }
 
   async writeSet(record: SetRecord): Promise<void> {
-    await this.#writeLine(this.#path(`set-${record.name}`), JSON.stringify(record));
+    const [path, line] = [this.#path(`set-${record.name}`), JSON.stringify(record)];
+    // Each round changes the record, also while the host's disk is full.
+    await (existsSync(path) ? rewriteFile(path, `${line}\n`) : this.#writeLine(path, line));
   }
 
   async removeSet(name: string): Promise<void> {
+    for (const spare of sparesOf(this.#path(`set-${name}`))) await rm(spare, { force: true });
     await this.remove(`set-${name}`);
   }
 

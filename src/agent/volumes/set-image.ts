@@ -13,13 +13,16 @@ import { constants, existsSync } from "node:fs";
 import { access, chmod, mkdir, readdir, readFile, rename, rmdir, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
+import type { Space } from "../../core/interfaces/snapshot-store.ts";
 import type { SnapshotId } from "../../core/model/copy-tasks.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { replaceFile, syncDirectory } from "../../util/files/replace-file.ts";
-import { checkFreeSpace, usableBytes } from "../util/free-space.ts";
+import { checkFreeSpace } from "../util/free-space.ts";
 import type { Access } from "./access.ts";
 import * as btrfs from "./btrfs.ts";
+import type { ImageLimits } from "./image-size.ts";
+import { ImageSpace } from "./image-space.ts";
 
 export type Users = Omit<Access, "holder">;
 
@@ -34,9 +37,10 @@ const SNAPSHOT_ID = /^\d{1,20}-\d{1,20}$/;
 /** The host's disk is checked for this much room at a time while a snapshot is received. */
 const ROOM_STEP_BYTES = 32 * 1024 * 1024;
 
-/** The caller makes one call at a time, except that the streams of `send` and `receive`, and `space`, run beside other calls. */
+/** The caller makes one call at a time, except that the streams of `send` and `receive`, and `freeSpace`, run beside other calls. */
 export class SetImage {
   readonly file: string;
+  readonly space: ImageSpace;
   /** Undefined until the image has been mounted. */
   contents: { readonly snapshots: readonly SnapshotId[]; readonly hasLiveFiles: boolean } | undefined;
   readonly #root: string;
@@ -47,8 +51,9 @@ export class SetImage {
   /** The last wait for the kernel ended before that had freed the space. */
   #isFreeing = false;
 
-  constructor(root: string, onProblem: (problem: unknown) => void) {
+  constructor(root: string, limits: () => ImageLimits, onProblem: (problem: unknown) => void) {
     this.file = `${root}.btrfs`;
+    this.space = new ImageSpace({ file: this.file, root, limits, onProblem });
     this.#root = root;
     this.#live = join(root, "live");
     this.#onProblem = onProblem;
@@ -92,10 +97,6 @@ export class SetImage {
     await this.close();
     await btrfs.removeFileSystem(this.file);
     if (existsSync(dirname(this.file))) await syncDirectory(dirname(this.file));
-  }
-
-  resize(bytes: number): Promise<void> {
-    return btrfs.resizeFileSystem(this.file, this.#root, bytes);
   }
 
   liveDirectory(index: number): string {
@@ -207,18 +208,27 @@ export class SetImage {
     }
   }
 
-  /** The image is sparse, so room that the host's disk lacks counts neither as free nor towards its size. */
-  async space(): Promise<{ freeBytes: number; totalBytes: number; isFreeing: boolean }> {
+  /** Waits for the space of deleted snapshots if that matters: when half of the image, or of `budgetBytes`, is taken. */
+  async freeSpace(budgetBytes: number): Promise<Space> {
     if (this.#isFreeing && !(await btrfs.hasDeletedSubvolumes(this.#root))) [this.#isFreeing, this.#hasUnfreedSpace] = [false, true];
-    const before = await this.#measure();
+    const before = await this.space.measure();
     // Waiting commits transactions, which slows the application, so a set with plenty of room does not wait.
-    if (this.#hasUnfreedSpace && before.freeBytes < before.totalBytes / 2) {
+    if (this.#hasUnfreedSpace && before.totalBytes - before.freeBytes > Math.min(before.totalBytes, budgetBytes) / 2) {
       this.#hasUnfreedSpace = false;
       this.#isFreeing = !(await btrfs.awaitFreedSpace(this.#root));
-      if (before.isLimitedByHost) await btrfs.returnFreedSpace(this.#root);
+      if (before.isLimitedByHost && !(await this.space.isAllocated())) await this.deallocate();
     }
-    const { freeBytes, totalBytes } = await this.#measure();
-    return { freeBytes, totalBytes, isFreeing: this.#isFreeing };
+    const { freeBytes, totalBytes } = await this.space.measure();
+    return { freeBytes, totalBytes, budgetBytes, isFreeing: this.#isFreeing };
+  }
+
+  /** Older kernels move no data while a snapshot is sent. */
+  adjust(): Promise<void> {
+    return this.space.adjust({ mayMoveData: this.#transfers.size === 0 });
+  }
+
+  deallocate(): Promise<void> {
+    return btrfs.returnFreedSpace(this.#root);
   }
 
   async usedBytes(): Promise<number> {
@@ -226,18 +236,12 @@ export class SetImage {
     return (blocks - bfree) * bsize;
   }
 
-  async #measure(): Promise<{ freeBytes: number; totalBytes: number; isLimitedByHost: boolean }> {
-    const [{ bavail, blocks, bsize }, host] = await Promise.all([statfs(this.#root), statfs(this.file)]);
-    const freeBytes = Math.max(0, Math.min(bavail * bsize, usableBytes(host)));
-    return { freeBytes, totalBytes: (blocks - bavail) * bsize + freeBytes, isLimitedByHost: freeBytes < bavail * bsize };
-  }
-
   async #mount(): Promise<void> {
     if (!existsSync(this.file)) {
       throw new MesarchError("unavailable", `its file system ${this.file} is missing`, { remedy: "Restore it, or destroy the volume." });
     }
     await makeDirectory(this.#root, 0o700);
-    await btrfs.mountFileSystem(this.file, this.#root);
+    await btrfs.mountFileSystem(this.file, this.#root, await this.space.isAllocated());
   }
 
   async #readContents(): Promise<void> {
@@ -298,13 +302,14 @@ export class SetImage {
     await written;
   }
 
-  /** A full disk would fail the writes of every image on it, so a copy stops before that. */
+  /** A write that the host's disk cannot take would make the image read-only, so a copy stops before that. */
   async *#whileRoom(stream: AsyncIterable<Uint8Array>, onFailure: (error: unknown) => void): AsyncGenerator<Uint8Array> {
     let roomBytes = 0;
     try {
       for await (const chunk of stream) {
         if (roomBytes < chunk.length) {
-          await checkFreeSpace(dirname(this.file), ROOM_STEP_BYTES);
+          const { freeBytes, isLimitedByHost } = await this.space.measure();
+          if (isLimitedByHost && freeBytes < ROOM_STEP_BYTES) await checkFreeSpace(dirname(this.file), ROOM_STEP_BYTES);
           roomBytes = ROOM_STEP_BYTES;
         }
         roomBytes -= chunk.length;

@@ -10,18 +10,20 @@
  * that knows no sets refuses the volume instead of showing its empty directory.
  */
 import { existsSync } from "node:fs";
-import { mkdir, rename, rm, stat } from "node:fs/promises";
+import { mkdir, rename, rm, stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
-import { headroomFor, type SetState, type SnapshotId } from "../../core/model/copy-tasks.ts";
+import type { Space } from "../../core/interfaces/snapshot-store.ts";
+import type { SetState, SnapshotId } from "../../core/model/copy-tasks.ts";
 import { volumeKey, type VolumeSpec } from "../../core/model/volume-spec.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { syncDirectory } from "../../util/files/replace-file.ts";
 import { runDiskScript } from "../containers/disk/disk-tools.ts";
 import type { DiskLimitsChoice } from "../containers/disk/open-disk-limits.ts";
-import { checkFreeSpace } from "../util/free-space.ts";
+import { checkFreeSpace, usableBytes } from "../util/free-space.ts";
 import { type Access, type AccessRequest, grantAccess } from "./access.ts";
 import { bindMount, copyFiles, removeSubvolumes, unmount } from "./btrfs.ts";
 import { occupied } from "./failures.ts";
+import { ceilingFor, type ImageLimits, MEBIBYTE, reservationFor } from "./image-size.ts";
 import { hiddenImageOf, imageOf, mountImage, unmountImage, withNewImage } from "./images.ts";
 import { makeVolumeDirectory, type VolumePaths, volumePaths } from "./layout.ts";
 import type { VolumeQuotas } from "./quotas.ts";
@@ -47,7 +49,6 @@ interface Member {
   isMounted: boolean;
 }
 
-const MEBIBYTE = 1024 * 1024;
 const PROGRESS_INTERVAL_MS = 1_000;
 /** Room on the host for the metadata of a new image. */
 const NEW_IMAGE_BYTES = 16 * MEBIBYTE;
@@ -58,12 +59,16 @@ export class VolumeSet {
   readonly #options: VolumeSetOptions;
   #record: SetRecord;
   #members: Member[];
+  /** Whether this host gives plain volumes hard limits. Undefined until the set has been opened. */
+  #isEnforced: boolean | undefined;
+  /** For a copy of a set that grows: what its source takes. Undefined until that has answered. */
+  #sourceBytes: number | undefined;
 
   constructor(options: VolumeSetOptions, record: SetRecord) {
     this.#options = options;
     this.#record = record;
     this.#members = record.volumes.map((volume, index) => ({ index, volume, paths: volumePaths(options.workDirectory, volume), isMounted: false }));
-    this.image = new SetImage(join(this.#members[0]!.paths.state, `set-${record.name}`), options.onProblem);
+    this.image = new SetImage(join(this.#members[0]!.paths.state, `set-${record.name}`), () => this.#limits(), options.onProblem);
   }
 
   /** Leaves out the volumes that were destroyed, whose records no longer name the set. */
@@ -87,6 +92,11 @@ export class VolumeSet {
     return this.#members.map(({ volume }) => volume);
   }
 
+  /** Whether only the host's disk limits its files (21.11). */
+  get grows(): boolean {
+    return this.#isEnforced === false && this.#record.growsAtBytes === this.#volumeBytes();
+  }
+
   /** A volume with the same id on another disk is another volume. */
   has(volume: VolumeSpec): boolean {
     return this.volumes.some((each) => volumeKey(each) === volumeKey(volume));
@@ -105,20 +115,24 @@ export class VolumeSet {
   async convert(signal: AbortSignal, onProgress: (bytes: number) => void): Promise<void> {
     const { records } = this.#options;
     const isWriter = this.#record.state.role === "writer";
-    let bytes = NEW_IMAGE_BYTES;
+    let filesBytes = 0;
     for (const { paths } of this.#members) {
       await refuseMountsBelow(paths.directory);
       if (!isWriter && !(await isEmpty(paths.directory))) throw occupied(paths.directory);
-      bytes += await bytesIn(paths.directory);
+      filesBytes += await bytesIn(paths.directory);
     }
-    if (bytes > this.#imageBytes()) {
+    const bytes = filesBytes + NEW_IMAGE_BYTES;
+    // Nothing has limited files that exceed the size, so a copy must not begin to.
+    const isOutgrown = filesBytes > this.#volumeBytes() && !(await this.#findEnforcement());
+    const imageBytes = reservationFor(isOutgrown ? filesBytes : this.#volumeBytes());
+    if (bytes > imageBytes) {
       throw new MesarchError("exhausted", `the files take ${Math.ceil(bytes / MEBIBYTE)} MiB, far more than the size of the volumes`, {
         remedy: "Grow the volumes, or remove files.",
       });
     }
     await checkFreeSpace(this.#members[0]!.paths.state, bytes);
-    await this.#save({ phase: "plain" });
-    await this.image.make(this.#imageBytes(), isWriter);
+    await this.#save({ phase: "plain", growsAtBytes: isOutgrown ? this.#volumeBytes() : undefined });
+    await this.image.make(imageBytes, isWriter);
     if (isWriter) await this.#copyIn(signal, onProgress);
     signal.throwIfAborted();
     for (const { paths } of this.#members) {
@@ -135,6 +149,8 @@ export class VolumeSet {
     this.image.requireLiveFiles();
     await this.#unmountVolumes();
     for (const { paths } of this.#members) if (!(await isEmpty(paths.directory))) throw occupied(paths.directory);
+    // The plain files need the room.
+    await this.image.deallocate();
     await this.#save({ phase: "converted" });
     for (const { index, volume, paths } of this.#members) {
       const source = this.image.liveDirectory(index);
@@ -174,10 +190,11 @@ export class VolumeSet {
   /** Mounts the image, and the live files if there are any. An image that has failed is mounted again, unless a task may be using it. */
   async open(isIdle = false): Promise<void> {
     if (this.image.contents === undefined) await this.#checkDisks(this.volumes);
+    await this.#findEnforcement();
     if (await this.image.hasFailed()) {
       if (!isIdle && (this.image.contents?.hasLiveFiles ?? this.#record.state.role === "writer")) {
         throw new MesarchError("unavailable", `its file system ${this.image.file} became read-only after a failed write`, {
-          remedy: "Make room on that disk, or repair it. Then restart the task.",
+          remedy: "Make room on that disk, or repair it. The task is then restarted.",
         });
       }
       await this.#unmountVolumes();
@@ -201,8 +218,30 @@ export class VolumeSet {
 
   async resize(volume: VolumeSpec): Promise<void> {
     const member = this.#memberOf(volume);
-    await this.image.resize(this.#imageBytes(volume.bytes - member.volume.bytes));
+    const bytes = this.#volumeBytes() + volume.bytes - member.volume.bytes;
+    const isStillOutgrown = this.grows && (await this.image.usedBytes()) > bytes;
+    await this.image.space.resize(reservationFor(bytes), volume.bytes < member.volume.bytes && !isStillOutgrown);
+    if (isStillOutgrown) await this.#save({ growsAtBytes: bytes });
     member.volume = volume;
+    await this.image.adjust();
+  }
+
+  /** `sourceBytes` is for a copy. */
+  async setGrowth(grows: boolean, sourceBytes?: number): Promise<void> {
+    const growsAtBytes = grows ? this.#volumeBytes() : undefined;
+    this.#sourceBytes = sourceBytes;
+    if (growsAtBytes !== this.#record.growsAtBytes) await this.#save({ growsAtBytes });
+  }
+
+  /** A copy keeps as much history as the reservation of its source's files would hold. */
+  space(): Promise<Space> {
+    const bytes = this.grows ? Math.max(this.#volumeBytes(), this.#sourceBytes ?? Infinity) : this.#volumeBytes();
+    return this.image.freeSpace(reservationFor(bytes));
+  }
+
+  /** Whether the image has turned read-only, and the host's disk has room for it again. */
+  async needsRemount(): Promise<boolean> {
+    return (await this.image.hasFailed()) && usableBytes(await statfs(this.image.file)) >= NEW_IMAGE_BYTES;
   }
 
   saveState(state: SetState): Promise<void> {
@@ -216,6 +255,7 @@ export class VolumeSet {
     }
     await this.#unmountVolumes();
     await this.image.restore(id).finally(() => this.open());
+    this.#sourceBytes = undefined;
   }
 
   async deleteLiveFiles(): Promise<void> {
@@ -305,9 +345,20 @@ export class VolumeSet {
     for (const volume of volumes) if (volume.disk.type !== "ROOT") await records.checkDisk(volumePaths(workDirectory, volume).base);
   }
 
-  #imageBytes(moreBytes = 0): number {
-    const mebibytes = Math.ceil(this.volumes.reduce((sum, { bytes }) => sum + bytes, moreBytes) / MEBIBYTE);
-    return (mebibytes + headroomFor(mebibytes)) * MEBIBYTE;
+  async #findEnforcement(): Promise<boolean> {
+    const { limits, quotas } = this.#options;
+    return (this.#isEnforced ??= limits === "loop" || (limits === "auto" && (await quotas.areAvailable(this.#members[0]!.paths))));
+  }
+
+  #volumeBytes(): number {
+    return this.volumes.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  /** Where limits are hard, a task gets no more than its role's quota has paid for. */
+  #limits(): ImageLimits {
+    const reservedBytes = reservationFor(this.#volumeBytes());
+    const isConfined = this.#isEnforced === true && this.image.contents?.hasLiveFiles === true;
+    return { reservedBytes, ceilingBytes: this.grows ? Infinity : isConfined ? reservedBytes : ceilingFor(this.#volumeBytes()) };
   }
 
   #memberOf({ role, id }: VolumeSpec): Member {

@@ -1,5 +1,6 @@
 /** Decides which snapshots a set keeps, and which it gives up when it is short of space (21.3). */
 import type { SourceSet } from "../interfaces/copy-transport.ts";
+import type { Space } from "../interfaces/snapshot-store.ts";
 import { compareSnapshots, generationOf, type Retention, type SnapshotId, takenAtOf } from "../model/copy-tasks.ts";
 import { historyOf, type VolumeSet } from "./set-record.ts";
 
@@ -10,12 +11,7 @@ export const MAX_REPLACED = 5;
 
 /** A set that is being written is assumed to fill no faster than this. */
 const BYTES_PER_MS = 200_000;
-const CHECK_MS = { min: 1_000, max: 60_000 } as const;
-
-export interface Space {
-  readonly freeBytes: number;
-  readonly totalBytes: number;
-}
+export const CHECK_MS = { min: 1_000, max: 60_000 } as const;
 
 /**
  * Returns the first snapshot of each of the newest hours and days that have any. `history` is oldest first. Without `now`, periods
@@ -68,13 +64,21 @@ export function isShort(space: Space): boolean {
   return space.freeBytes < reserveOf(space);
 }
 
-/** The snapshots that a set drops for space, in this order. There are none while it has enough. Replaced data goes only when it is almost full. */
+function isOverBudget({ freeBytes, totalBytes, budgetBytes = Infinity }: Space): boolean {
+  return isShort({ freeBytes: budgetBytes - (totalBytes - freeBytes), totalBytes: budgetBytes });
+}
+
+/**
+ * The snapshots that a set drops for space, in this order. There are none while it has enough. Beyond its budget it drops only history
+ * that no round needs. Replaced data goes only when it is almost full.
+ */
 export function expendableOf(set: VolumeSet, space: Space): SnapshotId[] {
   const { role, replaced = [], followers = [], readers = {} } = set.state;
-  if (role === "sealed" || !isShort(space)) return [];
+  if (role === "sealed" || !(isShort(space) || isOverBudget(space))) return [];
   const history = role === "copy" ? historyOf(set).slice(0, -1) : historyOf(set);
   const common = new Set(followers.flatMap(({ snapshots }) => snapshots));
   const ordinary = history.filter((id) => !replaced.includes(id));
+  if (!isShort(space)) return ordinary.filter((id) => !common.has(id));
   return [
     ...ordinary.filter((id) => !common.has(id)),
     ...ordinary.filter((id) => common.has(id)),

@@ -35,6 +35,8 @@ export interface SourceSet {
   readonly snapshots: readonly SnapshotId[];
   /** For a writer: the snapshot with which its generation began. Release 0.4.0 does not send it. */
   readonly began?: SnapshotId | undefined;
+  /** Only for a set that grows with its files: the bytes that it takes (21.11). */
+  readonly growingBytes?: number | undefined;
 }
 
 export interface FetchAnswer {

@@ -20,6 +20,15 @@ export interface StoredSet<State> {
   readonly hasLiveFiles: boolean;
 }
 
+export interface Space {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+  /** The part of `totalBytes` that history may fill. The rest is for the data that the set cannot give up. Default: all. */
+  readonly budgetBytes?: number | undefined;
+  /** The space of deleted data is not part of `freeBytes` yet. */
+  readonly isFreeing?: boolean | undefined;
+}
+
 /** `State` is JSON, which the store keeps outside the set's file system, so that a full set can still change it. */
 export interface SnapshotStore<State extends SetState = SetState> {
   /** Why this host cannot keep snapshots, with a remedy. Undefined if it can. */
@@ -54,8 +63,16 @@ export interface SnapshotStore<State extends SetState = SetState> {
   /** The snapshot exists only if this resolves. A stream that ends early rejects, and leaves nothing. */
   receive(set: SetKey, id: SnapshotId, stream: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void>;
 
-  /** `isFreeing`: the space of deleted data is not part of `freeBytes` yet. */
-  space(set: SetKey): Promise<{ readonly freeBytes: number; readonly totalBytes: number; readonly isFreeing?: boolean }>;
+  /** First adapts the set's room to its files and to the host's disk (21.11). */
+  space(set: SetKey): Promise<Space>;
+  /** Lets the set grow with its files, until the size of its volumes changes. Never rejects. A store of fixed sizes lacks these four calls. */
+  allowGrowth?(set: SetKey): Promise<void>;
+  /** What the set takes, if it grows. */
+  growingBytes?(set: SetKey): number | undefined;
+  /** Lets a copy grow if its source does, whose `growingBytes` this receives. Never rejects. */
+  matchSource?(set: SetKey, growingBytes: number | undefined): Promise<void>;
+  /** Whether the set has turned read-only, and would work again once no task uses it. */
+  needsRemount?(set: SetKey): Promise<boolean>;
   /** The read-only directories of a snapshot, one for each volume. */
   directoriesOf(set: SetKey, id: SnapshotId): readonly string[];
 }

@@ -78,6 +78,7 @@ const ACTIONS: Readonly<Record<CopyInstruction["action"], Check>> = {
     leaseSeconds: optional(seconds),
     keep,
     dissolve: optional(oneOf(true, false)),
+    grows: optional(oneOf(true, false)),
   }),
   follow: fields({
     source,
@@ -136,7 +137,7 @@ export const COPY_MESSAGES: Readonly<Record<"fetchRequest" | "fetchAnswer" | "re
     leaseSerial: optional(count),
   }),
   fetchAnswer: fields({
-    set: optional(fields({ state, snapshots, began: optional(snapshot) })),
+    set: optional(fields({ state, snapshots, began: optional(snapshot), growingBytes: optional(count) })),
     problem: optional(problem),
     snapshot: optional(snapshot),
     parent: optional(snapshot),

@@ -50,6 +50,8 @@ export interface WriteInstruction {
   readonly keep: Retention;
   /** After the comparison, the set becomes plain volumes again, and loses its snapshots and state. Not with a lease. */
   readonly dissolve?: boolean | undefined;
+  /** Nobody chose the size of the volumes, so the set grows with its files (21.11). */
+  readonly grows?: boolean | undefined;
 }
 
 /** The agent fetches a snapshot from the writer at each interval, for as long as the task runs (21.3). */

@@ -79,16 +79,16 @@ export class CopyLeader {
   }
 
   /** Creates a volume at each of the paths. */
-  createVolumes(paths: readonly string[] = ["data"], owner: string = "alice"): void {
+  createVolumes(paths: readonly string[] = ["data"], owner: string = "alice", mebibytes: number = 64): void {
     const disk = (size: number): Resource => {
       const { reservations, ...rest } = reserved("disk", size, ["db"], "services");
       return { ...rest, reservations: [{ ...reservations[0]!, labels: { labels: [{ key: OWNER_LABEL, value: owner }] } }] };
     };
     this.volumes = paths.map((containerPath) => {
-      const made = volume(`${this.agentId}-${containerPath}`, 64, "services", disk(64));
+      const made = volume(`${this.agentId}-${containerPath}`, mebibytes, "services", disk(mebibytes));
       return { ...made, disk: { ...made.disk, volume: { ...made.disk!.volume!, containerPath } } };
     });
-    this.operate(reserve([disk(64 * paths.length)]));
+    this.operate(reserve([disk(mebibytes * paths.length)]));
     this.operate(create(this.volumes));
   }
 

@@ -11,6 +11,7 @@ import type { SetRecord } from "../../../src/core/copies/set-record.ts";
 import type { CopySource, CopyTransport, FetchAnswer } from "../../../src/core/interfaces/copy-transport.ts";
 import type { LeaseWatchdog } from "../../../src/core/interfaces/lease-watchdog.ts";
 import type { MasterDialer } from "../../../src/core/interfaces/master-links.ts";
+import type { SnapshotStore } from "../../../src/core/interfaces/snapshot-store.ts";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
 import { volumeSpecOf } from "../../../src/core/model/volume-spec.ts";
 import { createLogger } from "../../../src/telemetry/logs/logger.ts";
@@ -37,6 +38,9 @@ export class MemoryHost extends CopyLeader {
   beforeCall: (call: StoreCall) => Promise<void> | void = () => {};
   /** The kernel has not freed the space of deleted snapshots yet. */
   isFreeing = false;
+  budgetBytes: number | undefined;
+  /** The optional calls of the store. */
+  readonly growth: Pick<SnapshotStore, "allowGrowth" | "growingBytes" | "matchSource" | "needsRemount"> = {};
   /** For the next start of the agent. */
   provisioner: Provisioner | undefined;
   agent: Agent | undefined;
@@ -106,7 +110,7 @@ export class MemoryHost extends CopyLeader {
       incarnation,
     };
     const store = this.snapshots.open((call) => this.beforeCall(call));
-    const space = async (key) => ({ ...(await store.space(key)), isFreeing: this.isFreeing });
+    const space = async (key) => ({ ...(await store.space(key)), isFreeing: this.isFreeing, budgetBytes: this.budgetBytes });
     this.agent = await Agent.start(settings, ["master:1"], {
       checkpoint,
       containers: this.runs.open(),
@@ -115,7 +119,7 @@ export class MemoryHost extends CopyLeader {
       sandboxes: { path: (id) => `/sandboxes/${id}`, forgotten: async () => {}, showTask: async () => {}, collect: async () => {} },
       provisioner: this.provisioner,
       volumes: this.#volumes,
-      copies: { store: { ...store, space }, transport, watchdog: this.#watchdog() },
+      copies: { store: Object.setPrototypeOf({ ...store, space }, this.growth), transport, watchdog: this.#watchdog() },
       dialer: this.#dialer(checkpoint.starts),
       clock,
       random: seededRandom(checkpoint.starts),
@@ -173,11 +177,11 @@ export class MemoryHosts implements AsyncDisposable {
     renew: async (request, signal) => (await this.#reach(request.source.address))[1].renew(request, signal),
   };
 
-  async add(agentId: string, owner?: string): Promise<MemoryHost> {
+  async add(agentId: string, owner?: string, path: string = "data", mebibytes?: number): Promise<MemoryHost> {
     const host = new MemoryHost(this, agentId);
     this.#hosts.set(host.address, host);
     await host.start();
-    host.createVolumes(["data"], owner);
+    host.createVolumes([path], owner, mebibytes);
     await this.pass(0);
     return host;
   }

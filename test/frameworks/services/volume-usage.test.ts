@@ -1,6 +1,7 @@
 /** From the agents' measurements of volumes to a service's status, and to the comparison before a change. */
 import test from "ava";
 import { volumeUsageLines } from "../../../src/cli/services/volume-usage.ts";
+import { instructionOf } from "../../../src/core/model/copy-labels.ts";
 import { compareSizes } from "../../../src/frameworks/services/api/volume-sizes.ts";
 import { defaultSizedVolumes } from "../../../src/frameworks/services/definitions/default-sizes.ts";
 import { Meter } from "../../../src/frameworks/services/usage/meter.ts";
@@ -58,6 +59,11 @@ test("a change is compared with the files by the size that it asks for", (t) => 
   t.regex(compare({ durability: { copies: 1 } })[0], /holds 300MiB of 100MiB \(300 %\)\. No disk space is reserved/);
   t.regex(compare({ ...withVolume("data", 320), durability: { copies: 1 } })[0], /holds 300MiB of 320MiB \(93 %\)\. Writes can fail/);
   t.deepEqual(compare(withVolume("data", 600)), []);
+});
+
+test("only the writer of a volume with the default size is told to grow (21.11)", (t) => {
+  const growsAt = (size: number) => instructionOf(CopyCluster.running(withVolume("volume-db", size)).tasksWith("write")[0].info).value.grows;
+  t.deepEqual([growsAt(1_024), growsAt(100)], [true, false]);
 });
 
 test("the definitions that earlier releases stored show which sizes nobody chose", (t) => {

@@ -92,7 +92,8 @@ test.serial.skipIf(Btrfs.missing)("unsuitable volumes, a wrong id and an abort a
   await t.throwsAsync(host.store.create([{ ...DATA, disk: host.disks.disks.MOUNT }], WRITER, NEVER), { code: "refused" });
   await t.throwsAsync(host.store.create(SET, WRITER, AbortSignal.abort()), { code: "cancelled" });
   await host.run("fallocate -l 320M large");
-  await t.throwsAsync(host.store.create(SET, WRITER, NEVER), { code: "exhausted", message: /far more than the size of the volumes/ });
+  const enforcing = await host.disks.open({ limits: "loop" });
+  await t.throwsAsync(enforcing.snapshots.create(SET, WRITER, NEVER), { code: "exhausted", message: /far more than the size of the volumes/ });
   await host.run("rm large");
   t.deepEqual([host.stateFiles(), await host.files()], [[], ROWS]);
   await host.store.create(SET, WRITER, NEVER);
@@ -111,11 +112,11 @@ test.serial.skipIf(Btrfs.missing)("the image is on the first volume's disk, and 
     Number(await shell("stat -c %s volumes/.state/*.btrfs", first.disk.root)) / MEBIBYTE,
     (await volumes.snapshots.space(DATA)).totalBytes / MEBIBYTE,
   ];
-  t.deepEqual(await sizes(), [320, 320]);
+  t.deepEqual(await sizes(), [384, 384]);
   await volumes.resize({ ...LOG, bytes: 112 * MEBIBYTE });
-  t.deepEqual(await sizes(), [512, 512]);
+  t.deepEqual(await sizes(), [768, 768]);
   await volumes.resize({ ...LOG, bytes: 48 * MEBIBYTE });
-  t.deepEqual([await sizes(), await disks.read(LOG), disks.problems], [[384, 384], { rows: "1" }, []]);
+  t.deepEqual([await sizes(), await disks.read(LOG), disks.problems], [[512, 512], { rows: "1" }, []]);
 });
 
 test.serial.skipIf(Btrfs.missing)("a project quota ends with the conversion, and returns with the plain volume", async (t) => {
@@ -186,7 +187,7 @@ test.serial.skipIf(Btrfs.missing)("a receive ends at an abort although its sourc
     await new Promise(() => {});
   }
   await t.throwsAsync(copy.store.receive(DATA, "1-1", stalled(), controller.signal), { code: "cancelled" });
-  await shell("fallocate -l 150M ballast", copy.root);
+  await shell("fallocate -l 214M ballast", copy.root);
   await t.throwsAsync(copy.store.receive(DATA, "1-1", writer.store.send(DATA, "1-1", undefined, NEVER), NEVER), { code: "exhausted" });
   t.deepEqual([copy.store.find(DATA)!.snapshots, await shell("ls work", copy.root), copy.disks.problems], [[], "", []]);
   // The sender has ended too.
@@ -202,8 +203,11 @@ test.serial.skipIf(Btrfs.missing)("after the host's disk was full, the next task
   t.is((await host.store.space(DATA)).freeBytes, 0);
   await host.run("for i in $(seq 2000); do echo > $i; done; ! btrfs filesystem sync .");
   await t.throwsAsync(host.store.takeSnapshot(DATA, "1-1"), { message: /became read-only after a failed write/ });
+  t.false(await host.store.needsRemount(DATA));
   await rm(join(disks.work, "ballast"));
+  t.true(await host.store.needsRemount(DATA));
   await host.use(0, "second");
+  t.false(await host.store.needsRemount(DATA));
   t.is(await host.run("echo more >> rows; sync rows; cat rows"), "datamore");
   await host.store.takeSnapshot(DATA, "1-1");
 });

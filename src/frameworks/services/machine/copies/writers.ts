@@ -2,6 +2,7 @@
 import { reportIn } from "../../../../core/model/copy-labels.ts";
 import type { CopyInstruction, CopyReport } from "../../../../core/model/copy-tasks.ts";
 import { sameContent, TaskState, type TaskStatus } from "../../../../sdk/index.ts";
+import { defaultSizedVolumes } from "../../definitions/default-sizes.ts";
 import { leaseSecondsOf, needsSnapshots } from "../../definitions/durability.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { currentLineage } from "../instances/task-ids.ts";
@@ -35,9 +36,10 @@ export function writerLaunch(state: State, { service, record: { taskId } }: Inst
   const transfer = seed && set.transfer ? { ...set.transfer, lost: lostSince(state, seed.snapshot, sourceOf(state, service)?.set) } : set.transfer;
   const leaseSeconds = leaseSecondsOf(app);
   const dissolve = (!needsSnapshots(app) && set.copies.length === 0 && from === undefined && seed === undefined) || undefined;
+  const grows = defaultSizedVolumes(app).size > 0;
   return {
     volume: { ...volume, set: { ...set, transfer, launch: { taskId, leaseSeconds, dissolves: dissolve } } },
-    instruction: { action: "write", lineage, generation, from, seed, leaseSeconds, dissolve, keep: app.durability?.keep ?? NO_HISTORY },
+    instruction: { action: "write", lineage, generation, from, seed, leaseSeconds, dissolve, grows, keep: app.durability?.keep ?? NO_HISTORY },
   };
 }
 

@@ -84,7 +84,11 @@ export interface SnapshotAnswer_VolumeSet {
   state?: SnapshotAnswer_State | undefined;
   snapshots: string[];
   /** For a writer: the snapshot with which its generation began. */
-  began?: string | undefined;
+  began?:
+    | string
+    | undefined;
+  /** Only for a set that grows with its files: the bytes that it takes. */
+  growingBytes?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -582,7 +586,7 @@ export const SnapshotAnswer_State: MessageFns<SnapshotAnswer_State> = {
 };
 
 function createBaseSnapshotAnswer_VolumeSet(): SnapshotAnswer_VolumeSet {
-  return { state: undefined, snapshots: [], began: undefined };
+  return { state: undefined, snapshots: [], began: undefined, growingBytes: undefined };
 }
 
 export const SnapshotAnswer_VolumeSet: MessageFns<SnapshotAnswer_VolumeSet> = {
@@ -595,6 +599,9 @@ export const SnapshotAnswer_VolumeSet: MessageFns<SnapshotAnswer_VolumeSet> = {
     }
     if (message.began !== undefined) {
       writer.uint32(26).string(message.began);
+    }
+    if (message.growingBytes !== undefined) {
+      writer.uint32(33).double(message.growingBytes);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -623,6 +630,11 @@ export const SnapshotAnswer_VolumeSet: MessageFns<SnapshotAnswer_VolumeSet> = {
             message.began = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 33) break;
+            message.growingBytes = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -643,6 +655,7 @@ export const SnapshotAnswer_VolumeSet: MessageFns<SnapshotAnswer_VolumeSet> = {
       : undefined;
     message.snapshots = object.snapshots?.map((e) => e) || [];
     message.began = object.began ?? undefined;
+    message.growingBytes = object.growingBytes ?? undefined;
     return message;
   },
 };
