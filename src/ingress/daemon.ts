@@ -36,9 +36,10 @@ export async function serveIngress(
   const onSaveError = throttled((error) => log.warn("the routing table cannot be saved", { error }));
   const onHostError = throttled((error) => log.warn("the state of this host cannot be saved", { error }));
   const onReportError = (error: unknown): void => log.debug("cannot report the traffic of services", { error });
-  await using _passwords = await servePasswords(ingress.directory, () => ingress.table).catch(
-    (error: unknown) => void log.warn("hashed passwords cannot be checked until the ingress is restarted", { error }),
-  );
+  const onPasswordError = throttled((error) => log.warn("hashed passwords cannot be checked", { error }));
+  const listen = (): Promise<AsyncDisposable | void> => servePasswords(ingress.directory, () => ingress.table).catch(onPasswordError);
+  await using servers = new AsyncDisposableStack();
+  let passwords = servers.use((await listen()) ?? undefined);
   await Promise.all([
     followRoutingTable({
       client,
@@ -53,7 +54,11 @@ export async function serveIngress(
       while (ingress.hasMoreTurns && !signal.aborted);
     }),
     repeat(SAVE_MS, signal, () => ingress.save().catch(onSaveError)),
-    repeat(HOST_CHECK_MS, signal, () => host.refresh(signal).catch(onHostError)),
+    repeat(HOST_CHECK_MS, signal, async () => {
+      // On a full disk, the socket cannot be created.
+      passwords ??= servers.use((await listen()) ?? undefined);
+      await host.refresh(signal).catch(onHostError);
+    }),
     updateReadiness(ingress, host, signal, onMaintainError),
     reportTraffic({ ingress, client, clock: systemClock, onError: onReportError }, signal),
   ]);
