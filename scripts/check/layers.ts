@@ -53,6 +53,7 @@ const AGENT_ADAPTERS = [
   "dns",
   "health-checks",
   "volumes",
+  "space",
   "daemon-ports",
   "services-api",
 ].map((name) => `agent/${name}`);
@@ -119,6 +120,7 @@ export const layers: readonly Layer[] = [
   { path: "agent/fetcher", imports: [...AGENT_ADAPTER, "agent/containers"] },
   // It limits and measures volumes as `containers` does sandboxes, and mounts them into its containers.
   { path: "agent/volumes", imports: [...AGENT_ADAPTER, "agent/containers"] },
+  { path: "agent/space", imports: AGENT_ADAPTER },
   { path: "agent/images", imports: AGENT_ADAPTER },
   // Its firewall rules match the user ids of tenants.
   { path: "agent/networks", imports: [...AGENT_ADAPTER, "agent/containers"] },

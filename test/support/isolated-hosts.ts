@@ -13,6 +13,7 @@ import { Belongings } from "../../chaos/real/belongings.ts";
 import { makeNamespaces, type NamespacePlan, namespaces } from "../../chaos/real/cluster/namespaces.ts";
 import { find, run } from "../../chaos/real/host/tools.ts";
 import { findEtcd } from "../../src/cli/dev/etcd-binary.ts";
+import { JournaledDisk } from "./journaled-disk.ts";
 import { mesarch } from "./mesarch-process.ts";
 import { missingUnless, Root } from "./prerequisites.ts";
 import { type Remote, RemoteModule } from "./remote-module.ts";
@@ -73,13 +74,15 @@ export class IsolatedHost {
   readonly address: string;
   /** The directory of this machine that holds the host's /etc, /var and /root. */
   readonly disk: string;
+  /** Undefined if that directory is on this machine's file system. */
+  readonly ownDisk: JournaledDisk | undefined;
   readonly #enter: readonly string[];
   readonly #switch: string;
   readonly #runsContainers: boolean;
   readonly #modules: RemoteModule[] = [];
   #init: ChildProcess | undefined;
 
-  constructor(name: string, plan: NamespacePlan, directory: string, runsContainers: boolean) {
+  constructor(name: string, plan: NamespacePlan, directory: string, runsContainers: boolean, diskMebibytes?: number) {
     this.#runsContainers = runsContainers;
     const network = namespaces(plan);
     this.name = name;
@@ -88,10 +91,14 @@ export class IsolatedHost {
     this.#enter = network.enter(name);
     this.#switch = `${plan.prefix}-switch`;
     mkdirSync(this.disk, { recursive: true });
+    this.ownDisk = diskMebibytes === undefined ? undefined : new JournaledDisk(this.disk, diskMebibytes);
+    // Otherwise each agent would allocate gigabytes of this machine's disk.
+    if (this.ownDisk === undefined) this.write("/etc/mesarch/environment", "MESARCH_RESERVE_DISK=off\n");
   }
 
   async boot(): Promise<void> {
     await this.setLink("up");
+    await this.ownDisk?.mount();
     const program = [...mesarch.slice(0, -1), `/run/checkout/${mesarch.at(-1)}`].join(" ");
     const args = [this.disk, checkout, this.name, process.execPath, realpathSync((await findEtcd()).path), program, String(this.#runsContainers)];
     const [nsenter, ...rest] = [...this.#enter, "unshare", ...NAMESPACES, "sh", "-ec", `umask 022; ${BOOT}`, "sh", ...args];
@@ -105,10 +112,12 @@ export class IsolatedHost {
     await run("ip", ["-netns", this.#switch, "link", "set", `port-${this.name}`, ...(state === "up" ? ["master", "br0"] : ["nomaster"])]);
   }
 
-  /** Like `powerOff`, but the host's peers see neither closed nor refused connections. */
+  /** Like `powerOff`, but the host's peers see neither closed nor refused connections. A disk of its own loses unsynced writes. */
   async cutPower(): Promise<void> {
     await this.setLink("down");
+    await this.ownDisk?.cutPower();
     await this.powerOff();
+    await this.ownDisk?.unmount();
   }
 
   /** Ends all of the host's processes at the same moment. The files stay, and the kernel keeps answering. */
@@ -172,15 +181,26 @@ async function removeControlGroups(hosts: readonly IsolatedHost[]): Promise<void
   for (const runId of directories.flatMap((path) => readdirSync(path))) await groups?.remove(runId);
 }
 
-/** Boots hosts named h1, h2 and so on, in one subnet. With `runsContainers` they share this machine's control groups. */
-export async function isolatedHosts(count: number, { runsContainers = false } = {}): Promise<{ hosts: IsolatedHost[]; end(): Promise<void> }> {
+interface IsolatedHostsOptions {
+  /** The hosts share this machine's control groups. */
+  readonly runsContainers?: boolean;
+  /** Each host gets a journaled file system of this size. */
+  readonly diskMebibytes?: number;
+}
+
+/** Boots hosts named h1, h2 and so on, in one subnet. */
+export async function isolatedHosts(
+  count: number,
+  { runsContainers = false, diskMebibytes }: IsolatedHostsOptions = {},
+): Promise<{ hosts: IsolatedHost[]; end(): Promise<void> }> {
   const belongings = Belongings.open();
   const plan = { prefix: `hosts-${process.pid}`, nodes: Array.from({ length: count }, (_, index) => `h${index + 1}`) };
   await makeNamespaces(plan, belongings);
-  const hosts = plan.nodes.map((name) => new IsolatedHost(name, plan, belongings.directory, runsContainers));
+  const hosts = plan.nodes.map((name) => new IsolatedHost(name, plan, belongings.directory, runsContainers, diskMebibytes));
   // For an interrupted run. The hosts end by themselves, because their standard input closes.
   const onExit = (): void => {
     for (const name of ["switch", ...plan.nodes]) spawnSync(find("ip")!, ["netns", "delete", `${plan.prefix}-${name}`]);
+    for (const host of hosts) host.ownDisk?.abandon();
     rmSync(belongings.directory, { recursive: true, force: true, maxRetries: 5 });
   };
   process.once("exit", onExit);
@@ -190,6 +210,7 @@ export async function isolatedHosts(count: number, { runsContainers = false } = 
     async end() {
       await Promise.all(hosts.map((host) => host.powerOff()));
       if (runsContainers) await removeControlGroups(hosts);
+      for (const host of hosts) host.ownDisk?.abandon();
       await belongings.undo();
       process.off("exit", onExit);
     },

@@ -99,6 +99,8 @@ export interface AgentOptions {
   readonly disk?: Partial<DiskBounds>;
   /** How disk limits are enforced: `auto` uses project quotas if the disk supports them, `loop` one file system per sandbox. Default `auto`. */
   readonly diskLimits?: DiskLimitsChoice;
+  /** Allocates the space of plain volumes in advance, and that of the etcd member with this data directory. Default: nothing is allocated. */
+  readonly reserveDisk?: { readonly etcdDirectory: string | undefined } | undefined;
   /**
    * For the `network/ports` isolator: how often listening ports are scanned, and whether a task that listens on a port not allocated
    * to it is killed. Default: every 30 s, not enforced.
@@ -167,6 +169,7 @@ export interface CompiledAgentOptions {
   readonly logs: LogBounds;
   readonly disk: DiskBounds;
   readonly diskLimits: DiskLimitsChoice;
+  readonly reserveDisk: AgentOptions["reserveDisk"];
   readonly ports: PortWatchSettings | undefined;
   readonly daemonPorts: AgentOptions["daemonPorts"];
   readonly fetcher: FetcherSettings;
@@ -230,6 +233,7 @@ export async function compileAgentOptions(
     logs: { ...defaultLogBounds, ...options.logs },
     disk: { ...defaultDiskBounds, ...options.disk },
     diskLimits: options.diskLimits ?? "auto",
+    reserveDisk: options.reserveDisk,
     ports: options.isolation?.includes("network/ports") === true ? (options.ports ?? { intervalMs: 30_000, isEnforced: false }) : undefined,
     daemonPorts: options.daemonPorts,
     fetcher: { cacheBytes: 2 * 1024 ** 3, stallMs: 60_000, ...options.fetcher },

@@ -38,6 +38,7 @@ import { openFetchers, openLogTimes, openSandboxes } from "./open-sandboxes.ts";
 import { executorAuthorities, openDialer, openGrpcServer, openHttpServers } from "./open-servers.ts";
 import { openNestedContainers, openTaskHost } from "./open-task-host.ts";
 import { openVolumes } from "./open-volumes.ts";
+import { startSpaceGuard } from "./start-space-guard.ts";
 import { startUsageReports } from "./start-usage-reports.ts";
 import { taskOperations } from "./task-operations.ts";
 import { openClusterNetwork } from "./open-cluster-network.ts";
@@ -189,6 +190,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   scope.run((signal) => authorities.keepCurrent(signal));
   network.isolation.start(agent.state);
   startUsageReports(assembly, agent.state, host.containers, volumes.taskVolumes);
+  startSpaceGuard(assembly, agent.state, host, volumes.taskVolumes!, collector);
   startFirewallWatch();
   portGuard?.start();
   nested?.begin();

@@ -6,6 +6,7 @@
  *     ├── journal             every record since it was last written anew
  *     ├── journal.new         being written
  *     ├── reserve             room that is given up when the disk is full
+ *     ├── space-reserve       the space that is promised to plain volumes and etcd: see agent/space
  *     ├── lock                held by the agent that uses the directory
  *     ├── masters             those that masters named, for the next start
  *     ├── identity.pem        its certificate and key, if it got them by a token

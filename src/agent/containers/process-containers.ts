@@ -48,6 +48,9 @@ import { Spawner } from "./monitor/spawner.ts";
 import { processesBySession, usageOfAll } from "./statistics/usage.ts";
 import { planCommand } from "./plan-command.ts";
 
+/** A task that exceeds its `disk` is killed when it has added this much to a nearly full disk. */
+const MAX_GROWTH_IN_SHORTAGE_BYTES = 64 * 1024 ** 2;
+
 export interface ProcessContainersOptions {
   /** Holds one directory per run; created if missing. On a local file system, used by one agent at a time. */
   readonly directory: string;
@@ -279,6 +282,11 @@ export class ProcessContainers implements Containers, InnerCommands {
     return groups?.has(runId) === true ? groups.processesIn(runId) : [state.pid, ...descendants(state.pid)];
   }
 
+  /** Undefined if this host cannot measure sandboxes. */
+  get diskUse(): Pick<DiskUse, "measureNow" | "setShortage"> | undefined {
+    return this.#disk;
+  }
+
   limitDisk(limitOf: (runId: string) => number | undefined): void {
     this.#diskLimitOf = limitOf;
   }
@@ -317,8 +325,8 @@ export class ProcessContainers implements Containers, InnerCommands {
       directory: this.#options.directory,
       intervalMs: this.#diskBounds.intervalMs,
       runs: () => watch.live(),
-      onCount: (runId, bytes) =>
-        void this.#keepDiskLimit(runId, bytes).catch((problem: unknown) => this.#report(`disk limit of run ${runId}`, problem)),
+      onCount: (runId, bytes, grownBytes) =>
+        void this.#keepDiskLimit(runId, bytes, grownBytes).catch((problem: unknown) => this.#report(`disk limit of run ${runId}`, problem)),
       onProblem: (problem) => this.#report("count of the disk that tasks use", problem),
     });
   }
@@ -383,18 +391,20 @@ export class ProcessContainers implements Containers, InnerCommands {
     return { ...finding, state: { ...state, ...(isSure && { returned }), ...(memoryLimit !== undefined && { memoryLimit }) } };
   }
 
-  async #keepDiskLimit(runId: string, bytes: number): Promise<void> {
-    const limit = this.#diskBounds.isEnforced ? this.#diskLimitOf(runId) : undefined;
-    if (limit !== undefined && bytes > limit) await this.killForDisk(runId, limit);
+  async #keepDiskLimit(runId: string, bytes: number, grownBytes: number): Promise<void> {
+    const limit = this.#diskLimitOf(runId);
+    if (bytes <= (limit ?? 0)) return;
+    if (limit !== undefined && this.#diskBounds.isEnforced) await this.killForDisk(runId, limit);
+    else if (grownBytes >= MAX_GROWTH_IN_SHORTAGE_BYTES) await this.killForDisk(runId, limit ?? 0, true);
   }
 
   /** The reason is written first, and the kill follows from it, whichever agent sees that. A kill under way keeps its own. */
-  async killForDisk(runId: string, limit: number): Promise<void> {
+  async killForDisk(runId: string, limit: number, filledDisk = false): Promise<void> {
     const runDirectory = this.#directoryOf(runId);
     const { state, ledger } = await inspectRun(runDirectory, this.#boot);
     if (state.kind !== "running") return;
     if (ledger.graceSeconds !== undefined) return this.kill(runId, 0);
-    await append(runDirectory, `exceeded disk ${limit}`);
+    await append(runDirectory, `exceeded disk ${limit}${filledDisk ? " full" : ""}`);
     await this.#watch?.look(runId);
   }
 

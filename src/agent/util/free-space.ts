@@ -6,6 +6,9 @@ import { MesarchError } from "../../util/base/errors.ts";
 /** The smaller of these two amounts is kept free for the tasks that are already running. */
 const RESERVED_FRACTION = 0.01;
 const RESERVED_BYTES = 1024 ** 3;
+/** The agent releases this much of its reserve on a full disk. It is not for images or downloads, except on a very small disk. */
+export const WORKING_ROOM_BYTES = 128 * 1024 ** 2;
+const SMALL_DISK_BYTES = 3 * 1024 ** 3;
 
 export class NoSpaceError extends MesarchError {
   /** The additional free bytes that the request needs. */
@@ -27,7 +30,8 @@ export async function checkFreeSpace(directory: string, bytes = 0): Promise<void
 
 /** Returns the free bytes beyond the reserve, which is negative if the file system is almost full. */
 export function usableBytes({ bavail, blocks, bsize }: StatsFs): number {
-  return bavail * bsize - Math.min(RESERVED_BYTES, RESERVED_FRACTION * blocks * bsize);
+  const total = blocks * bsize;
+  return bavail * bsize - Math.max(total < SMALL_DISK_BYTES ? 0 : WORKING_ROOM_BYTES, Math.min(RESERVED_BYTES, RESERVED_FRACTION * total));
 }
 
 /** Returns the free fraction of blocks or of inodes, whichever is lower. Inodes count only where their number is fixed. */

@@ -121,6 +121,10 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
     this.#usage = new DiskUse({ clock, directory: "/", measured: '"$run/."', intervalMs: disk.intervalMs, runs, onCount, onProblem });
   }
 
+  measureNow(): void {
+    this.#usage?.measureNow();
+  }
+
   usedBytes(volume: VolumeSpec): number | undefined {
     const directory = this.directoryOf(volume);
     return directory === undefined ? undefined : this.#usage?.bytesOf(directory);

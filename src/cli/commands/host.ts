@@ -83,6 +83,7 @@ async function start(host: Host, daemons: readonly HostDaemon[]): Promise<void> 
     await host.untilListening(daemon);
     host.note(`${daemon} is running`);
   }
+  await (await import("../host/etcd-space.ts")).protectEtcdWithoutAgent(host);
 }
 
 async function stop(host: Host, daemons: readonly HostDaemon[], isDisabled: boolean): Promise<void> {
@@ -124,6 +125,7 @@ function defineRenew(command: Command, io: Io): void {
     const { openHost, requirePrivileges } = await import("../host/preflight.ts");
     const host = await openHost(values.root, io, START_TIMEOUT_MS);
     requirePrivileges(host.paths);
+    await (await import("../host/etcd-space.ts")).protectEtcdWithoutAgent(host);
     await (await import("../host/renewal.ts")).replaceExpired(host);
   });
 }

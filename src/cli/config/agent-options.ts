@@ -131,6 +131,12 @@ export const agentOptions = {
     also: { off: "off" },
     group: tasks,
   }),
+  reserveDisk: choice(["auto", "on", "off"], {
+    doc: "Allocate the space of volumes and of the host's etcd member in advance, and kill tasks that fill the disk; auto: if the agent uses /etc/mesarch/agent.yaml",
+    default: "auto",
+    also: { on: "on", off: "off" },
+    group: tasks,
+  }),
   enforceContainerDiskQuota: onOff({ doc: "Kill a task that uses more disk space than it was allocated", default: false, group: tasks }),
   containerPortsWatchInterval: duration({
     doc: "Interval between checks of the ports that tasks listen on; applies with --isolation=network/ports",

@@ -101,6 +101,7 @@ export async function runAgent(
     daemonPorts: isInstalled("agent", configFile) ? await watchFiles(daemonPorts, reloadContext) : undefined,
     disk: { intervalMs: config.containerDiskWatchInterval, isEnforced: config.enforceContainerDiskQuota },
     diskLimits: config.diskLimits,
+    reserveDisk: diskReservation(config, isInstalled("agent", configFile)),
     timings: {
       updateRetryMs: config.updateRetry,
       updateRetryMaxMs: config.updateRetryMax,
@@ -122,6 +123,12 @@ export async function runAgent(
     const isRestarting = await Promise.race([address.nextChange(stopped.signal), untilDone(agent)]);
     if (isRestarting !== true) return;
   }
+}
+
+/** By default, the agents of developers and tests allocate nothing. */
+function diskReservation({ reserveDisk }: AgentConfig, isHostsAgent: boolean): AgentOptions["reserveDisk"] {
+  const isOn = reserveDisk === "auto" ? isHostsAgent && process.platform === "linux" : reserveDisk === "on";
+  return isOn ? { etcdDirectory: isHostsAgent ? hostPaths("/").state("etcd") : undefined } : undefined;
 }
 
 async function untilDone(agent: RunningAgent): Promise<void> {

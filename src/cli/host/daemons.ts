@@ -16,6 +16,7 @@ import { createFromRegistry } from "../security/registry-token.ts";
 import { agentSettings, frameworkSettings, masterSettings } from "./configs.ts";
 import { forgetLoginMasters } from "../contexts/login-masters.ts";
 import { ownEtcd } from "./etcd-member.ts";
+import { protectEtcdWithoutAgent } from "./etcd-space.ts";
 import { setAside } from "./files.ts";
 import type { Host } from "./host.ts";
 import type { ClientDaemon } from "./layout.ts";
@@ -35,6 +36,7 @@ export async function startMaster(host: Host, etcdPrefix: string | undefined): P
   await host.configure("master", masterSettings(host.record, host.paths, etcdPrefix));
   await host.supervisor.start("master");
   await host.untilListening("master");
+  await protectEtcdWithoutAgent(host);
 }
 
 /** Keeps the identity in `path` if it is a valid admin's of this cluster. Any other is kept under a new name. */

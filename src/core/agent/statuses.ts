@@ -45,6 +45,7 @@ interface Exceeded {
   /** As Mesos names the resource. */
   readonly name: "mem" | "disk";
   readonly limitBytes: number;
+  readonly filledDisk?: true;
 }
 
 const EXCEEDED = {
@@ -279,11 +280,13 @@ export function excessOf(run: RunState, takenPorts: readonly number[] = []): Pic
 }
 
 function inWords(exceeded: Exceeded): string {
+  if (exceeded.filledDisk)
+    return `The host's disk is nearly full, and the task kept writing beyond the ${mebibytes(exceeded)} MiB of disk that it requested`;
   return `Its ${EXCEEDED[exceeded.name].words} of ${mebibytes(exceeded)} MiB was exceeded`;
 }
 
-function exceededBy({ memoryLimit, diskLimit }: Exited): Exceeded | undefined {
-  if (diskLimit !== undefined) return { name: "disk", limitBytes: diskLimit };
+function exceededBy({ memoryLimit, diskLimit, filledDisk }: Exited): Exceeded | undefined {
+  if (diskLimit !== undefined) return { name: "disk", limitBytes: diskLimit, ...(filledDisk && { filledDisk }) };
   return memoryLimit === undefined ? undefined : { name: "mem", limitBytes: memoryLimit };
 }
 

@@ -119,6 +119,8 @@ export type RunState =
       readonly endedAtMs: number;
       readonly memoryLimit?: number;
       readonly diskLimit?: number;
+      /** The disk limit was enforced because the host's disk was nearly full. */
+      readonly filledDisk?: true;
       /** A guest was killed without the agent, because its holder or the holder's lease had ended (24.4). */
       readonly orphaned?: true;
       /** Why the runtime could not start the command. `status` is then 127 (not found), 126 (not executable) or 125. */

@@ -35,6 +35,8 @@ export interface TaskVolumes {
   directoryOf(volume: VolumeSpec): string | undefined;
   /** Starts measuring the volumes that `inUse` returns. `onExceeded` is called for a volume whose writers must be killed. */
   measure(inUse: () => Iterable<VolumeSpec>, onExceeded: (volume: VolumeSpec) => void): void;
+  /** Starts the next measurement early. */
+  measureNow?(): void;
   /** Undefined until the volume has been measured. */
   usedBytes(volume: VolumeSpec): number | undefined;
 }

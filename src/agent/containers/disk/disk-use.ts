@@ -22,12 +22,15 @@ export interface DiskUseOptions extends Pick<DiskBounds, "intervalMs"> {
   readonly measured?: string;
   /** Called before every scan. */
   readonly runs: () => Iterable<string>;
-  readonly onCount: (runId: string, bytes: number) => void;
+  /** `grownBytes` is what the run has added during the current shortage of disk space, if there is one. */
+  readonly onCount: (runId: string, bytes: number, grownBytes: number) => void;
   readonly onProblem: (problem: unknown) => void;
 }
 
 interface Count {
   readonly bytes: number;
+  /** The last count before the current shortage. */
+  readonly baseBytes: number;
   readonly tookMs: number;
   readonly at: number;
 }
@@ -59,6 +62,9 @@ export class DiskUse implements Disposable {
   /** The scans in progress: at most one for the slow sandboxes and one for the others. */
   readonly #scans = new Map<"long" | "short", Scan>();
   #cancel: () => void = () => {};
+  #isShort = false;
+  /** False if the shortage is older than this process, which then knows no earlier counts. */
+  #hadRoom = false;
 
   constructor(options: DiskUseOptions) {
     this.#options = options;
@@ -68,6 +74,16 @@ export class DiskUse implements Disposable {
   /** Returns undefined until the run has been measured. */
   bytesOf(runId: string): number | undefined {
     return this.#counts.get(runId)?.bytes;
+  }
+
+  /** Measures the runs without waiting for the interval. Large ones still get their pauses. */
+  measureNow(): void {
+    this.#measureAll();
+  }
+
+  setShortage(isShort: boolean): void {
+    this.#isShort = isShort;
+    this.#hadRoom ||= !isShort;
   }
 
   [Symbol.dispose](): void {
@@ -129,10 +145,12 @@ export class DiskUse implements Disposable {
     const bytes = kibibytes * 1024;
     const at = this.#options.clock.now();
     const tookMs = at - begunAt;
-    this.#counts.set(runId, { bytes, tookMs, at });
+    const earlier = this.#counts.get(runId)?.baseBytes ?? (this.#hadRoom ? 0 : bytes);
+    const baseBytes = this.#isShort ? Math.min(earlier, bytes) : bytes;
+    this.#counts.set(runId, { bytes, baseBytes, tookMs, at });
     if (tookMs > LONG_MS) this.#long.add(runId);
     else this.#long.delete(runId);
-    this.#options.onCount(runId, bytes);
+    this.#options.onCount(runId, bytes, bytes - baseBytes);
   }
 }
 

@@ -36,13 +36,13 @@ export function isFinal({ kind }: RunState): boolean {
 
 async function recordedState(
   runDirectory: string,
-  { start, child, failure, signalled, returned, exit, shutdown, diskLimit, orphaned }: Ledger,
+  { start, child, failure, signalled, returned, exit, shutdown, diskLimit, filledDisk, orphaned }: Ledger,
 ): Promise<RunState | undefined> {
   if (exit && shutdown) return { kind: "lost", byShutdown: true };
   // The exit is the last entry of all but a late kill.
   if (exit) {
     const endedAtMs = Math.trunc((await stat(ledgerPath(runDirectory))).mtimeMs);
-    const exceeded = exit.killed && diskLimit !== undefined && { diskLimit };
+    const exceeded = exit.killed && diskLimit !== undefined && { diskLimit, ...(filledDisk && { filledDisk }) };
     const status = signalled !== undefined && exit.status === KILLED_STATUS ? 128 + signalled : exit.status;
     return { kind: "exited", ...exit, status, endedAtMs, ...(returned && { returned }), ...(orphaned && { orphaned }), ...exceeded };
   }

@@ -12,6 +12,7 @@ import { readText, withLocalFile, writeOnce } from "./local-file.ts";
  *     child <pid> <start time>         about to become the command  | child void
  *     failed <cause>                   why there will be no child
  *     exceeded disk <bytes>            the kill that follows is for taking more than that
+ *     exceeded disk <bytes> full       the same, because it kept writing to a nearly full disk
  *     exceeded memory <bytes>          the same, after the kernel has killed one of its processes for that
  *     survived oom <count>             OOM kills from before an upgrade, which do not count
  *     grace <seconds>                  for the kill that a shutdown of the host makes
@@ -32,6 +33,7 @@ export interface Ledger {
   readonly failure?: string;
   /** In bytes; the run was ended for taking more. */
   readonly diskLimit?: number;
+  readonly filledDisk?: true;
   /** In bytes; the kernel killed one of its processes for using more. */
   readonly memoryLimit?: number;
   readonly survivedOomKills?: number;
@@ -55,6 +57,7 @@ export type AgentEntry =
   | "start cancelled"
   | "child void"
   | `exceeded ${"disk" | "memory"} ${number}`
+  | `exceeded disk ${number} full`
   | `survived oom ${number}`
   | `${"kill" | "grace"} ${string}`;
 
@@ -72,6 +75,7 @@ export function parseLedger(text: string): Ledger {
   lines.pop();
   for (const line of lines) {
     const [kind, ...words] = line.split(" ");
+    if (/^exceeded disk \d+ full$/.test(line)) ledger.filledDisk = true;
     if (kind === "fetched") ledger.fetched = true;
     else if (kind === "start") ledger.start ??= parseStart(words);
     else if (kind === "child") ledger.child ??= parseChild(words);

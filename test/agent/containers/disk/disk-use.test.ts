@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { DiskUse } from "../../../../src/agent/containers/disk/disk-use.ts";
 import { describeLimitEnforcement } from "../../../../src/agent/containers/host/host-tools.ts";
+import { excessOf } from "../../../../src/core/agent/statuses.ts";
 import { Arrivals } from "../../../support/arrivals.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
@@ -82,6 +83,31 @@ test("a run that exceeds its disk limit is killed, and the reason survives an ag
   await using next = await host.open();
   t.like(await next.inspect(greedy.runId), { kind: "exited", diskLimit: limit });
   t.is((await next.inspect(modest.runId)).kind, "running");
+});
+
+test("on a nearly full disk, only a run that keeps writing beyond its limit is killed", async (t) => {
+  await using host = await ProcessHost.make({ disk: { intervalMs: 600_000, isEnforced: false } });
+  await using containers = await host.open();
+  const runs = new ObservedRuns(containers);
+  const [idle, entitled, filler] = [0, 1, 2].map(() => host.shell("exec sleep 1000"));
+  const grow = async ({ runId, sandbox }): Promise<void> => {
+    await writeFile(join(sandbox, "file"), Buffer.alloc(65 * MEBIBYTE, 1));
+    await eventually(async () => {
+      containers.diskUse.measureNow();
+      return (await containers.inspect(runId)).kind === "exited" || (await containers.usage([runId])).get(runId)?.diskUsedBytes > 64 * MEBIBYTE;
+    }, "the file has been measured");
+  };
+  containers.limitDisk((runId) => (runId === entitled.runId ? 100 * MEBIBYTE : undefined));
+  for (const spec of [idle, entitled, filler]) await containers.start(spec).then(() => runs.until(spec.runId, "running"));
+  containers.diskUse.setShortage(false);
+  await grow(idle);
+  containers.diskUse.setShortage(true);
+  await grow(entitled);
+  await grow(filler);
+  const end = await runs.until(filler.runId, "exited");
+  t.like(end, { killed: true, diskLimit: 0, filledDisk: true });
+  t.regex(excessOf(end).message, /^The host's disk is nearly full/);
+  for (const { runId } of [idle, entitled]) t.is((await containers.inspect(runId)).kind, "running");
 });
 
 test("the next agent kills a run whose exceeded disk limit was recorded before a crash", async (t) => {

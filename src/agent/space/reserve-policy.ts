@@ -1,0 +1,117 @@
+/**
+ * Decides the size of a disk's reserve: a file that holds the space which is promised to plain volumes and to etcd, so that other
+ * writers find the disk full first. A released block is free for any writer, so the reserve is released in small parts, and not while
+ * a fast writer would take them.
+ */
+import type { StatsFs } from "node:fs";
+import { WORKING_ROOM_BYTES } from "../util/free-space.ts";
+
+const MIB = 1024 ** 2;
+const GIB = 1024 ** 3;
+/** Smaller differences do not change the file. */
+export const STEP_BYTES = 16 * MIB;
+/** Below this, the free space is raised to `WORKING_ROOM_BYTES`. etcd needs 64 MB for each segment of its log. */
+const LOW_BYTES = 96 * MIB;
+/** ext4 keeps 5 % for root by default, and a little for itself. */
+const MAX_ROOT_SHARE = 0.06;
+const FAST_BYTES_PER_MS = (8 * MIB) / 1_000;
+/** How long a fast writer must have paused before a release. It grows whenever one takes what was released. */
+const QUIET_MS = { min: 200, max: 30_000, factor: 4 };
+
+export interface DiskSpace {
+  readonly total: number;
+  /** Includes the blocks that only root may use. */
+  readonly free: number;
+  readonly available: number;
+}
+
+export function diskSpaceOf({ blocks, bfree, bavail, bsize }: StatsFs): DiskSpace {
+  return { total: blocks * bsize, free: bfree * bsize, available: bavail * bsize };
+}
+
+/** Below this, the agent removes old sandboxes immediately, and stops tasks that fill the disk. */
+export function floorBytes({ total }: DiskSpace): number {
+  return Math.min(GIB, Math.max(384 * MIB, total / 50));
+}
+
+/** The reserve grows only while this much stays available. */
+export function marginBytes(disk: DiskSpace): number {
+  return Math.max(2 * floorBytes(disk), Math.min(10 * GIB, disk.total / 10));
+}
+
+export interface ReserveFacts {
+  readonly disk: DiskSpace;
+  readonly heldBytes: number;
+  /** The bytes that the volumes and etcd may still write. */
+  readonly promisedBytes: number;
+  /** False while some promises may be unknown. */
+  readonly isComplete: boolean;
+  readonly now: number;
+}
+
+export interface ReserveDecision {
+  readonly bytes: number;
+  /** The part of the promised space that the reserve lacks. */
+  readonly missingBytes: number;
+}
+
+export class ReservePolicy {
+  #last: ReserveFacts | undefined;
+  /** A disk without available blocks does not show how many are kept for root. */
+  #rootBytes: number | undefined;
+  #quietSince = -Infinity;
+  #quietMs = QUIET_MS.min;
+  #hasReleased = false;
+  #hasProbed = false;
+
+  decide(facts: ReserveFacts): ReserveDecision {
+    const { disk, heldBytes, promisedBytes, isComplete } = facts;
+    const usedBytes = inSteps(this.#last?.promisedBytes ?? 0) - inSteps(promisedBytes);
+    this.#observe(facts);
+    // After root has filled the disk, its own blocks must be freed before other users can write.
+    const rootBytes = Math.min(this.#rootBytes ?? Infinity, MAX_ROOT_SHARE * disk.total);
+    const wanted = promisedBytes === 0 ? 0 : inSteps(promisedBytes) + inSteps(rootBytes);
+    const spare = disk.available - marginBytes(disk);
+    let bytes = heldBytes;
+    if (spare >= 0) bytes += Math.max(0, Math.min(wanted - heldBytes, spare - (spare % STEP_BYTES)));
+    else bytes -= Math.max(0, usedBytes) + this.#workingRoom(facts);
+    bytes = Math.max(0, isComplete ? Math.min(bytes, wanted) : bytes);
+    return { bytes, missingBytes: Math.max(0, wanted - bytes) };
+  }
+
+  #observe(facts: ReserveFacts): void {
+    const { disk, heldBytes, now } = facts;
+    const last = this.#last ?? facts;
+    this.#last = facts;
+    if (disk.available > 0) this.#rootBytes = disk.free - disk.available;
+    const written = last.disk.free + last.heldBytes - disk.free - heldBytes;
+    if (written > FAST_BYTES_PER_MS * (now - last.now)) {
+      if (this.#hasReleased) this.#quietMs = Math.min(QUIET_MS.max, this.#quietMs * QUIET_MS.factor);
+      this.#hasReleased = false;
+      this.#hasProbed = false;
+      this.#quietSince = now;
+    }
+    if (disk.available >= floorBytes(disk) || now - this.#quietSince > 2 * QUIET_MS.max) {
+      this.#quietMs = QUIET_MS.min;
+      this.#hasReleased = false;
+    }
+  }
+
+  /** Returns the bytes to release so that small writes succeed. */
+  #workingRoom({ disk, now }: ReserveFacts): number {
+    if (disk.available >= LOW_BYTES || now - this.#quietSince < this.#quietMs) return 0;
+    this.#hasReleased = true;
+    if (!this.#hasProbed && disk.available === 0) {
+      // A small part shows whether a writer is still retrying. Otherwise it would take all of root's share each time.
+      this.#hasProbed = true;
+      this.#quietSince = now;
+      return STEP_BYTES;
+    }
+    const owedToRoot = Math.max(0, (this.#rootBytes ?? 0) - disk.free);
+    return owedToRoot + WORKING_ROOM_BYTES - disk.available;
+  }
+}
+
+function inSteps(bytes: number): number {
+  return Math.ceil(bytes / STEP_BYTES) * STEP_BYTES;
+}
