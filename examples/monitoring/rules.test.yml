@@ -2,6 +2,20 @@
 rule_files: [rules.yml]
 evaluation_interval: 10s
 tests:
+  - name: a listed problem raises an alert, unless its kind has one of its own
+    interval: 10s
+    input_series:
+      - { series: 'mesarch_problems{job="mesarch",kind="disk",subject="h1:/"}', values: "1x20" }
+      - { series: 'mesarch_problems{job="mesarch",kind="copy",subject="/db"}', values: "1x20" }
+    alert_rule_test:
+      - { eval_time: 30s, alertname: MesarchProblem }
+      - eval_time: 2m
+        alertname: MesarchProblem
+        exp_alerts:
+          - exp_labels: { job: mesarch, kind: disk, subject: "h1:/", severity: warning }
+            exp_annotations:
+              summary: "h1:/ has a problem of the kind disk; mesarch status shows its cause and the next step"
+              runbook_url: "docs/problems.md#kinds"
   - name: missing and failing backups are reported, unless they were turned off
     interval: 1m
     input_series:

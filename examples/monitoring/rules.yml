@@ -93,6 +93,14 @@ groups:
         annotations:
           summary: More than a third of the agents are disconnected
           runbook_url: docs/troubleshooting.md#lost-agents
+      # The list of problems, as in mesarch status. The kinds that are left out have alerts of their own.
+      - alert: MesarchProblem
+        expr: max by (job, kind, subject) (mesarch_problems{kind!~"host|service|rollout|degraded|job|backup|copy|diverged"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.subject }} has a problem of the kind {{ $labels.kind }}; mesarch status shows its cause and the next step"
+          runbook_url: docs/problems.md#kinds
       - alert: MesarchProcessBusy
         expr: nodejs_eventloop_delay_max_seconds{job=~".*mesarch.*"} > 0.5
         for: 2m
@@ -113,7 +121,10 @@ groups:
       - alert: MesarchServiceDown
         expr: >-
           max by (job, service) (mesarch_service_instances_ready) == 0
-          and max by (job, service) (mesarch_service_instances_desired) > 0
+          and (
+            max by (job, service) (mesarch_service_instances_desired) > 0
+            or max by (job, service) (label_replace(mesarch_problems{kind="service"}, "service", "$1", "subject", "(.*)"))
+          )
         for: 2m
         labels: { severity: critical }
         annotations:

@@ -19,7 +19,7 @@ export const speakers: Readonly<Record<string, readonly string[]>> = {
   "src/master/etcd/expiry.ts": ["expiryWarnings"],
   "src/master/etcd/membership.ts": ["doubtsOf"],
   "src/master/reporting/master-report.ts": ["#outage"],
-  "src/master/reporting/master-roll.ts": ["describeMissing"],
+  "src/core/model/problems/cluster.ts": ["describeMissingMaster", "describeFailingBackups"],
   "src/master/election/watchtower.ts": ["doubts"],
 };
 /** Shorter texts are names and parts of sentences. */

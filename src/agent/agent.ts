@@ -2,6 +2,7 @@
  * The agent's shell: inputs from masters, processes and the clock go through one mailbox to the machine; what it writes
  * becomes durable; then what it wants is done. Stopping it, or its death, ends no task.
  */
+import { describeDisk, type DiskSpace, fillingDisks, isFull } from "../core/model/disk-space.ts";
 import { ExecutorSessions } from "../api/executor-sessions.ts";
 import type { Clock } from "../util/async/clock.ts";
 import { retryWithBackoff } from "./util/retry-with-backoff.ts";
@@ -92,6 +93,8 @@ export interface AgentPorts {
   readonly introduceTo?: ((sandbox: string) => Promise<void>) | undefined;
   /** What operators are to be told of this agent's certificate; empty: nothing. */
   readonly certificateDoubt?: (() => string) | undefined;
+  /** The disks that this host's daemons use: as last measured, and measured with a blocking call. */
+  readonly disks?: { readonly disks: readonly DiskSpace[]; measureNow(): readonly DiskSpace[] } | undefined;
   /** The agent accepts JWTs without checking their issuer, which the leader reports in its status. */
   readonly acceptsAnyIssuer?: boolean | undefined;
   /** What operators are told of this process by Mesos' API. */
@@ -379,7 +382,7 @@ export class Agent implements Component {
   #step(input: Input): void {
     const { clock, onRun } = this.#ports;
     if (input.kind === "runChanged") onRun?.(input.runId, input.state);
-    const step = this.#machine.step(input, clock.now(), clock.wall());
+    const step = this.#machine.step(this.#withFullDisk(input), clock.now(), clock.wall());
     for (const write of step.writes) {
       this.#observer.decided(write);
       this.mesos.decided(write);
@@ -402,7 +405,16 @@ export class Agent implements Component {
     if (body?.$case !== "pong") return message;
     const [certificateDoubt, { acceptsAnyIssuer }] = [this.#ports.certificateDoubt?.(), this.#ports];
     const value = { ...body.value, ...(certificateDoubt && { certificateDoubt }), ...(acceptsAnyIssuer === true && { acceptsAnyIssuer }) };
-    return { ...message, body: { $case: "pong", value } };
+    const disks = fillingDisks(this.#ports.disks?.disks ?? []);
+    return { ...message, body: { $case: "pong", value: disks.length === 0 ? value : { ...value, fillingDisks: { disks } } } };
+  }
+
+  /** A program that fails on a full disk can rarely log why. */
+  #withFullDisk(input: Input): Input {
+    if (input.kind !== "runChanged" || input.state.kind !== "exited" || input.state.status === 0) return input;
+    if (input.state.killed && input.state.filledDisk !== true) return input;
+    const disk = this.#ports.disks?.measureNow().find(isFull);
+    return disk === undefined ? input : { ...input, state: { ...input.state, fullDisk: describeDisk(disk, "its host") } };
   }
 
   #withNetwork(message: AgentMessage): AgentMessage {

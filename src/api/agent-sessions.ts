@@ -2,6 +2,7 @@
  * Agent streams, whatever carries them. An agent keeps one to every master; only the leader's says `lead`. Each
  * leadership gives each stream a new session number, so that words of an older one are dropped (12.1, 12.2).
  */
+import { fillingDisks } from "../core/model/disk-space.ts";
 import { type Clock, systemClock } from "../util/async/clock.ts";
 import type { Input, SessionId } from "../core/master/step/input.ts";
 import type { Output } from "../core/master/step/output.ts";
@@ -369,6 +370,7 @@ function toInput({ session, parts }: Stream, body: NonNullable<AgentMessage["bod
         sequence: body.value.sequence,
         certificateDoubt: body.value.certificateDoubt?.slice(0, LONGEST_DOUBT),
         acceptsAnyIssuer: body.value.acceptsAnyIssuer,
+        ...(body.value.fillingDisks && { fillingDisks: fillingDisks(body.value.fillingDisks.disks) }),
       };
     case "epochRefused": {
       const stored = body.value.storedEpoch;

@@ -1,4 +1,7 @@
 /** Reads the health of the caller's services and jobs from their frameworks, and shows it. */
+import type { HealthReadings } from "../core/model/problems/list.ts";
+import { type Problem, VOLUME_KINDS, type Workload } from "../core/model/problems/problem.ts";
+import { type HealthReading, workloadProblems } from "../core/model/problems/workloads.ts";
 import type { ProtectionReport } from "../core/model/volume-protection.ts";
 import { byUrgency, HEALTH_STATES, type HealthReport, isUnhealthy, unhealthyCount, type WorkloadHealth } from "../core/model/workload-health.ts";
 import { toMesarchError } from "../util/base/errors.ts";
@@ -6,16 +9,12 @@ import { printable } from "../util/base/printable.ts";
 import type { Client } from "./client.ts";
 import { frameworkApi } from "./framework-api.ts";
 import type { Colors } from "./output/color.ts";
-import { describeSaves, subjectOf, summarizeProtection } from "./output/protection.ts";
+import { type Line, problemLines } from "./output/problems.ts";
+import { describeVolumes, summarizeProtection } from "./output/protection.ts";
+import { counted } from "./output/render.ts";
 import { lastOutput, outputLines } from "./task/last-output.ts";
 
-type Reading = HealthReport | { readonly error: string };
-type Line = [label: string, text: string];
-
-/** A framework that the cluster does not have is undefined. */
-export interface Workloads {
-  readonly services?: Reading | undefined;
-  readonly jobs?: Reading | undefined;
+export interface Workloads extends HealthReadings {
   /** The last lines of failed tasks, by task id. */
   readonly output?: ReadonlyMap<string | undefined, readonly string[]>;
 }
@@ -32,7 +31,7 @@ export async function readWorkloads(client: Client, all: boolean = false): Promi
   return { services, jobs };
 }
 
-async function read(client: Client, name: "services" | "cron", all: boolean): Promise<Reading | undefined> {
+async function read(client: Client, name: "services" | "cron", all: boolean): Promise<HealthReading | undefined> {
   const timeout = Math.min(client.config.timeout, TIMEOUT_MS);
   let exists = false;
   try {
@@ -56,12 +55,6 @@ export async function withOutput({ operator }: Client, workloads: Workloads): Pr
   return { ...workloads, output: new Map(taskIds.map((taskId, index) => [taskId, outputLines(excerpts[index]!)])) };
 }
 
-export const RESTORE_REMEDY = "Apply the definitions again. To give up the rest, run mesarch service accept-restore.";
-
-export function leftByRestore({ services }: Workloads): string | undefined {
-  return services === undefined || "error" in services ? undefined : services.leftByRestore;
-}
-
 export function frameworkWarnings({ services }: Workloads): readonly string[] {
   return services === undefined || "error" in services ? [] : (services.warnings ?? []);
 }
@@ -70,47 +63,42 @@ export function protectionIn({ services }: Workloads): ProtectionReport | undefi
   return services === undefined || "error" in services ? undefined : services.volumes;
 }
 
+/** The exit code of `status --workloads` covers the health of workloads, their volumes, and what a restore has left. */
 export function needsAttention({ services, jobs }: Workloads): boolean {
-  if (leftByRestore({ services }) !== undefined || (protectionIn({ services })?.withWarnings ?? 0) > 0) return true;
+  const { problems } = workloadProblems("service", services);
+  if (problems.some(({ kind }) => kind === "restore" || VOLUME_KINDS.has(kind)) || (protectionIn({ services })?.withWarnings ?? 0) > 0) return true;
   return [services, jobs].some((reading) => reading !== undefined && ("error" in reading || unhealthyCount(reading) > 0));
 }
 
 export function workloadLines({ services, jobs, output }: Workloads, colors: Colors): Line[] {
-  const left = leftByRestore({ services });
-  const restore: Line[] = left === undefined ? [] : [["Restore", colors.yellow(`${printable(left)}. ${RESTORE_REMEDY}`)]];
-  return [
-    ...restore,
-    ...linesOf("Services", services, colors, "`mesarch service status ID`", output),
-    ...volumeLines(protectionIn({ services }), colors),
-    ...linesOf("Jobs", jobs, colors, "`mesarch cron history NAME`", output),
-  ];
+  const linesOf = (problems: readonly Problem[]): Line[] => problems.flatMap((each) => problemLines(each, colors, output?.get(each.failedTaskId)));
+  const section = (label: string, type: Workload["type"], reading: HealthReading | undefined): Line[] => {
+    if (reading === undefined) return [];
+    const { problems, omitted } = workloadProblems(type, reading);
+    if ("error" in reading) return [[label, colors.yellow(`health unknown: ${printable(reading.error)}`)], ...linesOf(problems).slice(1)];
+    const placeOf = ({ workload, kind }: Problem): "shared" | "volumes" | "own" =>
+      workload === undefined ? "shared" : VOLUME_KINDS.has(kind) ? "volumes" : "own";
+    const { shared = [], volumes = [], own = [] } = Object.groupBy(problems, placeOf);
+    const summary = HEALTH_STATES.filter((state) => (reading.counts[state] ?? 0) > 0).map((state) => `${reading.counts[state]} ${state}`);
+    const more: Line[] = omitted > 0 ? [["", `and ${counted(omitted, "more problem")}`]] : [];
+    return [
+      ...linesOf(shared),
+      [label, summary.join(", ") || "none"],
+      ...linesOf(own),
+      ...volumeLines(reading.volumes),
+      ...linesOf(volumes),
+      ...more,
+    ];
+  };
+  return [...section("Services", "service", services), ...section("Jobs", "job", jobs)];
 }
 
-function volumeLines(report: ProtectionReport | undefined, colors: Colors): Line[] {
+function volumeLines(report: ProtectionReport | undefined): Line[] {
   if (report === undefined || report.total === 0) return [];
-  const lines = report.listed.flatMap((volumes): Line[] => [
-    ["", printable(`${subjectOf(volumes)}: ${describeSaves(volumes, Date.now())}`)],
-    ...volumes.warnings.map(({ message }): Line => ["  warning", colors.yellow(printable(message))]),
-  ]);
+  const lines = report.listed.map((volumes): Line => ["", printable(describeVolumes(volumes, Date.now()))]);
   const omitted = report.watched - report.listed.length;
-  if (omitted > 0) lines.push(["", `and ${omitted} more; \`mesarch service copies ID\` has the details`]);
-  return [["Volumes", summarizeProtection(report)], ...lines];
-}
-
-function linesOf(label: string, reading: Reading | undefined, colors: Colors, command: string, output: Workloads["output"]): Line[] {
-  if (reading === undefined) return [];
-  if ("error" in reading) return [[label, colors.yellow(`health unknown: ${printable(reading.error)}`)]];
-  const { counts, workloads } = reading;
-  const summary = HEALTH_STATES.filter((state) => (counts[state] ?? 0) > 0).map((state) => `${counts[state]} ${state}`);
-  if (workloads.length === 0) return [[label, summary.join(", ") || "none"]];
-  const lines = workloads.flatMap(({ name, health: { state, reason }, failedTaskId }): Line[] => {
-    const color = state === "down" || state === "failing" ? colors.red : colors.yellow;
-    const last = output?.get(failedTaskId)?.map((line): Line => ["", line]) ?? [];
-    return [[`  ${printable(state)}`, `${color(printable(name))}: ${printable(reason)}`], ...last];
-  });
-  const omitted = unhealthyCount(reading) - workloads.length;
   if (omitted > 0) lines.push(["", `and ${omitted} more`]);
-  return [[label, `${summary.join(", ")}; ${command} has the details`], ...lines];
+  return [["Volumes", summarizeProtection(report)], ...lines];
 }
 
 /** Follows a table with the reasons of its unhealthy rows, which are too long for a column. An earlier release sends no health. */

@@ -220,6 +220,7 @@ export class Master implements AsyncDisposable {
         follower: this.#follower,
         leadership: () => this.#roles.leadership?.loop,
         leaderRevision: () => this.#report.leaderRevision(),
+        problems: () => this.#report.problems(),
       }),
     );
     this.#scope.defer(() => this.#hostProbes?.cancel());
@@ -303,6 +304,7 @@ export class Master implements AsyncDisposable {
       agentsConnected: this.#agentsReached(),
       hostProbes: this.#hostProbes?.list(),
       backup: this.#options.backup?.(),
+      fillingDisks: this.#report.ownDisks(),
       handingOver: this.#roles.leadership?.isReleased ?? false,
       clusterId: this.#follower.tables.meta?.clusterId ?? "",
       address: this.#options.address,

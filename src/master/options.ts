@@ -1,6 +1,7 @@
 import type { MasterSettings } from "../core/master/step/settings.ts";
 import { defaultMasterSettings } from "../core/master/step/settings.ts";
 import { defaultSuspicionSettings, type SuspicionSettings } from "../core/election/suspicion.ts";
+import type { DiskSpace } from "../core/model/disk-space.ts";
 import type { RateLimits } from "../core/model/rate-limits.ts";
 import { type BatchLimitSettings, defaultBatchLimit } from "./leading/batch-limit.ts";
 import { defaultPacing, type PacingSettings } from "./leading/pacer.ts";
@@ -53,6 +54,8 @@ export interface MasterOptions {
   readonly doubts?: (() => readonly string[]) | undefined;
   /** Returns the state of this master's scheduled backups. */
   readonly backup?: (() => BackupStatus) | undefined;
+  /** Returns the latest measurements of the disks that this host's daemons use. */
+  readonly disks?: (() => readonly DiskSpace[]) | undefined;
   /** Set in a cluster that `mesarch setup` has created, where the host of each etcd member has one master. */
   readonly hasMasterPerEtcdMember?: boolean | undefined;
   readonly machine: MasterSettings;

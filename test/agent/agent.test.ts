@@ -55,6 +55,8 @@ class Peer {
   }
 }
 
+const FULL_DISK = { path: "/var", freeBytes: 0, usedPercent: 100, inodesPercent: 1 };
+
 async function world(
   telemetry: Telemetry = telemetryOff(createLogger({ service: "a", role: "agent", name: "a", level: "silent" })),
   provisioner = new Provisioner({ isolation: new Set() }),
@@ -85,6 +87,7 @@ async function world(
   };
   const fetcher = { fetch: async () => {} };
   const checks = { run: async () => ({ kind: "exited", status: 0 }) as const };
+  const fullDisks = [];
   const ports = {
     checkpoint,
     containers: host.open(),
@@ -97,9 +100,24 @@ async function world(
     random: seededRandom(1),
     telemetry,
     certificateDoubt: () => "it expires",
+    disks: {
+      disks: [
+        { ...FULL_DISK, usedPercent: 91 },
+        { ...FULL_DISK, usedPercent: 89 },
+      ],
+      measureNow: () => fullDisks,
+    },
   };
   const agent = await Agent.start(settings, ["master:1"], ports);
-  return { agent, host, disk, peer: async () => new Peer(await links.next()), forgotten, [Symbol.asyncDispose]: () => agent[Symbol.asyncDispose]() };
+  return {
+    agent,
+    host,
+    disk,
+    fullDisks,
+    peer: async () => new Peer(await links.next()),
+    forgotten,
+    [Symbol.asyncDispose]: () => agent[Symbol.asyncDispose](),
+  };
 }
 
 test("the leader hears of a certificate that expires with each pong", async (t) => {
@@ -108,6 +126,19 @@ test("the leader hears of a certificate that expires with each pong", async (t) 
   await master.adopt(5);
   master.say({ $case: "ping", value: { sequence: 3 } });
   t.like((await master.heardOf("pong")).body, { value: { sequence: 3, certificateDoubt: "it expires" } });
+});
+
+test("a pong reports the filling disks, and a task that fails names a full one", async (t) => {
+  await using w = await world();
+  const master = await w.peer();
+  await master.adopt(5);
+  master.say({ $case: "ping", value: { sequence: 3 } });
+  t.like((await master.heardOf("pong")).body.value.fillingDisks.disks, { length: 1, 0: { path: "/var", usedPercent: 91 } });
+  master.say(launchOrder(1, { command: "serve" }));
+  acknowledge(master, await master.heardOf("update"));
+  w.fullDisks.push(FULL_DISK);
+  w.host.finish(launchId(1), 1);
+  t.regex(JSON.stringify((await master.heardOf("update")).body), /exited with status 1; the disk \/var on its host is 100 % full, with 0 MiB free/);
 });
 
 test("life of a task: started with its context, running, ended, acknowledged, its sandbox given free", async (t) => {

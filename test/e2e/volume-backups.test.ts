@@ -81,7 +81,7 @@ test("apply and the first backup report a wrong bucket", async (t) => {
   writeProject("bakcups");
   await t.throwsAsync(host.sh("mesarch service apply compose.yaml"), { message: /cannot be backed up: the bucket does not exist/ });
   t.regex(await eventually("the first backup", async () => (await backupsOf("sqlite")).problem), /the bucket does not exist/);
-  t.regex((await host.run("mesarch status")).out, /bank\/sqlite.*\n.*the bucket does not exist/);
+  t.regex((await host.run("mesarch status")).out, /backup +\/bank\/sqlite: .*the bucket does not exist/);
 });
 
 test("21.8 a corrected definition restarts nothing, and live databases are backed up", async (t) => {

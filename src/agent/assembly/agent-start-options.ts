@@ -57,6 +57,8 @@ export interface AgentOptions {
   readonly security?: AgentSecurity | undefined;
   /** Records changes and denied requests. If absent, nothing is audited. */
   readonly audit?: ServerSecurity["audit"];
+  /** Directories of the host's other daemons. The agent reports their disks too, if they are almost full. */
+  readonly hostDirectories?: readonly string[] | undefined;
   /** Whether `security` accepts JWTs without checking their issuer. */
   readonly acceptsAnyIssuer?: boolean;
   /** The authorization policy. Default: permissions depend on the kind of caller. */
@@ -184,6 +186,7 @@ export interface CompiledAgentOptions {
   readonly allowDrills: boolean;
   readonly allowExec: boolean;
   readonly logFile: string | undefined;
+  readonly hostDirectories: readonly string[];
   readonly flags: readonly Flag[];
   readonly build: Omit<VersionInfo, "version">;
   readonly version: string | undefined;
@@ -252,6 +255,7 @@ export async function compileAgentOptions(
     acceptsAnyIssuer: options.acceptsAnyIssuer ?? false,
     policy: options.policy ?? {},
     logFile: options.logFile,
+    hostDirectories: options.hostDirectories ?? [],
     flags: options.flags ?? [],
     build: options.build ?? {},
     version: options.version,

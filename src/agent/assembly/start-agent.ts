@@ -41,6 +41,7 @@ import { openVolumes } from "./open-volumes.ts";
 import { startSpaceGuard } from "./start-space-guard.ts";
 import { startUsageReports } from "./start-usage-reports.ts";
 import { taskOperations } from "./task-operations.ts";
+import { watchDisks } from "./watch-disks.ts";
 import { openClusterNetwork } from "./open-cluster-network.ts";
 
 export interface AgentDeps {
@@ -178,6 +179,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     protectPorts: privatePorts.protect,
     isolateUser: network.isolation.isolateUser,
     evicted: portGuard?.evicted,
+    disks: watchDisks(assembly),
     acceptsAnyIssuer: options.acceptsAnyIssuer,
     introduceTo: (sandbox) => authorities.install(sandbox),
     onRun: (runId, state) => nested?.taskChanged(runId, state),

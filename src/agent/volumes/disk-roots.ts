@@ -39,7 +39,7 @@ export async function volumeDirectories(workDirectory: string, resources: Resour
   return [...directories];
 }
 
-function sourcesOf({ entries }: Resources): DiskSource[] {
+export function sourcesOf({ entries }: Resources): DiskSource[] {
   return entries.flatMap(({ traits }) => traits?.source ?? []);
 }
 

@@ -2,6 +2,8 @@
 import { errorChain } from "../../util/base/errors.ts";
 import { epochText, NO_EPOCH } from "../../util/base/epoch.ts";
 import { printable } from "../../util/base/printable.ts";
+import { clusterProblems } from "../../core/model/problems/cluster.ts";
+import { listProblems } from "../../core/model/problems/list.ts";
 import { clientOptions } from "../config/client-options.ts";
 import type { Status } from "../../sdk/index.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";
@@ -11,6 +13,7 @@ import type { Io } from "../io.ts";
 import { Exit, exitCodeOf, explain } from "../exit-codes.ts";
 import { describeProtection } from "../network/switches.ts";
 import { describeBackups } from "../output/backups.ts";
+import { problemLines } from "../output/problems.ts";
 import { age, measuredSize } from "../output/render.ts";
 import { frameworkWarnings, needsAttention, readWorkloads, withOutput, workloadLines, type Workloads } from "../workload-health.ts";
 
@@ -30,10 +33,9 @@ export const define: Define = (command, io) => {
           return lastKnown(client, io, error);
         });
         const workloads = status.leader === "" ? {} : await readWorkloads(client);
-        const warnings = [...status.warnings, ...frameworkWarnings(workloads)];
-        await show({ ...status, warnings }, client, io, workloads);
+        await show(status, client, io, workloads);
         if (options.workloads === true && needsAttention(workloads)) throw new Exit(5);
-        if (status.leader === "" || warnings.length > 0) throw new Exit(5);
+        if (status.leader === "" || warningsOf(status, workloads).length > 0) throw new Exit(5);
       }),
     );
 };
@@ -50,9 +52,14 @@ async function lastKnown(client: Client, io: Io, why: unknown): Promise<never> {
   throw new Exit(2);
 }
 
+function warningsOf(status: Status, workloads: Workloads): string[] {
+  return [...status.warnings, ...frameworkWarnings(workloads)];
+}
+
 async function show(status: Status, client: Client, io: Io, workloads: Workloads = {}): Promise<void> {
   const { output, color } = client.config;
-  if (output === "json" || output === "yaml") await client.document({ kind: "Status", status, workloads });
+  const { problems } = listProblems(status, workloads);
+  if (output === "json" || output === "yaml") await client.document({ kind: "Status", status: { ...status, warnings: warningsOf(status, workloads) }, workloads, problems });
   // As bytes: text would lose its colours.
   else io.stdout.write(Buffer.from(screen(status, colors(color, io), await withOutput(client, workloads))));
 }
@@ -88,7 +95,6 @@ export function screen(status: Status, pc: Colors, workloads: Workloads = {}): s
       "Agents",
       `${status.agentsIn} registered, ${status.agentsConnected} connected, ${status.agentsConfirmed} confirmed, ${status.agentsUnreachable} unreachable`,
     ],
-    ...silenceLines(status.agentsSilent),
     ...versionLines(status.versions),
     ["Frameworks", `${status.frameworksActive} active, ${status.frameworksKnown} known`],
     ["Tasks", tasks.length === 0 ? "none" : printable(tasks.join(", "))],
@@ -98,7 +104,7 @@ export function screen(status: Status, pc: Colors, workloads: Workloads = {}): s
     ...(status.uiUrl === undefined ? [] : [["Web UI", printable(status.uiUrl)] satisfies [string, string]]),
     ...(status.open === undefined ? [] : [["Security", pc.yellow(printable(status.open))] satisfies [string, string]]),
     ...(status.jwtWarning === undefined ? [] : [["Security", pc.yellow(`warning: ${printable(status.jwtWarning)}`)] satisfies [string, string]]),
-    ...status.warnings.map((warning): [string, string] => ["Warning", pc.yellow(printable(warning))]),
+    ...clusterProblems(status).flatMap((problem) => problemLines(problem, pc)),
     ...workloadLines(workloads, pc),
   ];
   return lines.map(([name, value]) => `${pc.bold(name.padEnd(11))} ${value}\n`).join("");
@@ -110,8 +116,4 @@ function networkLines(settings: NonNullable<Status["network"]>["settings"]): [st
 
 function backupLines(backups: Status["backups"]): [string, string][] {
   return backups === undefined ? [] : [["Backups", `of etcd: ${printable(describeBackups(backups.masters, Date.now()))}`]];
-}
-
-function silenceLines(count: number = 0): [string, string][] {
-  return count === 0 ? [] : [["Silent hosts", `${count}; \`mesarch agent list\` names them`]];
 }

@@ -22,7 +22,7 @@ import { advertisedIp } from "../../util/net/own-address.ts";
 import { readinessNotifier } from "./systemd-notify.ts";
 import { watchFiles } from "./watch-files.ts";
 import { readDaemonPorts } from "../host/daemon-ports.ts";
-import { hostPaths, isInstalled } from "../host/layout.ts";
+import { hostPaths, isInstalled, writtenDirectories } from "../host/layout.ts";
 import { buildInfo, version } from "../version.ts";
 
 /** Resolves after a clean stop, or when the agent was marked gone. Otherwise rejects with an error for the operator. */
@@ -99,6 +99,7 @@ export async function runAgent(
     seccompProfile: config.seccompProfile,
     ports: { intervalMs: config.containerPortsWatchInterval, isEnforced: config.enforceContainerPorts },
     daemonPorts: isInstalled("agent", configFile) ? await watchFiles(daemonPorts, reloadContext) : undefined,
+    hostDirectories: isInstalled("agent", configFile) ? writtenDirectories() : undefined,
     disk: { intervalMs: config.containerDiskWatchInterval, isEnforced: config.enforceContainerDiskQuota },
     diskLimits: config.diskLimits,
     reserveDisk: diskReservation(config, isInstalled("agent", configFile)),

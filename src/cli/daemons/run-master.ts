@@ -1,5 +1,7 @@
 /** Runs a master process from its configuration until it is stopped or fails. */
+import { dirname } from "node:path";
 import { anySignal, delay } from "../../util/async/abort.ts";
+import { DiskWatch } from "../../util/files/disk-watch.ts";
 import type { MasterConfig } from "../config/master-options.ts";
 import { withInstanceMetadata } from "../cloud/cloud.ts";
 import { mesosFlags } from "../config/mesos-flags.ts";
@@ -32,7 +34,7 @@ import { advertisedHost, advertisedIp } from "../../util/net/own-address.ts";
 import { watchFiles, type ReloadContext } from "./watch-files.ts";
 import { type MasterProcessOptions, startMaster } from "../../master/assembly/start-master.ts";
 import { buildInfo, version } from "../version.ts";
-import { isInstalled } from "../host/layout.ts";
+import { isInstalled, writtenDirectories } from "../host/layout.ts";
 import { readinessNotifier } from "./systemd-notify.ts";
 import { zooKeeperAccess } from "./zookeeper-access.ts";
 
@@ -68,7 +70,9 @@ export async function runMaster(
   using upkeep = anySignal([signal, ended.signal]);
   const backups = masterBackups(config, telemetry, upkeep.signal);
   const hasMasterPerEtcdMember = config.etcdCaKey !== undefined && config.etcdMembersFile !== undefined;
-  const reports = { open, hasMasterPerEtcdMember, doubts: warnings, jwtWarning: jwtWarning(config), backup: () => backups.status() };
+  const files = [config.logFile, config.auditLog, config.etcdMembersFile].map((file) => file && dirname(file));
+  using watch = new DiskWatch([...(isInstalled("master", configFile) ? writtenDirectories() : []), config.backupDir, ...files]);
+  const reports = { open, disks: () => watch.disks, hasMasterPerEtcdMember, doubts: warnings, jwtWarning: jwtWarning(config), backup: () => backups.status() };
   const http = configured.http && { ...configured.http, waitsForPort: isInstalled("master", configFile) };
   const options = { ...configured, ...(http && { http }), audit, master: { ...configured.master, ...reports } };
   const onStoreError = (error: StoreUnavailable): void => log.debug("etcd", { error });

@@ -1,13 +1,17 @@
 /** Judges the facts about the cluster. */
+import { clusterProblems, isAboutSecurity } from "../../core/model/problems/cluster.ts";
 import type { AgentView } from "../../sdk/index.ts";
 import { counted } from "../output/render.ts";
 import { checkBackupStates } from "./backup-checks.ts";
 import type { ClusterFacts, Probe } from "./cluster-facts.ts";
 import { checkCertificates, failure, type Finding, ok, orElse, skipped, someOf, warning } from "./finding.ts";
+import { clusterFinding } from "./problem-findings.ts";
 
 /** Elections use no wall clock, but tokens, cron schedules and the order of log lines do. */
 const MAX_SKEW_MS = 2_000;
 const MISSING_MASTER = "Start each missing master. If its host is lost for good, run mesarch host remove NAME: see docs/replace-hosts.md.";
+/** It does not suggest `agent gone`, which gives up the host's volumes. */
+const ABSENT_AGENTS = "Start them. Read docs/losing-a-host.md before you give up a host.";
 
 export function checkCluster(facts: ClusterFacts, now: number): Finding[] {
   const { probes } = facts;
@@ -26,9 +30,8 @@ export function checkCluster(facts: ClusterFacts, now: number): Finding[] {
 }
 
 function checkStatus({ status, isStale }: ClusterFacts): readonly Finding[] {
-  // A master of release 0.1.0 sends no remedies.
-  const warnings = status.overview?.warnings ?? status.warnings.map((message) => ({ message, remedy: "See docs/troubleshooting.md." }));
-  const problems = warnings.map(({ message, remedy }) => warning("cluster", message, remedy));
+  const security = status.overview?.warnings.filter(isAboutSecurity) ?? [];
+  const problems = [...clusterProblems(status).map(clusterFinding), ...security.map(({ message, remedy }) => warning("cluster", message, remedy))];
   if (isStale) problems.unshift(failure("cluster", "no leader answers", "Check that a majority of etcd's members runs, and read the masters' logs."));
   return orElse(problems, ok("cluster", `${status.leader} leads, and reports no warnings`));
 }
@@ -36,7 +39,8 @@ function checkStatus({ status, isStale }: ClusterFacts): readonly Finding[] {
 function checkMasters({ status, masters, probes }: ClusterFacts): readonly Finding[] {
   const problems = unreachable("masters", probes, "master");
   const names = someOf(masters.map(({ name }) => name));
-  if (masters.length < 3) {
+  // A missing master is in the list of problems, unless the leader is of an earlier release.
+  if (masters.length + (status.missingMasters?.masters.length ?? 0) < 3) {
     const consequence = masters.length < 2 ? "no other can take over" : "replacing a hung leader takes a whole lease";
     // Only running masters are listed, but setup and join create one etcd member for each master.
     const members = status.overview?.etcd.length ?? 0;
@@ -50,19 +54,20 @@ function checkMasters({ status, masters, probes }: ClusterFacts): readonly Findi
   return orElse(problems, ok("masters", names));
 }
 
-function checkAgents({ agents, probes, isStale }: ClusterFacts): readonly Finding[] {
+function checkAgents({ status, agents, probes, isStale }: ClusterFacts): readonly Finding[] {
   if (isStale) return [skipped("agents", "only the leader knows which agents are connected", "Run this command again when a master leads.")];
   const present = agents.filter(({ record }) => record?.standing?.$case !== "goneAt");
   const names = (some: readonly AgentView[]): string => someOf(some.map(({ id, record }) => record?.info?.hostname ?? id));
   const problems = unreachable("agents", probes, "agent");
-  const away = present.filter(({ connected }) => !connected);
-  if (away.length > 0) problems.push(warning("agents", `not connected: ${names(away)}`, "Start them, or remove them with mesarch agent gone."));
+  const lost = new Set(status.faults?.lostHosts.map(({ name }) => name));
+  const away = present.filter(({ connected, record }) => !connected && !lost.has(record?.info?.hostname ?? ""));
+  if (away.length > 0) problems.push(warning("agents", `not connected: ${names(away)}`, ABSENT_AGENTS));
   const limited = Map.groupBy(present, ({ record }) => record?.shortcomings ?? "");
   limited.delete("");
   for (const [shortcomings, some] of [...limited].slice(0, 10)) {
     problems.push(warning("agents", `${names(some)}: ${shortcomings}`, "See docs/troubleshooting.md, Agents."));
   }
-  return orElse(problems, ok("agents", `${counted(present.length, "agent")}, all connected`));
+  return lost.size > 0 ? problems : orElse(problems, ok("agents", `${counted(present.length, "agent")}, all connected`));
 }
 
 function unreachable(check: "masters" | "agents", probes: readonly Probe[], kind: Probe["kind"]): Finding[] {

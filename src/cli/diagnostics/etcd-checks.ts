@@ -3,12 +3,11 @@ import type { MemberReport } from "../../master/etcd/inspect.ts";
 import { doubtsOf, storeCluster } from "../../master/etcd/membership.ts";
 import { isLoopback } from "../../core/model/host-port.ts";
 import { limits } from "../../core/model/limits.ts";
+import { ETCD_WARNING_SHARE } from "../../core/model/problems/cluster.ts";
 import { counted, measuredSize } from "../output/render.ts";
 import { failure, type Finding, ok, orElse, someOf, warning } from "./finding.ts";
 import { FASTER_DISK, MAX_SYNC_MS } from "./host-checks.ts";
 
-/** Launches are refused at 80 %. */
-const MAX_USED_SHARE = 0.6;
 const RECOMMENDED_QUOTA = 4 * 1024 ** 3;
 /** A percentile of fewer syncs means little. */
 const MIN_SYNCS = 100;
@@ -67,7 +66,7 @@ function checkSpace({ address, status, alarms, metrics }: MemberReport): Finding
   if (alarms.includes("NOSPACE")) return failure("etcd-space", `${address} is full, and refuses writes`, FREE_SPACE);
   const quota = status!.quotaBytes || (metrics.get("etcd_server_quota_backend_bytes") ?? 0);
   const used = `${address} uses ${measuredSize(status!.inUseBytes)} of ${quota > 0 ? measuredSize(quota) : "an unknown quota"}`;
-  if (quota > 0 && status!.inUseBytes > quota * MAX_USED_SHARE) return warning("etcd-space", used, FREE_SPACE);
+  if (quota > 0 && status!.inUseBytes > quota * ETCD_WARNING_SHARE) return warning("etcd-space", used, FREE_SPACE);
   if (quota > 0 && quota < RECOMMENDED_QUOTA)
     return warning("etcd-space", used, `Start etcd with --quota-backend-bytes=${RECOMMENDED_QUOTA} or more.`);
   return ok("etcd-space", used);

@@ -1,5 +1,6 @@
 /** Runs all checks of `mesarch doctor`. A part that cannot be examined becomes a finding, and the others still run. */
 import { existsSync } from "node:fs";
+import { workloadProblems } from "../../core/model/problems/workloads.ts";
 import { inspectMember } from "../../master/etcd/inspect.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Client } from "../client.ts";
@@ -7,13 +8,13 @@ import { list, type Values } from "../config/declare.ts";
 import type { MasterConfig } from "../config/master-options.ts";
 import { etcdAccess } from "../daemons/etcd-access.ts";
 import { hostPaths } from "../host/layout.ts";
-import { leftByRestore, protectionIn, readWorkloads, RESTORE_REMEDY } from "../workload-health.ts";
+import { protectionIn, readWorkloads, type Workloads } from "../workload-health.ts";
 import { examineAccess } from "./access-checks.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import { type ClusterFacts, readClusterFacts } from "./cluster-facts.ts";
 import { readDaemonFlags } from "./daemon-flags.ts";
 import { checkEtcdMembers } from "./etcd-checks.ts";
-import { failure, type Finding, skipped, warning } from "./finding.ts";
+import { failure, type Finding, skipped } from "./finding.ts";
 import { checkConnectionTracking, checkFirewall } from "./firewall-checks.ts";
 import { checkHost } from "./host-checks.ts";
 import { readHostFacts } from "./host-facts.ts";
@@ -21,6 +22,7 @@ import { type LocalDaemons, localOptions, readLocalDaemons } from "./local-daemo
 import { checkServiceNames } from "./name-checks.ts";
 import { checkTenantIsolation } from "./tenant-checks.ts";
 import { examineNetwork } from "./network-checks.ts";
+import { workloadFindings } from "./problem-findings.ts";
 import { checkVolumes } from "./volume-checks.ts";
 
 /** Where `mesarch setup` keeps etcd's data. */
@@ -54,9 +56,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   const isolation = checkTenantIsolation(await readDaemonFlags(client.operator, facts, daemons));
   const network = await examineNetwork(client.operator, facts);
   const access = await examineAccess(client.operator, facts);
-  const workloads = facts === undefined ? {} : await readWorkloads(client);
-  const left = leftByRestore(workloads);
-  const restore = left === undefined ? [] : [warning("restore", left, RESTORE_REMEDY)];
+  const workloads: Workloads = facts === undefined ? {} : await readWorkloads(client);
   const firewall = [...(await checkFirewall(daemons.agent, hostPaths("/"))), ...(await checkConnectionTracking())];
   const now = Date.now();
   return {
@@ -68,7 +68,8 @@ export async function examine(client: Client, options: Values<typeof examineOpti
         ...network,
         ...access,
         ...isolation,
-        ...restore,
+        ...workloadFindings("services", workloadProblems("service", workloads.services)),
+        ...workloadFindings("jobs", workloadProblems("job", workloads.jobs)),
         ...checkVolumes(protectionIn(workloads), now),
       ],
     },

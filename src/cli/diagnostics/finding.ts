@@ -1,4 +1,5 @@
 /** The result of one check of `mesarch doctor`. */
+import type { Problem } from "../../core/model/problems/problem.ts";
 import { expiryOf } from "../../master/etcd/expiry.ts";
 
 /** The names are stable, for programs that read the findings. */
@@ -22,6 +23,8 @@ export type Check =
   | "backups"
   | "restore"
   | "volumes"
+  | "services"
+  | "jobs"
   | "cluster"
   | "masters"
   | "agents"
@@ -42,6 +45,8 @@ export interface Finding {
   readonly remedy?: string;
   /** Shell commands that carry out the remedy. */
   readonly commands?: readonly string[];
+  /** Set if it is an entry of the list of problems. */
+  readonly problem?: Pick<Problem, "kind" | "subject">;
 }
 
 export const ok = (check: Check, message: string): Finding => ({ check, status: "ok", message });
@@ -60,6 +65,8 @@ const OPTIONAL_CHECKS: readonly Check[] = [
   "private-ports",
   "backups",
   "etcd-upgrade",
+  "services",
+  "jobs",
 ];
 
 export function affectsExitCode({ check, status }: Finding): boolean {

@@ -1,4 +1,6 @@
 /** Judges the facts about this host. */
+import { fullnessOf, isFilling } from "../../core/model/disk-space.ts";
+import { DISK_REMEDY } from "../../core/model/problems/cluster.ts";
 import { measuredSize } from "../output/render.ts";
 import { checkCertificates, failure, type Finding, ok, orElse, skipped, warning } from "./finding.ts";
 import type { Disk, HostFacts } from "./host-facts.ts";
@@ -6,7 +8,6 @@ import type { Disk, HostFacts } from "./host-facts.ts";
 /** etcd recommends a disk that syncs faster than this. An agent's journal has the same needs. */
 export const MAX_SYNC_MS = 10;
 export const FASTER_DISK = "Use an SSD that other programs do not keep busy: every launch and update waits for these syncs.";
-const MIN_FREE_SHARE = 0.1;
 
 const LIMITS: Readonly<Record<string, { readonly least: number; readonly remedy: string }>> = {
   nofile: {
@@ -33,13 +34,14 @@ function unmeasured(directory: string, error: string): Finding {
   return skipped("disk-sync", `${directory} cannot be written: ${error}`, "Run this command as root, after the daemon has created the directory.");
 }
 
-function checkDisk({ directory, freeBytes, totalBytes, syncMs }: Disk): Finding[] {
+function checkDisk(disk: Disk): Finding[] {
+  const { path: directory, syncMs } = disk;
   const p90 = syncMs.toSorted((a, b) => a - b)[Math.ceil(syncMs.length * 0.9) - 1]!;
   const sync = `${directory}: 90 % of ${syncMs.length} syncs took at most ${p90.toFixed(1)} ms`;
-  const space = `${directory}: ${measuredSize(freeBytes)} of ${measuredSize(totalBytes)} are free`;
+  const space = `${directory}: ${measuredSize(disk.freeBytes)} are free, and ${fullnessOf(disk)} % of its space or inodes are used`;
   return [
     p90 > MAX_SYNC_MS ? warning("disk-sync", sync, FASTER_DISK) : ok("disk-sync", sync),
-    freeBytes < totalBytes * MIN_FREE_SHARE ? warning("disk-space", space, "Delete files, or enlarge the file system.") : ok("disk-space", space),
+    isFilling(disk) ? warning("disk-space", space, DISK_REMEDY) : ok("disk-space", space),
   ];
 }
 

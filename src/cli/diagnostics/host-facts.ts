@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { workPaths } from "../../agent/checkpoint/paths.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { certificatesIn } from "../../util/base/pem.ts";
+import { type DiskMeasure, measureOf } from "../../util/files/disk-watch.ts";
 import type { Certificate } from "./finding.ts";
 import type { LocalDaemons } from "./local-daemons.ts";
 
@@ -14,10 +15,8 @@ const SYNC_SAMPLES = 50;
 const SYNC_BUDGET_MS = 2_000;
 const CGROUP_ROOT = "/sys/fs/cgroup";
 
-export interface Disk {
-  readonly directory: string;
-  readonly freeBytes: number;
-  readonly totalBytes: number;
+/** Its path is the measured directory. */
+export interface Disk extends DiskMeasure {
   /** The duration of each append with its sync. */
   readonly syncMs: readonly number[];
 }
@@ -57,8 +56,7 @@ async function measureDisk(directory: string): Promise<Disk> {
     await file.datasync();
     syncMs.push(performance.now() - start);
   }
-  const { bavail, blocks, bsize } = await statfs(directory);
-  return { directory, freeBytes: bavail * bsize, totalBytes: blocks * bsize, syncMs };
+  return { ...measureOf(directory, await statfs(directory)), syncMs };
 }
 
 const readOrEmpty = (path: string): Promise<string> => readFile(path, "utf8").catch(() => "");

@@ -15,7 +15,7 @@
  *
  * Each file is replaced atomically, and each step compares the files with what it wants, so no step needs a log of its own.
  */
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { DAEMONS, UNIT_USERS } from "../daemons/systemd-units.ts";
 
 /** In the order in which they start. */
@@ -74,6 +74,12 @@ export function hostPaths(directory: string): HostPaths {
     log: (daemon) => join(root, "var/log/mesarch", `${daemon}.log`),
     pid: (daemon) => join(root, "run/mesarch", `${daemon}.pid`),
   };
+}
+
+/** The directories to which the daemons of this host write, including the default one of the host's containerd. Some may not exist. */
+export function writtenDirectories(): string[] {
+  const paths = hostPaths("/");
+  return [...HOST_DAEMONS.map((daemon) => paths.state(daemon)), dirname(paths.log("master")), "/var/lib/containerd"];
 }
 
 /** Whether a daemon with this configuration file is the host's own, as opposed to one of several that were started by hand. */

@@ -15,6 +15,7 @@ export function summarizeProtection({ total, withoutCopy, withWarnings }: Protec
   return `${counted(total, "instance")} with volumes, ${details.join(", ") || "all copies are current"}`;
 }
 
-export function subjectOf({ service, index }: VolumeProtection): string {
-  return `${service}, instance ${index}`;
+export function describeVolumes(volumes: VolumeProtection, nowMs: number): string {
+  const { service, index, usage } = volumes;
+  return `${service}, instance ${index}: ${describeSaves(volumes, nowMs)}${usage === undefined ? "" : `; ${usage}`}`;
 }

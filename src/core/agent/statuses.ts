@@ -228,7 +228,8 @@ function exitOf(task: AgentTask, run: Exited): Verdict {
   const exceeded = exceededBy(run);
   const excess = exceeded === undefined ? "" : `${inWords(exceeded)}. `;
   const signal = status > 128 && status < 193 && returned !== true ? ` (signal ${status - 128})` : "";
-  const text = `${excess}Command exited with status ${status}${signal}`;
+  const disk = run.fullDisk === undefined ? "" : `; ${run.fullDisk}`;
+  const text = `${excess}Command exited with status ${status}${signal}${disk}`;
   const common = { byCommand: true, exitStatus: status } as const;
   const failed: Verdict = {
     ...common,

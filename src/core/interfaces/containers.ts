@@ -121,6 +121,8 @@ export type RunState =
       readonly diskLimit?: number;
       /** The disk limit was enforced because the host's disk was nearly full. */
       readonly filledDisk?: true;
+      /** Describes a disk of the host that was full when the agent learned of a failure. The agent adds it. */
+      readonly fullDisk?: string;
       /** A guest was killed without the agent, because its holder or the holder's lease had ended (24.4). */
       readonly orphaned?: true;
       /** Why the runtime could not start the command. `status` is then 127 (not found), 126 (not executable) or 125. */

@@ -22,13 +22,15 @@ export interface VolumeProtection {
   readonly copy?: (LastSave & { readonly host: string | undefined }) | undefined;
   readonly backup?: LastSave | undefined;
   readonly warnings: readonly ProtectionWarning[];
+  /** For people: how full each of them is. Absent until they are measured, and in releases up to 0.4.0. */
+  readonly usage?: string | undefined;
 }
 
 /** All counts are of instances with volumes. */
 export interface ProtectionReport {
   readonly total: number;
   readonly withoutCopy: number;
-  /** Those with a copy, a backup or a warning. The first of them are listed. */
+  /** Those with a copy, a backup, a warning or a measured usage. The first of them are listed. */
   readonly watched: number;
   readonly withWarnings: number;
   /** Those with warnings come first. */

@@ -1,4 +1,5 @@
 /** The health of a service or job. services/health.ts and cron/health.ts compute it, and everything else only displays it. */
+import type { Problem } from "./problems/problem.ts";
 import type { ProtectionReport } from "./volume-protection.ts";
 
 /** Most urgent first. */
@@ -29,6 +30,9 @@ export interface HealthReport {
   readonly leftByRestore?: string | undefined;
   /** Only the services framework has this, and not in releases up to 0.3.0. */
   readonly volumes?: ProtectionReport | undefined;
+  /** The most important ones. Only the services framework has these two, and not in releases up to 0.4.0. */
+  readonly problems?: readonly Problem[] | undefined;
+  readonly omittedProblems?: number | undefined;
   /** For admins: the notification channels that keep failing. */
   readonly warnings?: readonly string[] | undefined;
 }

@@ -1,5 +1,6 @@
 /** What only the leader knows, of streams and offers: views tell it where they are given it, and a standby does without. */
 import type { Epoch } from "../../util/base/epoch.ts";
+import type { DiskSpace } from "../model/disk-space.ts";
 import type { FrameworkConstraints } from "../model/offer-constraints.ts";
 import type { Resources } from "../model/resources/resources.ts";
 import type { InverseOffer } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -32,6 +33,7 @@ export interface LiveFacts {
     readonly confirmed: ReadonlyMap<string, { readonly confirmedAt: number; readonly greeting?: { readonly protocol: number } }>;
     readonly certificateWarnings: ReadonlyMap<string, string>;
     readonly acceptingAnyIssuer: ReadonlySet<string>;
+    readonly fillingDisks: ReadonlyMap<string, readonly DiskSpace[]>;
     isLost(agentId: string): boolean;
   };
   readonly hosts: { readonly silences: ReadonlyMap<string, Silence> };

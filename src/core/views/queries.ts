@@ -240,7 +240,7 @@ export function notFound(found: Exclude<find.Found, { kind: "found" }>, id: stri
   return { refused: "invalid", message: `'${id}' matches several tasks: ${found.examples.join(", ")}` };
 }
 
-function status(tables: Tables, live: LiveFacts | undefined, withOverview: boolean): Status {
+export function status(tables: Tables, live: LiveFacts | undefined, withOverview: boolean): Status {
   const epoch = live?.epoch ?? tables.head?.epoch;
   return {
     ...statusView(tables, live, withOverview),

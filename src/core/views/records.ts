@@ -14,6 +14,7 @@ import { totalOf } from "../registry/agent-total.ts";
 import type { Tables } from "../registry/tables.ts";
 import { concluded, shownState, shownStates } from "../registry/task-view.ts";
 import { agentDetails, frameworkDetails, taskDetails } from "./details.ts";
+import { faultsOf } from "./faults.ts";
 import type { LiveFacts } from "./live-facts.ts";
 import { overviewOf, warning } from "./overview.ts";
 import type { AgentNetwork, SubnetRecord } from "../../wire/gen/mesarch/v1/network.ts";
@@ -123,6 +124,7 @@ export function statusView(tables: Tables, live?: LiveFacts, withOverview = fals
     versions: { masters: {}, agents: Object.fromEntries(tables.agents.versions.entries().take(MAX_VERSIONS)) },
     tasks,
     warnings: warnings.map(({ message }) => message),
+    faults: faultsOf(tables, live, [...warnings]),
     overview: withOverview ? overviewOf(tables, warnings) : undefined,
     registryFormat: tables.meta?.format,
     network: { settings: tables.meta?.network?.settings, supportsProtection: true },

@@ -5,6 +5,7 @@ import { surveyHealth } from "./health-survey.ts";
 /** The names of their instruments. */
 export const WORKLOAD_METRICS = [
   "workloads",
+  "problems",
   "serviceHealth",
   "serviceReady",
   "serviceDesired",

@@ -90,6 +90,13 @@ function outsideRollout(view: Facts): Health {
   const { counts, desired, waiting, rollout, routes = [] } = view;
   if (counts.ready < desired)
     return shortage(view, waiting[0]?.message ?? lostHosts(view) ?? failingCheck(view) ?? restarting(view) ?? "an instance is not ready");
+  if (hasEndedBehindRoutes(view)) {
+    const effect = desired > 0 ? "so its routes have fewer backends" : `so ${routes[0]!.url} has no backend`;
+    return shortage(
+      view,
+      `${view.ended === 1 ? "an instance has" : `${view.ended} instances have`} ended with status 0 and will not restart, ${effect}`,
+    );
+  }
   if (rollout?.failure !== undefined) return { state: "degraded", reason: `the last change was rolled back: ${rollout.failure.message}` };
   const broken = routes.find(({ problem }) => problem !== undefined && problem.code !== "certificate_pending");
   if (broken !== undefined) return { state: "degraded", reason: `${broken.url}: ${broken.problem!.message}` };
@@ -100,6 +107,16 @@ function outsideRollout(view: Facts): Health {
   if (waiting[0] !== undefined) return { state: "waiting", reason: `an instance cannot be moved: ${waiting[0].message}` };
   if (view.ended === undefined) return { state: "healthy", reason: "all instances are ready" };
   return { state: "healthy", reason: `all instances ${desired > 0 ? "are ready or " : ""}have ended with status 0` };
+}
+
+/** The ingress answers a redirect by itself. */
+export function needsBackends({ app, routes = [] }: Facts): boolean {
+  return routes.length > 0 && (app.routes ?? app.labelRoutes ?? []).some(({ redirect }) => redirect === undefined);
+}
+
+/** Most servers exit with 0 on SIGTERM, which is no sign that their work is done. */
+export function hasEndedBehindRoutes(view: Facts): boolean {
+  return view.ended !== undefined && needsBackends(view);
 }
 
 function shortage(view: Facts, reason: string): Health {

@@ -3,6 +3,7 @@ import { GROUP_TABLES_PATH } from "../../core/model/group-table.ts";
 import { hostPort } from "../../core/model/host-port.ts";
 import type { OutputStream } from "../../core/model/last-output.ts";
 import { NETWORK_POLICIES_PATH } from "../../core/model/network-policy.ts";
+import { channelProblem } from "../../core/model/problems/workloads.ts";
 import { DNS_SERVER_LABEL } from "../../core/model/service-dns.ts";
 import { ApiClient, MesarchError, OperatorClient, type ReadOptions, type Status, systemClock, type TaskView } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
@@ -29,6 +30,7 @@ import { liveIngresses } from "./machine/routing/ingresses.ts";
 import { measureServices } from "./metrics.ts";
 import { runHeartbeats } from "./notifications/heartbeat.ts";
 import { StoredChannels } from "./notifications/stored-channels.ts";
+import { routingProblems } from "./routing-problems.ts";
 import { Services, servicesInfo } from "./services.ts";
 import { UsageStore } from "./usage/usage-store.ts";
 
@@ -168,7 +170,8 @@ export function servicesFramework(
       return {
         done: services.done,
         counts: () => services.queries.counts(),
-        measure: () => measureServices(services.queries),
+        measure: () =>
+          measureServices(services.queries, [...services.routing.machine.read(routingProblems), ...channels.warnings().map(channelProblem)]),
         handle: (request) => handleRequest(context, request),
       };
     },

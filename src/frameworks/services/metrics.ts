@@ -1,11 +1,15 @@
+import { type Problem, problemSeries } from "../../core/model/problems/problem.ts";
 import { type LastSave, PROTECTION_WARNINGS, type VolumeProtection } from "../../core/model/volume-protection.ts";
+import { systemClock } from "../../sdk/index.ts";
 import { MAX_MEASURED, measureWorkloads, type Sample } from "../common/workload-metrics.ts";
 import type { Queries } from "./machine/views/queries.ts";
+import { surveyProblems } from "./problems.ts";
 import { isWatched, protectionOf } from "./protection.ts";
 import type { ServiceView } from "./views.ts";
 
 /** The series of volumes have their own limit, because a healthy service can lack its copy. Services with warnings come first. */
-export async function measureServices(queries: Queries): Promise<Sample[]> {
+export async function measureServices(queries: Queries, shared: readonly Problem[] = [], now: number = systemClock.wall()): Promise<Sample[]> {
+  const all: ServiceView[] = [];
   const [urgent, others]: [Sample[][], Sample[][]] = [[], []];
   function* views(): Generator<ServiceView> {
     for (const id of queries.serviceIds()) {
@@ -14,11 +18,14 @@ export async function measureServices(queries: Queries): Promise<Sample[]> {
       const watched = protectionOf(view).filter(isWatched);
       const list = watched.some(({ warnings }) => warnings.length > 0) ? urgent : others;
       if (watched.length > 0 && list.length < MAX_MEASURED) list.push(volumeSamples(id, watched));
+      all.push(view);
       yield view;
     }
   }
   const samples = await measureWorkloads("service", views(), samplesOf);
-  return [...samples, ...[...urgent, ...others].slice(0, MAX_MEASURED).flat()];
+  const { problems } = await surveyProblems(all, shared, MAX_MEASURED, now);
+  const listed = problemSeries(problems).map((series): Sample => ["problems", 1, series]);
+  return [...samples, ...listed, ...[...urgent, ...others].slice(0, MAX_MEASURED).flat()];
 }
 
 function volumeSamples(service: string, watched: readonly VolumeProtection[]): Sample[] {

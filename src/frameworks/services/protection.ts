@@ -6,14 +6,16 @@ import type { IndexBackupsView } from "./backup-views.ts";
 import type { CopyView } from "./copy-views.ts";
 import { copyRecommendation, wantsCopy } from "./definitions/durability.ts";
 import type { ServiceView } from "./views.ts";
+import { mebibytesText, usageText } from "./volume-views.ts";
 
-type Facts = Pick<ServiceView, "id" | "app" | "copies" | "volumeBackups">;
+type Facts = Pick<ServiceView, "id" | "app" | "copies" | "volumeBackups" | "volumeUsage">;
 
 const MAX_LISTED = 10;
 const MAX_RECOMMENDED = 3;
 const NO_COPY: CopyView = { host: undefined, state: "missing", takenAt: undefined };
 
-export function protectionOf({ id, app, copies = [], volumeBackups = [] }: Facts): VolumeProtection[] {
+export function protectionOf({ id, app, copies = [], volumeBackups = [], volumeUsage = [] }: Facts): VolumeProtection[] {
+  const usages = Map.groupBy(volumeUsage, ({ index }) => index);
   const backups = new Map(volumeBackups.map((backup) => [backup.index, backup]));
   return copies.map(({ index, host, copies: [best = NO_COPY], divergedOn = [] }) => {
     const copy = wantsCopy(app) ? best : undefined;
@@ -23,6 +25,10 @@ export function protectionOf({ id, app, copies = [], volumeBackups = [] }: Facts
       index,
       host,
       copy: copy && { state: copy.state, takenAt: copy.takenAt, host: copy.host },
+      usage: usages
+        .get(index)
+        ?.map((usage) => `${usage.containerPath} holds ${usage.grows ? mebibytesText(usage.usedBytes) : usageText(usage)}`)
+        .join(", "),
       backup: backup && { state: backup.state, takenAt: backup.lastSuccessAt },
       warnings: [copy && copyWarning(copy), backup && backupWarning(backup), divergedWarning(id, divergedOn)].filter((each) => each !== undefined),
     };
@@ -62,7 +68,7 @@ export async function surveyProtection(views: Iterable<Facts>): Promise<Protecti
       const hasWarnings = volumes.warnings.length > 0;
       counts.total += 1;
       if (volumes.copy === undefined) counts.withoutCopy += 1;
-      if (!isWatched(volumes)) continue;
+      if (!isWatched(volumes) && volumes.usage === undefined) continue;
       counts.watched += 1;
       if (hasWarnings) counts.withWarnings += 1;
       const list = hasWarnings ? urgent : others;

@@ -182,13 +182,14 @@ export class EtcdClient {
 
   /** The state of each member, as of its last pulse. */
   get members(): EtcdMember[] {
-    return this.#endpoints.map(({ address, healthy, status, trouble }) => ({
+    return this.#endpoints.map(({ address, healthy, status, trouble, servedAt }) => ({
       endpoint: address,
       healthy,
       isLeader: healthy && status?.isLeader === true,
       version: status?.version ?? "",
       usedBytes: status?.inUseBytes ?? 0,
       error: healthy ? "" : (trouble?.message ?? ""),
+      ...(!healthy && { downMs: Math.round(performance.now() - servedAt) }),
     }));
   }
 

@@ -44,6 +44,8 @@ export class Endpoint {
   healthy = false;
   /** As of its last good pulse. */
   status: MemberStatus | undefined;
+  /** When a pulse last found that it takes requests, or when this object was created, by `performance.now`. */
+  servedAt: number = performance.now();
   /** How its last pulse failed, if it did. */
   trouble: StoreError | undefined;
   readonly #pulseMs: number;
@@ -130,6 +132,7 @@ export class Endpoint {
       if (this.#closed) return;
       this.#missed = 0;
       this.healthy = status.serves;
+      if (status.serves) this.servedAt = performance.now();
       this.status = status;
       this.trouble = undefined;
       // To requests it says nothing for as long as it has never known one.

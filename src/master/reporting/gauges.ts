@@ -2,6 +2,7 @@
  * The present state of a master as metrics: read when they are collected, so that nothing is paid in between. What is
  * the cluster's is told by the leader alone, so that sums over masters are right.
  */
+import { type Problem, problemSeries } from "../../core/model/problems/problem.ts";
 import { shownStates } from "../../core/registry/task-view.ts";
 import { stateName } from "../../core/model/task-state.ts";
 import { type Instruments, taskStates } from "../../telemetry/metrics/instruments.ts";
@@ -13,10 +14,12 @@ export interface GaugeSources {
   readonly leadership: () => LeaderLoop | undefined;
   /** Last revision the leader says it wrote; undefined while none is heard. */
   readonly leaderRevision: () => number | undefined;
+  /** Empty unless this master leads. */
+  readonly problems: () => readonly Problem[];
 }
 
 /** Returns what ends it. */
-export function observeMaster(instruments: Instruments, { follower, leadership, leaderRevision }: GaugeSources): () => void {
+export function observeMaster(instruments: Instruments, { follower, leadership, leaderRevision, problems }: GaugeSources): () => void {
   const ends = [
     instruments.leaderStatus.observe((report) => report(leadership() === undefined ? 0 : 1)),
     instruments.epoch.observe((report) => {
@@ -35,6 +38,9 @@ export function observeMaster(instruments: Instruments, { follower, leadership, 
     instruments.offersOutstanding.observe((report) => {
       const loop = leadership();
       if (loop !== undefined) report(loop.machine.state.offers.size);
+    }),
+    instruments.problems.observe((report) => {
+      for (const series of problemSeries(problems())) report(1, series);
     }),
     ...observeCluster(instruments, leadership),
     ...observeStores(instruments, leadership),

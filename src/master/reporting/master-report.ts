@@ -5,16 +5,20 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { epochText } from "../../util/base/epoch.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Caller } from "../../core/model/caller.ts";
+import { fillingDisks } from "../../core/model/disk-space.ts";
+import { clusterProblems, describeFailingBackups, measuredProblems } from "../../core/model/problems/cluster.ts";
+import { nextStep, type Problem } from "../../core/model/problems/problem.ts";
+import { withDisks } from "../../core/views/faults.ts";
 import { isSearch, search } from "../../core/views/lists/search.ts";
 import { warning, type WarningKind } from "../../core/views/overview.ts";
-import { answerFromTables, type Asker, type OperatorAnswer, searchTask } from "../../core/views/queries.ts";
+import { answerFromTables, type Asker, type OperatorAnswer, searchTask, status as statusOf } from "../../core/views/queries.ts";
 import { httpText } from "../../core/model/host-port.ts";
 import type { StoreSize } from "../../core/interfaces/registry.ts";
 import { MAKE_ROOM } from "../../core/interfaces/store-errors.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { BackupStatus } from "../../wire/gen/mesarch/v1/backup.ts";
-import type { MasterView, MissingMasters, OperatorRequest, OperatorResponse } from "../../wire/gen/mesarch/v1/operator.ts";
-import type { EtcdMember, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
+import type { MasterView, MissingMasters, OperatorRequest, OperatorResponse, Status } from "../../wire/gen/mesarch/v1/operator.ts";
+import type { EtcdMember, Faults, FillingDisks, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
 import type { PeerHeartbeat } from "../../wire/gen/mesarch/v1/peers.ts";
 import type { Reach } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Address } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -31,6 +35,8 @@ const ALARM_SHOWN_MS = 10 * 60_000;
 const MAX_ALARMS = 100;
 /** Without a leader for so long it is an outage, and no failover. */
 const OUTAGE_SECONDS = 2;
+/** A restart or a defragmentation of a member takes less. The masters' roll uses the same time. */
+const MEMBER_DOWN_MS = 10_000;
 const HANDOVER_PAUSE_MS = 60_000;
 /** A standby searches a list for this long, and then lets other work run. */
 const TURN_MS = 5;
@@ -180,7 +186,7 @@ export class MasterReport {
     if (answer.$case === "status") {
       const outage = this.#outage(obstacle);
       answer.value.warnings.push(...outage);
-      answer.value.overview?.warnings.push(...warningsOf("noLeader", outage));
+      answer.value.faults?.warnings.push(...warningsOf("noLeader", outage));
     }
     return { epoch: epoch === undefined ? undefined : { ...epoch }, revision: follower.shownRevision, stale: true, answer };
   }
@@ -202,7 +208,23 @@ export class MasterReport {
     const answer = response.answer;
     if (answer?.$case === "masters") return { ...response, answer: { $case: "masters", value: { masters: this.#masters() } } };
     if (answer?.$case !== "status") return response;
-    const status = { ...answer.value };
+    return { ...response, answer: { $case: "status", value: this.#completeStatus(answer.value) } };
+  }
+
+  /** The problems of the cluster. Empty unless this master leads. */
+  problems(): Problem[] {
+    const state = this.#options.leadership()?.machine.state;
+    return state === undefined ? [] : clusterProblems(this.#completeStatus(statusOf(state.tables, state, false)));
+  }
+
+  /** Undefined while none is almost full. */
+  ownDisks(): FillingDisks | undefined {
+    const disks = fillingDisks(this.#options.options.disks?.() ?? []);
+    return disks.length === 0 ? undefined : { disks };
+  }
+
+  #completeStatus(given: Status): Status {
+    const status = { ...given };
     const masters = this.#masters();
     status.masters = masters.length;
     const versions = [...Map.groupBy(masters, ({ version }) => version)].map(([version, group]) => [version, group.length] as const);
@@ -215,16 +237,28 @@ export class MasterReport {
     const backups = this.#backups();
     if (backups.length > 0) status.backups = { masters: backups };
     status.missingMasters = this.#missingMasters();
-    const own = [...this.#warnings(), ...warningsOf("missingMaster", describeMissing(status.missingMasters))];
-    // The same may be known in several ways.
-    status.warnings = [...new Set([...status.warnings, ...own.map(({ message }) => message)])];
+    status.faults = this.#completeFaults(given.faults!, status.missingMasters);
+    const measured = measuredProblems(status).map((problem) => ({ message: problem.cause, remedy: nextStep(problem), kind: problem.kind }));
+    const warnings = [...status.faults.warnings, ...measured];
+    status.warnings = warnings.map(({ message }) => message);
     if (status.overview !== undefined) {
-      const known = [...status.overview.warnings, ...own];
-      const warnings = status.warnings.map((message) => known.find((each) => each.message === message) ?? warning("other", message));
       warnings.push(...warningsOf("open", [status.open]), ...warningsOf("anyIssuer", [status.jwtWarning]));
       status.overview = { ...status.overview, warnings, etcd: this.#options.etcdMembers?.() ?? [] };
     }
-    return { ...response, answer: { $case: "status", value: status } };
+    return status;
+  }
+
+  #completeFaults(faults: Faults, missing: MissingMasters): Faults {
+    const { options, etcdMembers } = this.#options;
+    const all = [...faults.warnings, ...this.#warnings(), ...warningsOf("missingMaster", describeMissing(missing))];
+    // The same may be known in several ways.
+    const warnings = all.filter(({ message }, position) => all.findIndex((each) => each.message === message) === position);
+    // A learner and a member of another cluster already have a warning.
+    const isUnused = ({ endpoint }: EtcdMember): boolean => this.#size.doubts?.some((doubt) => doubt.includes(`${endpoint} is not used`)) === true;
+    const stoppedMembers = etcdMembers?.().filter((member) => (member.downMs ?? 0) >= MEMBER_DOWN_MS && !isUnused(member)) ?? [];
+    const reports = [{ master: options.name, fillingDisks: this.ownDisks() }, ...this.#livePeers()];
+    const disks = reports.flatMap(({ master, fillingDisks: own }) => fillingDisks(own?.disks ?? []).map((disk) => ({ ...disk, host: master })));
+    return withDisks({ ...faults, warnings, stoppedMembers }, disks);
   }
 
   /** How old is what a standby knows while nobody leads. */
@@ -251,8 +285,7 @@ export class MasterReport {
     if (setBack !== "") warnings.push(warning("setBack", setBack));
     if (follower.foreignKeys.size > 0)
       warnings.push(warning("foreignKeys", `keys not written by mesarch: ${[...follower.foreignKeys].slice(0, 3).join("; ")}`));
-    for (const { master, problem } of this.#backups())
-      if (problem !== undefined) warnings.push(warning("backup", `the backups of master ${master} are failing: ${problem}`));
+    for (const backup of this.#backups()) if (backup.problem !== undefined) warnings.push(warning("backup", describeFailingBackups(backup)));
     for (const alarm of this.#alarms.values()) if (now - alarm.at < ALARM_SHOWN_MS) warnings.push(warning("other", alarm.message));
     return warnings;
   }

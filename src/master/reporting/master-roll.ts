@@ -1,5 +1,6 @@
 /** Decides which masters are missing. The registry has no list of masters: a master's candidate key ends with its process. */
 import { hostOf } from "../../core/model/host-port.ts";
+import { describeMissingMaster, hostOfEndpoint } from "../../core/model/problems/cluster.ts";
 import type { MissingMasters } from "../../wire/gen/mesarch/v1/operator.ts";
 
 interface Master {
@@ -52,13 +53,5 @@ export class MasterRoll {
 }
 
 export function describeMissing({ masters, isComplete }: MissingMasters): string[] {
-  return masters.map(({ name, address }) => {
-    const label = name === address ? `at ${address}` : `${name} at ${address}`;
-    const warning = `the master ${label} is missing: it is not running, or cannot be reached`;
-    return isComplete ? warning : `${warning}. If you have retired it, this warning ends a day after it stopped`;
-  });
-}
-
-function hostOfEndpoint(endpoint: string): string {
-  return hostOf(endpoint.split("://").at(-1)!);
+  return masters.map((master) => describeMissingMaster(master, isComplete));
 }

@@ -18,7 +18,7 @@ function expectProblems(t, findings, ...patterns) {
 }
 
 const changed = (facts, change) => ({ ...facts, ...change });
-const disk = (more) => ({ directory: "/data", freeBytes: 50 * GIB, totalBytes: 100 * GIB, syncMs: [...Array(9).fill(1), 500], ...more });
+const disk = (more) => ({ path: "/data", freeBytes: 50 * GIB, usedPercent: 50, inodesPercent: 1, syncMs: [...Array(9).fill(1), 500], ...more });
 const certificate = (from, to) => [{ owner: "a.pem", from: NOW + from * DAY, to: NOW + to * DAY }];
 const controlGroups = { isOff: false, version: 2, controllers: ["cpu", "memory", "pids"] };
 const host = { disks: [disk()], limits: { nofile: 65_536 }, controlGroups, certificates: certificate(-100, 265) };
@@ -26,7 +26,8 @@ const host = { disks: [disk()], limits: { nofile: 65_536 }, controlGroups, certi
 for (const [name, change, ...patterns] of [
   ["a healthy host", {}],
   ["a slow disk", { disks: [disk({ syncMs: [1, 30, 40] })] }, /^warning disk-sync: \/data: .* 40.0 ms/],
-  ["a nearly full disk", { disks: [disk({ freeBytes: GIB })] }, /^warning disk-space/],
+  ["a nearly full disk", { disks: [disk({ usedPercent: 99 })] }, /^warning disk-space/],
+  ["a disk with few inodes left", { disks: [disk({ inodesPercent: 95 })] }, /^warning disk-space/],
   ["a directory that it cannot write", { disks: [{ directory: "/data", error: "denied" }] }, /^skipped disk-sync: .*denied/],
   ["a low limit", { limits: { nofile: 4_096 } }, /^warning limits: nofile is 4096/],
   ["a missing controller", { controlGroups: { ...controlGroups, controllers: ["cpu"] } }, /^failure control-groups: .*memory, pids/],

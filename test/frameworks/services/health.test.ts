@@ -120,6 +120,7 @@ test("an automatic rollback leaves a service degraded, also in its metrics", asy
       ["serviceDesired", 1, { service }],
       ["serviceRestarts", cluster.service().restarts, { service }],
       ["serviceRollout", 1, { service, state: "rolled_back" }],
+      ["problems", 1, { kind: "rollout", subject: service, severity: "warning" }],
     ],
   );
 });

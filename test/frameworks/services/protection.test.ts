@@ -1,8 +1,10 @@
 /** The warnings about copies and backups of volumes, and how `status`, `doctor` and the metrics show them. */
 import test from "ava";
 import { affectsExitCode } from "../../../src/cli/diagnostics/finding.ts";
+import { workloadFindings } from "../../../src/cli/diagnostics/problem-findings.ts";
 import { checkVolumes } from "../../../src/cli/diagnostics/volume-checks.ts";
 import { needsAttention, workloadLines } from "../../../src/cli/workload-health.ts";
+import { workloadProblems } from "../../../src/core/model/problems/workloads.ts";
 import { MAX_MEASURED } from "../../../src/frameworks/common/workload-metrics.ts";
 import { measureServices } from "../../../src/frameworks/services/metrics.ts";
 import { protectionOf, surveyProtection } from "../../../src/frameworks/services/protection.ts";
@@ -39,10 +41,13 @@ test("status and doctor list a bounded number of volumes, with the warnings firs
   const lines = workloadLines(workloads, { yellow: String }).map((line) => line.join(" ").trim());
   t.is(lines[1], "Volumes 32 instances with volumes, 1 without a copy, 1 with warnings");
   t.regex(lines[2], /^\/late, instance 0: last copy \w+ ago on h2, no backup$/);
-  t.is(lines[3], "warning its copy is old: h2 is full");
-  t.regex(lines.at(-1), /^and 21 more/);
+  t.is(lines[12], "and 21 more");
+  t.is(lines[13], "copy /late: instance 0: its copy is old: h2 is full");
   t.true(needsAttention(workloads));
-  t.is(checkVolumes(volumes, 0).filter(affectsExitCode).length, 1);
+  t.is(
+    [...checkVolumes(volumes, 0), ...workloadFindings("services", workloadProblems("service", workloads.services))].filter(affectsExitCode).length,
+    1,
+  );
 });
 
 test("a volume that asks for no copy is only information", async (t) => {
@@ -51,6 +56,13 @@ test("a volume that asks for no copy is only information", async (t) => {
   const findings = checkVolumes(volumes, 0);
   t.like(findings, [{ status: "ok", message: "1 instance with volumes, 1 without a copy" }]);
   t.regex(findings[0].remedy, /copies: 1 \} to \/plain/);
+});
+
+test("status shows how full each measured volume is, also without a copy", async (t) => {
+  const volumeUsage = [{ index: 0, host: "h1", containerPath: "data", size: 100, usedBytes: 25 * 2 ** 20, grows: false }];
+  const volumes = await surveyProtection([view("/plain", { copies: [] }, { app: app(VOLUMES), volumeUsage })]);
+  const lines = workloadLines({ services: { counts: {}, workloads: [], volumes } }, {});
+  t.is(lines.at(-1)[1], "/plain, instance 0: no copy, no backup; data holds 25MiB of 100MiB (25 %)");
 });
 
 test("a healthy service with an old copy has its series, however many services there are", async (t) => {

@@ -195,6 +195,7 @@ inBrowser("a crash loop heads the overview and the list, and is in the status an
     .getByRole("list", { name: "Needs attention" })
     .getByText(/keeps failing.*status 3/)
     .waitFor();
+  await tab.shows("mesarch service status /zebra");
   t.deepEqual([await tab.accessibilityViolations(), await tab.clippedParts()], [[], []]);
   await tab.page.goto(`${site.origins[0]}/ui/services`);
   t.regex(await tab.page.locator("tbody tr").first().innerText(), /zebra\s+Failing.*status 3/s);
@@ -204,6 +205,10 @@ inBrowser("a crash loop heads the overview and the list, and is in the status an
   const [plain, strict] = await Promise.all([status(), status("--workloads")]);
   const printed = JSON.parse(plain.out);
   t.like(printed.workloads.services.workloads, [{ name: "/zebra", health: { state: "failing" } }]);
+  t.like(
+    printed.problems.find(({ kind }) => kind === "service"),
+    { subject: "/zebra", commands: ["mesarch service status /zebra"] },
+  );
   t.deepEqual([plain.code, strict.code], [printed.status.warnings.length === 0 ? 0 : 5, 5]);
   const admin = new ApiClient({ name: "services", operator: site.operator, identity: site.file("ann"), timeoutMs: WAIT_TIMEOUT_MS });
   t.regex((await admin.call({ path: "/metrics" })).body, /^mesarch_service_health{service="\/zebra",state="failing"} 1$/m);

@@ -46,12 +46,12 @@ export function outreached(state: MasterState, _tx: Tx, { on }: Extract<Input, {
 export function pong(
   state: MasterState,
   tx: Tx,
-  { session, sequence, certificateDoubt, acceptsAnyIssuer }: Extract<Input, { kind: "agentPong" }>,
+  { session, sequence, certificateDoubt, acceptsAnyIssuer, fillingDisks }: Extract<Input, { kind: "agentPong" }>,
 ): void {
   const stream = state.agents.open.get(session);
   if (stream === undefined) return;
   stream.heardAt = state.listening.at(tx.now);
-  state.agents.setWarnings(stream, { certificateDoubt, acceptsAnyIssuer });
+  state.agents.setWarnings(stream, { certificateDoubt, acceptsAnyIssuer, fillingDisks });
   if (stream.phase === "confirmed") clearSuspicion(state, tx, stream.agentId);
   identity.answered(state, tx, stream, sequence);
 }
@@ -118,7 +118,7 @@ function brakeMs(state: MasterState, tx: Tx): number {
       cause: "agents-away",
       message:
         `${away} of ${members} agents are disconnected, more than a third, so none is marked unreachable. ` +
-        "Look for a common cause, or remove those that never come back: `mesarch agent gone ID`",
+        "Look for a common cause. Read docs/losing-a-host.md before you give up a host",
     });
     return settings.agentPingIntervalMs;
   }

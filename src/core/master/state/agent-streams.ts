@@ -1,5 +1,6 @@
 /** Agents' streams to this leader: who is connected, as whom, and when each agent was last heard. */
 import type { Caller } from "../../model/caller.ts";
+import type { DiskSpace } from "../../model/disk-space.ts";
 import type { RecentFrameworks } from "../../model/recent-frameworks.ts";
 import type { Greeting, Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { SessionId } from "../step/input.ts";
@@ -24,6 +25,7 @@ export interface Contest {
 export interface AgentWarnings {
   readonly certificateDoubt?: string | undefined;
   readonly acceptsAnyIssuer?: boolean | undefined;
+  readonly fillingDisks?: readonly DiskSpace[] | undefined;
 }
 
 export interface AgentStream {
@@ -77,6 +79,12 @@ export class AgentStreams {
   readonly #lastHeard = new Map<string, number>();
   readonly #certificateWarnings = new Map<string, string>();
   readonly #acceptingAnyIssuer = new Set<string>();
+  readonly #fillingDisks = new Map<string, readonly DiskSpace[]>();
+
+  /** The disks that confirmed agents last reported as almost full, by agent id. They are only shown. */
+  get fillingDisks(): ReadonlyMap<string, readonly DiskSpace[]> {
+    return this.#fillingDisks;
+  }
 
   /** The problems that confirmed agents last reported with their certificates, by agent id. They are only shown. */
   get certificateWarnings(): ReadonlyMap<string, string> {
@@ -171,10 +179,11 @@ export class AgentStreams {
     this.#indexWarnings(stream.agentId, stream.warnings);
   }
 
-  setWarnings(stream: AgentStream, { certificateDoubt, acceptsAnyIssuer }: AgentWarnings): void {
+  setWarnings(stream: AgentStream, { certificateDoubt, acceptsAnyIssuer, fillingDisks }: AgentWarnings): void {
     const own: { warnings?: AgentWarnings } = stream;
-    if (own.warnings?.certificateDoubt === certificateDoubt && own.warnings?.acceptsAnyIssuer === acceptsAnyIssuer) return;
-    own.warnings = { certificateDoubt, acceptsAnyIssuer };
+    const isSame = own.warnings?.certificateDoubt === certificateDoubt && own.warnings?.acceptsAnyIssuer === acceptsAnyIssuer;
+    if (isSame && own.warnings?.fillingDisks === fillingDisks) return;
+    own.warnings = { certificateDoubt, acceptsAnyIssuer, fillingDisks };
     if (this.#confirmed.get(stream.agentId) === stream) this.#indexWarnings(stream.agentId, own.warnings);
   }
 
@@ -222,7 +231,9 @@ export class AgentStreams {
     return this.#confirmed.delete(agentId);
   }
 
-  #indexWarnings(agentId: string, { certificateDoubt, acceptsAnyIssuer }: AgentWarnings = {}): void {
+  #indexWarnings(agentId: string, { certificateDoubt, acceptsAnyIssuer, fillingDisks = [] }: AgentWarnings = {}): void {
+    if (fillingDisks.length === 0) this.#fillingDisks.delete(agentId);
+    else this.#fillingDisks.set(agentId, fillingDisks);
     if (certificateDoubt === undefined) this.#certificateWarnings.delete(agentId);
     else this.#certificateWarnings.set(agentId, certificateDoubt);
     if (acceptsAnyIssuer === true) this.#acceptingAnyIssuer.add(agentId);

@@ -2,6 +2,7 @@
  * Everything that can happen to a leading master. One machine lives for one leadership: promotion makes it over the
  * folded tables, stepping down throws it away. Inputs are plain data: they can be logged, sent, recorded and replayed.
  */
+import type { DiskSpace } from "../../model/disk-space.ts";
 import type { AssertAssignable, WithoutFunctions } from "../../../util/base/plain-data.ts";
 import type { Greeting, Report, TaskUpdate } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { PlainCaller } from "../../model/caller.ts";
@@ -94,6 +95,7 @@ export type Input =
       readonly sequence: number;
       readonly certificateDoubt?: string | undefined;
       readonly acceptsAnyIssuer?: boolean | undefined;
+      readonly fillingDisks?: readonly DiskSpace[] | undefined;
     }
   | {
       readonly kind: "agentEpochRefused";

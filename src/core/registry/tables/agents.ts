@@ -31,6 +31,9 @@ export class AgentTable extends OrderedRows<AgentRecord> {
   readonly accessList = new AccessList();
   /** The ids of the agents whose row has a hold (20.5). */
   readonly held = new Set<string>();
+  /** The ids of the unreachable agents, and the number of members of the cluster by host name. */
+  readonly unreachable = new Set<string>();
+  readonly hostnames = new Map<string, number>();
   /** Registration nonce to agent id (8.7). */
   readonly #nonces = new Map<string, string>();
 
@@ -42,6 +45,10 @@ export class AgentTable extends OrderedRows<AgentRecord> {
     if (record?.standing?.$case === "in") count(this.generations, record.generation, 1);
     if (before?.standing?.$case === "in") count(this.versions, versionOf(before), -1);
     if (record?.standing?.$case === "in") count(this.versions, versionOf(record), 1);
+    if (before?.standing?.$case === "in") count(this.hostnames, before.info?.hostname ?? "", -1);
+    if (record?.standing?.$case === "in") count(this.hostnames, record.info?.hostname ?? "", 1);
+    if (record?.standing?.$case === "unreachableAt") this.unreachable.add(id);
+    else this.unreachable.delete(id);
     this.#countTotal(before, record);
     if (record?.hold === undefined) this.held.delete(id);
     else this.held.add(id);

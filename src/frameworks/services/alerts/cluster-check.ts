@@ -1,12 +1,16 @@
 /** Reads the masters, the services and cron's latest report for one check. */
+import { hostName } from "../../../core/model/problems/hosts.ts";
+import { healthProblem } from "../../../core/model/problems/workloads.ts";
 import { type AgentView, type Clock, MesarchError, type OperatorClient, type Status } from "../../../sdk/index.ts";
 import { scaled } from "../../../util/async/timeout.ts";
 import type { FailingJob } from "../../common/failing-jobs.ts";
 import { pacer } from "../../common/machine-runner.ts";
+import { liveIngresses } from "../machine/routing/ingresses.ts";
 import type { State } from "../machine/state.ts";
+import { absentIngresses, routingProblems } from "../routing-problems.ts";
 import type { Services } from "../services.ts";
 import type { Check } from "./alerts.ts";
-import { type ClusterView, findClusterProblems, hostName } from "./cluster-problems.ts";
+import { type ClusterView, findClusterProblems } from "./cluster-problems.ts";
 import type { Incidents } from "./incident.ts";
 import { Findings } from "./problem.ts";
 import { addProjectHosts } from "./projects.ts";
@@ -91,12 +95,13 @@ export class ClusterCheck {
       read((state) => findServiceProblems(findings, factsOf(state, services.queries, id), incidents, state.now));
       await pace();
     }
+    read((state) => findRouting(findings, state, incidents));
     await addProjectHosts(findings, incidents, clock.wall(), pace);
     for (const { key, kind, source, subject, share } of incidents.values()) {
-      const isOfService = source === "services" && SERVICE_KINDS.includes(kind) && share !== "summary";
+      const isOfService = source !== "masters" && SERVICE_KINDS.includes(kind) && share !== "summary";
       if (isOfService && services.queries.definition(subject) === undefined) findings.removed.add(key);
     }
-    findings.sources.add("services");
+    for (const source of ["services", "instances", "routes", "volumes"] as const) findings.sources.add(source);
   }
 }
 
@@ -128,6 +133,7 @@ export function factsOf(state: State, queries: Services["queries"], id: string):
       .instances.values()
       .some(({ phase }) => phase === "unconfirmed"),
     ownHosts: () => [...hostsOf(state, id), ...(view.sharing?.host === undefined ? [] : [hostName(view.sharing.host)])],
+    absentIngresses: () => absentIngresses(state).map(({ host }) => host),
     dependencyHosts: () =>
       queries
         .dependencies(id)
@@ -146,11 +152,18 @@ function hostsOf({ services }: State, id: string): string[] {
   return [...new Set(hosts)].map(hostName);
 }
 
+function findRouting(findings: Findings, state: State, incidents: Incidents): void {
+  for (const problem of routingProblems(state)) findings.addListed(problem, { hosts: findings.hostsAt(problem.subject) });
+  // The framework forgets an ingress after an hour, which does not bring it back.
+  const live = new Set(liveIngresses(state).map(({ host }) => host));
+  for (const { key, kind, subject } of incidents.values()) if (kind === "ingress" && !live.has(subject)) findings.unknown.add(key);
+}
+
 function findJobs(findings: Findings, jobs: readonly FailingJob[] | undefined): void {
   if (jobs === undefined) return;
   for (const { name, owner, reason, host } of jobs) {
     const hosts = host === undefined ? [] : [hostName(host)];
-    findings.add({ kind: "job", source: "jobs", subject: name, owner, title: `Job ${name} is failing`, message: reason, graceMs: 0, hosts });
+    findings.addListed(healthProblem("job", { name, health: { state: "failing", reason } }), { owner, hosts });
   }
   findings.sources.add("jobs");
 }

@@ -1,8 +1,11 @@
-/** Finds the problems of hosts and masters in the leader's answers. The masters decide them, as they do for `mesarch status`. */
+/** Adds the listed problems of hosts, masters and etcd to a check, and marks what the leader's answers cannot decide. */
 import { hostOf, isLoopback } from "../../../core/model/host-port.ts";
+import { clusterProblems, hostOfEndpoint } from "../../../core/model/problems/cluster.ts";
+import { hostName, hostProblem, hostStateOf } from "../../../core/model/problems/hosts.ts";
+import type { Problem as Listed } from "../../../core/model/problems/problem.ts";
 import type { AgentView, MasterView, Status } from "../../../sdk/index.ts";
-import type { Incidents } from "./incident.ts";
-import { type Findings, type HostState, keyOf } from "./problem.ts";
+import type { Incident, Incidents } from "./incident.ts";
+import { type Findings, keyOf, type Tracking } from "./problem.ts";
 
 export interface ClusterView {
   readonly status: Status;
@@ -15,112 +18,70 @@ export interface ClusterView {
   readonly agentsOn: (hostname: string) => readonly string[];
 }
 
-const HOST_GRACE_MS = 15_000;
-/** The leader lists a master as missing after 10 s. */
-const MASTER_GRACE_MS = 20_000;
-const UPKEEP_GRACE_MS = 60_000;
-const MAX_NAME_LENGTH = 128;
-/** It does not suggest `agent gone`, which gives up the host's volumes. */
-const HOST_REMEDY = "Run mesarch status, and see docs/losing-a-host.md for the next steps";
+const MAX_EXPLAINING_HOSTS = 20;
 
 export function findClusterProblems(findings: Findings, view: ClusterView, incidents: Incidents): void {
+  const { status } = view;
   findHosts(findings, view, incidents);
-  findMasters(findings, view, incidents);
-  findUpkeep(findings, view.status, incidents);
+  for (const problem of clusterProblems(status)) {
+    // The status names only a few hosts. The warnings of an earlier leader may include advice about security.
+    const isSkipped = problem.kind === "host" || (problem.kind === "cluster" && status.faults === undefined);
+    if (!isSkipped) findings.addListed(problem, { source: "masters", ...trackingOf(problem, status, findings) });
+  }
+  const running = new Set(view.masters.flatMap(({ address }) => [keyOf("master", address), keyOf("master", hostOf(address))]));
+  for (const incident of incidents.values()) {
+    const { key, kind, source } = incident;
+    if (source !== "masters") continue;
+    // A leader without the complete list may not know the master.
+    if (kind === "master" && !running.has(key)) findings[status.missingMasters?.isComplete === true ? "removed" : "unknown"].add(key);
+    else if (kind !== "master" && !canDecide(incident, status, findings)) findings.unknown.add(key);
+  }
   findings.sources.add("masters");
-}
-
-/** Agents choose their own names. */
-export function hostName(hostname: string): string {
-  return hostname.slice(0, MAX_NAME_LENGTH);
 }
 
 function findHosts(findings: Findings, { agents, isPartial, agentsOn }: ClusterView, incidents: Incidents): void {
   const listed = new Set(agents.map(({ id }) => id));
   for (const agent of agents) {
-    const [name, state] = [nameOf(agent), stateOf(agent)];
+    const { id, record, confirmed, silence } = agent;
+    const isUnreachable = record?.standing?.$case === "unreachableAt";
+    const [name, state] = [hostName(record?.info?.hostname || id), hostStateOf({ ...agent, isUnreachable })];
     // A reinstalled host has a new agent, and the old one stays unreachable.
-    const isSuperseded = agentsOn(name).some((id) => id !== agent.id && (!listed.has(id) || isUnreachable(agent)));
+    const isSuperseded = agentsOn(name).some((other) => other !== id && (!listed.has(other) || isUnreachable));
     if (state === undefined || isSuperseded) continue;
     if (findings.hosts.get(name) !== "lost") findings.hosts.set(name, state);
-    if (!isInContact(agent)) findings.unknown.add(keyOf("host", name));
-    if (state !== "lost") continue;
-    const message = agent.silence === "silent" ? "neither its agent nor the host answers" : "its agent is unreachable";
-    findings.add({
-      kind: "host",
-      source: "hosts",
-      subject: name,
-      title: `Host ${name} is lost`,
-      message: `${message}. ${HOST_REMEDY}`,
-      graceMs: HOST_GRACE_MS,
-    });
+    const address = hostOf(record?.address ?? "");
+    if (!isLoopback(address)) findings.addresses.set(address, name);
+    if (!confirmed || silence !== undefined) findings.unknown.add(keyOf("host", name));
+    if (state === "lost") findings.addListed(hostProblem(name, silence === "silent"));
   }
   for (const { key, kind, subject } of incidents.values()) if (kind === "host" && agentsOn(subject).length === 0) findings.removed.add(key);
   if (!isPartial) findings.sources.add("hosts");
 }
 
-function stateOf(agent: AgentView): HostState | undefined {
-  const { silence, drainState, machineState } = agent;
-  if (drainState === "drained" || machineState === "down") return "planned";
-  if (silence !== undefined || isUnreachable(agent)) return "lost";
-  if (drainState === "draining") return "planned";
-  return isInContact(agent) ? undefined : "suspect";
-}
-
-function isUnreachable({ record }: AgentView): boolean {
-  return record?.standing?.$case === "unreachableAt";
-}
-
-function isInContact({ confirmed, silence }: AgentView): boolean {
-  return confirmed && silence === undefined;
-}
-
-function nameOf({ id, record }: AgentView): string {
-  return hostName(record?.info?.hostname || id);
-}
-
-function findMasters(findings: Findings, { status: { missingMasters }, masters, agents }: ClusterView, incidents: Incidents): void {
-  for (const { name, address } of missingMasters?.masters ?? []) {
-    const host = hostOf(address);
-    const isOnHost = (agent: AgentView): boolean => nameOf(agent) === name || (hostOf(agent.record?.address ?? "") === host && !isLoopback(host));
+function trackingOf({ kind, subject }: Listed, { missingMasters }: Status, findings: Findings): Tracking {
+  if (kind === "master") {
+    const { address } = missingMasters!.masters.find(({ name }) => name === subject)!;
     // Only the address is the same for every leader.
-    const key = keyOf("master", address);
-    findings.problems.set(key, {
-      key,
-      kind: "master",
-      source: "masters",
-      subject: name,
-      title: `Master ${name} is missing`,
-      message: `the master at ${address} is not running, or cannot be reached`,
-      graceMs: MASTER_GRACE_MS,
-      hosts: agents.filter(isOnHost).map(nameOf),
-    });
+    return { key: keyOf(kind, address), hosts: [...new Set([...findings.hostsAt(subject), ...findings.hostsAt(hostOf(address))])] };
   }
-  const running = new Set(masters.flatMap(({ address }) => [keyOf("master", address), keyOf("master", hostOf(address))]));
-  for (const { key, kind } of incidents.values()) {
-    // A leader without the complete list may not know the master.
-    if (kind === "master" && !running.has(key)) findings[missingMasters?.isComplete === true ? "removed" : "unknown"].add(key);
-  }
+  if (kind === "etcd") return { hosts: findings.hostsAt(hostOfEndpoint(subject)) };
+  return kind === "cluster" && subject === "agents" ? { hosts: [...findings.hosts.keys().take(MAX_EXPLAINING_HOSTS)] } : {};
 }
 
-/** A master reports only its own certificates, and the backups of the masters that send it heartbeats. */
-function findUpkeep(findings: Findings, status: Status, incidents: Incidents): void {
-  const decided = new Set<string>();
-  const decide = (kind: "backup" | "certificate", subject: string, title: string, message: string | undefined): void => {
-    decided.add(keyOf(kind, subject));
-    if (message !== undefined) findings.add({ kind, source: "masters", subject, title, message, graceMs: UPKEEP_GRACE_MS });
-  };
-  for (const { master, state, problem } of status.backups?.masters ?? []) {
-    if (state !== "pending") decide("backup", `etcd on ${master}`, `The backups of etcd on ${master} are failing`, problem);
-  }
+/** A master reports only its own certificates, and the backups and disks of the daemons that it is in contact with. */
+function canDecide({ kind, subject, share }: Incident, status: Status, findings: Findings): boolean {
+  const { faults, missingMasters, backups, overview } = status;
+  if (kind === "backup") return backups?.masters.some(({ master, state }) => subject === `etcd on ${master}` && state !== "pending") === true;
   // A leader of an earlier release sends neither this field nor the kinds of warnings.
-  if (status.missingMasters !== undefined) {
-    const warningOf = (kind: string): string | undefined => status.overview?.warnings.find((each) => each.kind === kind)?.message;
-    const ofAgents = warningOf("agentCertificates");
-    decide("certificate", `master ${status.leader}`, `A certificate of master ${status.leader} expires`, warningOf("masterCertificate"));
-    if (ofAgents !== undefined || status.agentsConfirmed >= status.agentsIn)
-      decide("certificate", "agents", "Certificates of agents expire", ofAgents);
-  }
-  for (const { key, kind, source } of incidents.values())
-    if (source === "masters" && kind !== "master" && !decided.has(key)) findings.unknown.add(key);
+  if (missingMasters === undefined) return false;
+  if (kind === "certificate") return subject === "agents" ? status.agentsConfirmed >= status.agentsIn : subject === `master ${status.leader}`;
+  if (faults === undefined) return false;
+  if (kind === "etcd" && subject === "quota") return status.storeQuotaBytes > 0 && faults.warnings.every((each) => each.kind !== "storeFull");
+  if (kind === "etcd") return overview?.etcd.some(({ endpoint, healthy }) => endpoint === subject && !healthy) !== true;
+  if (kind !== "disk" || share === "summary") return true;
+  const absent = [
+    ...missingMasters.masters.map(({ name }) => name),
+    ...findings.hosts.keys().filter((name) => findings.unknown.has(keyOf("host", name))),
+  ];
+  return faults.unlistedDisks === 0 && !absent.some((name) => subject.startsWith(`${name}:`));
 }

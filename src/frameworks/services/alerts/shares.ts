@@ -9,7 +9,7 @@ export interface SharedProblem extends Problem {
 
 type Pool = "infrastructure" | "host" | "owner";
 
-/** With about 1 KiB for each incident, all of them fit one value of the store. */
+/** With about 1.5 KiB for each incident, all of them fit one value of the store. */
 const LIMITS: Readonly<Record<Pool, { readonly each: number; readonly total: number }>> = {
   infrastructure: { each: 50, total: 50 },
   host: { each: 25, total: 100 },

@@ -85,7 +85,8 @@ export class Tracker {
     for (const problem of problems.values()) {
       const { key, kind, share } = problem;
       const known = incidents.get(key);
-      const cause = causeOf(problem, incidents);
+      // Most services are degraded only until their instances are replaced, which the host's notification need not mention.
+      const cause = kind === "degraded" && !isDue(problem) ? undefined : causeOf(problem, incidents);
       // A consequence that has ended, and returns for another reason, is a problem of its own.
       if (known?.cause !== undefined && known.end !== undefined && cause === undefined) incidents.delete(key);
       else if (known !== undefined && known.occurrence === problem.occurrence) {

@@ -1,3 +1,5 @@
+import type { ProblemKind } from "../../../core/model/problems/problem.ts";
+
 /** A message for the operators, in the form that a plain webhook receives. */
 export interface Notification {
   /** A delivery that is repeated after a failover has the same id. */
@@ -12,7 +14,7 @@ export interface Notification {
 }
 
 export interface NotificationItem {
-  readonly kind: "host" | "master" | "service" | "rollout" | "job" | "backup" | "copy" | "certificate";
+  readonly kind: ProblemKind;
   /** The name of the host, service, job or certificate. */
   readonly subject: string;
   readonly message: string;

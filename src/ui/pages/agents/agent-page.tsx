@@ -56,7 +56,8 @@ function AgentDetails({ agent }: { readonly agent: Agent }): JSX.Element {
       {record?.standing?.$case === "unreachableAt" && (
         <Notice tone="bad" title="This agent is unreachable">
           It was declared unreachable <Time ms={record.unreachableTimeMs} />. Its tasks may still be
-          running. If the host is lost, run <code>mesarch agent gone {id}</code>
+          running. If the host is lost for good, first recover the services that have volumes on it.
+          Then run <code>mesarch agent gone {id}</code>
         </Notice>
       )}
       {certificateDoubt && (

@@ -1,12 +1,11 @@
-/** The top of the overview: the services and jobs that are unhealthy, and why. */
+/** The top of the overview: the list of problems. */
 import type { JSX } from "preact";
-import {
-  byUrgency,
-  type HealthReport,
-  unhealthyCount,
-} from "../../../core/model/workload-health.ts";
-import { Notice } from "../../components/badge.tsx";
-import { HealthBadge } from "../../components/health.tsx";
+import type { StatusFacts } from "../../../core/model/problems/cluster.ts";
+import { listProblems } from "../../../core/model/problems/list.ts";
+import { describeProblem, type Problem } from "../../../core/model/problems/problem.ts";
+import type { HealthReading } from "../../../core/model/problems/workloads.ts";
+import { type HealthReport, unhealthyCount } from "../../../core/model/workload-health.ts";
+import { Badge, Notice } from "../../components/badge.tsx";
 import { Card } from "../../components/page.tsx";
 import {
   type FrameworkName,
@@ -14,15 +13,15 @@ import {
   readFramework,
 } from "../../data/framework-api.ts";
 import { useLive } from "../../data/use-live.ts";
-import { formatCount } from "../../format.ts";
+import { formatCount, formatEnum } from "../../format.ts";
 import { links, pageUrl } from "../../links.ts";
 
 interface Source {
   readonly framework: FrameworkName;
   readonly noun: "service" | "job";
   readonly report: HealthReport;
+  readonly reading: HealthReading | undefined;
   readonly isLoading: boolean;
-  readonly error: Error | undefined;
 }
 
 const MAX_SHOWN = 10;
@@ -38,77 +37,77 @@ function useSource(framework: FrameworkName, noun: Source["noun"]): Source {
     framework,
     noun,
     report: data ?? NO_WORKLOADS,
+    reading: error === undefined || isAbsent ? data : { error: error.message },
     isLoading: data === undefined && error === undefined,
-    error: isAbsent ? undefined : error,
   };
 }
 
-export function Attention(): JSX.Element {
-  const sources = [useSource("services", "service"), useSource("cron", "job")];
-  const affected = sources.filter(({ report }) => unhealthyCount(report) > 0);
+export function Attention({ status }: { readonly status: StatusFacts }): JSX.Element | null {
+  const sources = [useSource("services", "service"), useSource("cron", "job")] as const;
+  const { problems, omitted } = listProblems(status, {
+    services: sources[0].reading,
+    jobs: sources[1].reading,
+  });
+  if (problems.length === 0) return <NoProblems sources={sources} />;
+  const lists = sources
+    .filter(({ report }) => unhealthyCount(report) > 0)
+    .map(({ framework, noun, report }) => (
+      <a href={pageUrl([framework], { health: "unhealthy" })}>
+        {formatCount(unhealthyCount(report), noun)}
+      </a>
+    ));
+  return (
+    <Card title="Needs attention" aside={<span class="row">{lists}</span>} flush>
+      <ul class="attention" aria-label="Needs attention">
+        {problems.slice(0, MAX_SHOWN).map((problem) => (
+          <Entry problem={problem} />
+        ))}
+      </ul>
+      {problems.length + omitted > MAX_SHOWN && (
+        <p class="table-footer muted">
+          Only the most urgent are shown. <code>mesarch status</code> lists more.
+        </p>
+      )}
+    </Card>
+  );
+}
+
+function NoProblems({ sources }: { readonly sources: readonly Source[] }): JSX.Element | null {
   const totals = sources.flatMap(({ report, noun }) => {
     const total = Object.values(report.counts).reduce((sum, count) => sum + count, 0);
     return total === 0 ? [] : [formatCount(total, noun)];
   });
-  const atRisk =
-    sources[0]!.report.volumes?.listed.filter(({ warnings }) => warnings.length > 0) ?? [];
-  const isKnown = sources.every(({ isLoading, error }) => !isLoading && error === undefined);
+  if (totals.length === 0 || sources.some(({ isLoading }) => isLoading)) return null;
+  return <Notice tone="good" title={`No problems in ${totals.join(" and ")}`} />;
+}
+
+function Entry({ problem }: { readonly problem: Problem }): JSX.Element {
+  const { kind, subject, state, severity, workload, cause, remedy, commands } = problem;
+  const href = hrefOf(problem);
   return (
-    <>
-      {sources.map(
-        ({ framework, noun, error }) =>
-          error && (
-            <Notice key={framework} tone="warn" title={`The current health of ${noun}s is unknown`}>
-              <p>
-                {error.message} <a href={pageUrl([framework])}>See the {noun}s</a>
-              </p>
-            </Notice>
-          ),
-      )}
-      {affected.length > 0 && <Unhealthy sources={affected} />}
-      {atRisk.length > 0 && (
-        <Notice tone="warn" title="Volumes need attention">
-          {atRisk.map(({ service, index, warnings }) => (
-            <p key={`${service} ${index}`}>
-              <a href={links.service(service)}>{service}</a>, instance {index}:{" "}
-              {warnings[0]!.message}
-            </p>
-          ))}
-        </Notice>
-      )}
-      {affected.length === 0 && atRisk.length === 0 && isKnown && totals.length > 0 && (
-        <Notice tone="good" title={`No problems in ${totals.join(" and ")}`} />
-      )}
-    </>
+    <li>
+      <Badge tone={severity === "failure" || state === "failing" ? "bad" : "warn"}>
+        {kind === "etcd" ? kind : formatEnum(state ?? kind)}
+      </Badge>
+      <span class="row">
+        {href === undefined ? subject : <a href={href}>{subject}</a>}
+        {workload?.type === "job" && <span class="tag">job</span>}
+      </span>
+      <div>
+        <p>{workload === undefined ? describeProblem(problem) : cause}</p>
+        <p class="muted">{remedy}</p>
+        {commands.map((command) => (
+          <p>
+            <code>{command}</code>
+          </p>
+        ))}
+      </div>
+    </li>
   );
 }
 
-function Unhealthy({ sources }: { readonly sources: readonly Source[] }): JSX.Element {
-  const workloads = sources
-    .flatMap(({ report, noun }) => report.workloads.map((workload) => ({ ...workload, noun })))
-    .sort(byUrgency);
-  const lists = sources.map(({ framework, noun, report }) => (
-    <a href={pageUrl([framework], { health: "unhealthy" })}>
-      {formatCount(unhealthyCount(report), noun)}
-    </a>
-  ));
-  return (
-    <Card title="Needs attention" aside={<span class="row">{lists}</span>} flush>
-      <ul class="attention" aria-label="Needs attention">
-        {workloads.slice(0, MAX_SHOWN).map(({ name, noun, health }) => (
-          <li key={`${noun} ${name}`}>
-            <HealthBadge health={health} />
-            <span class="row">
-              <a href={links[noun](name)}>{name}</a>
-              {noun === "job" && <span class="tag">job</span>}
-            </span>
-            <p>{health.reason}</p>
-          </li>
-        ))}
-      </ul>
-      {workloads.length > MAX_SHOWN && (
-        <p class="table-footer muted">Only the {MAX_SHOWN} most urgent are shown.</p>
-      )}
-    </Card>
-  );
+function hrefOf({ kind, subject, workload }: Problem): string | undefined {
+  if (workload !== undefined) return links[workload.type](workload.name);
+  if (kind === "framework") return pageUrl([subject]);
+  return kind === "host" ? links.agents() : undefined;
 }

@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import { isAboutSecurity } from "../../../core/model/problems/cluster.ts";
 import type { EtcdMember } from "../../../wire/gen/mesarch/v1/overview.ts";
 import { Badge, Notice } from "../../components/badge.tsx";
 import { Capacity } from "../../components/capacity.tsx";
@@ -42,27 +43,12 @@ export function Overview(): JSX.Element {
       <Loaded live={status}>
         {(data) => (
           <>
-            {data.overview?.warnings.map(({ message, remedy }) => (
-              <Notice
-                tone="warn"
-                title={
-                  message.startsWith("etcd")
-                    ? message
-                    : message.charAt(0).toUpperCase() + message.slice(1)
-                }
-              >
+            <Attention status={data} />
+            {data.overview?.warnings.filter(isAboutSecurity).map(({ message, remedy }) => (
+              <Notice tone="warn" title={message.charAt(0).toUpperCase() + message.slice(1)}>
                 {remedy}
               </Notice>
             ))}
-            {(data.agentsSilent ?? 0) > 0 && (
-              <Notice tone="warn" title={formatCount(data.agentsSilent!, "silent host")}>
-                <p>
-                  The masters get no answer. Check the power and the network of{" "}
-                  <a href={links.agents({ state: "silent" })}>these agents</a>.
-                </p>
-              </Notice>
-            )}
-            <Attention />
             <Figures status={data} leaders={leaders.data} />
             <div class="columns">
               <Card title="Allocated resources">

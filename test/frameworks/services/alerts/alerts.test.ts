@@ -20,7 +20,7 @@ test("27.1 a problem is reported once after its grace period, and so is its end"
   });
   t.deepEqual(others, []);
   rig.problems = [];
-  t.like(await rig.run(600), { length: 1, 0: { event: "recovery", title: "Resolved: service /web fails" } });
+  t.like(await rig.run(600), { length: 1, 0: { event: "recovery", title: "Resolved: the outage of service /web" } });
   t.deepEqual(rig.warnings, []);
 });
 
@@ -49,7 +49,7 @@ test("27.1 missing data is neither a recovery nor a problem", async (t) => {
   rig.find = (findings) => findings.unknown.add("service//web");
   t.deepEqual(await rig.run(600), []);
   rig.sources.push("jobs");
-  t.deepEqual(await rig.titles(60), ["Resolved: job nightly fails"]);
+  t.deepEqual(await rig.titles(60), ["Resolved: the failure of job nightly"]);
 });
 
 test("27.2 a lost host gives one notification and one recovery, also across takeovers", async (t) => {
@@ -78,7 +78,7 @@ test("27.2 what is still broken after its host has returned gets its own notific
   rig.problems = [problem("service", "/db", onB)];
   t.deepEqual((await rig.run(240)).map(subjectsOf), [["host b", "master b"], ["service /db"]]);
   rig.problems = [];
-  t.deepEqual(await rig.titles(300), ["Resolved: service /db fails"]);
+  t.deepEqual(await rig.titles(300), ["Resolved: the outage of service /db"]);
 });
 
 const projectLoss = [host("b"), problem("service", "/shop/db", onB)];
@@ -123,13 +123,20 @@ test("27.2 hosts that fail together share a notification", async (t) => {
   t.deepEqual(await rig.titles(100), ["Host a is lost (and 1 more)"]);
 });
 
-test("a recovery does not repeat the advice of its problem", async (t) => {
+test("a recovery repeats neither the cause nor the advice of its problem", async (t) => {
   const rig = new Rig(t);
   rig.problems = [problem("service", "/db", { message: "the host is silent. To continue, run mesarch service recover /db 0" })];
   await rig.run(100);
   rig.problems = [];
   await rig.run(300);
-  t.is(rig.inboxes.get("ops").at(-1).items[0].message, "resolved. The problem was: the host is silent");
+  t.is(rig.inboxes.get("ops").at(-1).items[0].message, "resolved: the outage of service /db has ended");
+});
+
+test("a long cause loses whole sentences, and never a part of a command", async (t) => {
+  const rig = new Rig(t);
+  const message = `${"x".repeat(290)}. Run mesarch service restart /shop/database`;
+  rig.problems = [problem("service", "/db", { message, nextStep: "Run `mesarch service status /db`" })];
+  t.is((await rig.run(60))[0].items[0].message, `${"x".repeat(290)}. Run \`mesarch service status /db\``);
 });
 
 test("a rollout that fails again with another version is reported again", async (t) => {
@@ -177,7 +184,7 @@ test("27.3 beyond the rate, problems share notifications, and each is reported",
 
 test("27.3 thousands of failing services hide neither a lost host nor another owner's service, and fit the store", async (t) => {
   const rig = new Rig(t);
-  const long = { message: '"é'.repeat(2_000), title: "x".repeat(500) };
+  const long = { message: '"é'.repeat(2_000), title: "x".repeat(500), nextStep: "y".repeat(318) };
   const noise = many(2_000, { ...long, owner: "eve" }, `/${"s".repeat(240)}`);
   rig.problems = [...noise, problem("service", "/web")];
   const [first, ...others] = await rig.run(40);

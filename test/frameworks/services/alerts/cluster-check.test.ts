@@ -2,16 +2,22 @@
 import test from "ava";
 import { ClusterCheck } from "../../../../src/frameworks/services/alerts/cluster-check.ts";
 import { MesarchError } from "../../../../src/sdk/index.ts";
+import { SimulatedCluster } from "../driver.ts";
 import { Rig } from "./rig.ts";
 
 function checkOf(clock, leader) {
-  const state = { services: new Map(), roster: { agents: () => leader.agents.map(({ id }) => ({ agentId: id, hostname: "b" })) } };
+  const { machine, now } = new SimulatedCluster(0);
+  const state = {
+    services: new Map(),
+    ...machine.command(now, ({ routing, orphans }) => ({ routing, orphans })),
+    roster: { agents: () => leader.agents.map(({ id }) => ({ agentId: id, hostname: "b" })) },
+  };
   const operator = {
     call: async () => {
       if (leader.error !== undefined) throw leader.error;
       const { length } = leader.agents;
       const missingMasters = { masters: leader.missing, isComplete: true };
-      return { answer: { value: { agentsIn: length, agentsConfirmed: 0, agentsUnreachable: 0, missingMasters } } };
+      return { answer: { value: { warnings: [], agentsIn: length, agentsConfirmed: 0, agentsUnreachable: 0, missingMasters } } };
     },
     masters: async () => [],
     searchAgents: () => [leader.agents],

@@ -108,9 +108,9 @@ test("old copies and backups and expiring certificates are problems, but first o
   });
   const findings = check(cluster, withVolumes("old", "old", "certificate_expiring"));
   t.deepEqual(titlesOf(findings), [
-    "The certificate of shop.example needs attention",
-    "The copy of /web is overdue",
     "The backup of /web is overdue",
+    "The copy of /web is overdue",
+    "The certificate of shop.example needs attention",
   ]);
   t.deepEqual(findings.problems.get("copy//web").hosts, ["a", "b"]);
   t.deepEqual(titlesOf(check(cluster, withVolumes("missing", "missing", "certificate_pending"))), []);
@@ -125,7 +125,13 @@ const agent = (name, more = {}, standing = "in") => ({
 
 function checkCluster({ status = {}, incidents = [], ...view }) {
   const findings = new Findings();
-  const all = { status: { leader: "m1", agentsIn: 1, agentsConfirmed: 1, ...status }, masters: [], agents: [], agentsOn: () => [], ...view };
+  const all = {
+    status: { leader: "m1", warnings: [], agentsIn: 1, agentsConfirmed: 1, ...status },
+    masters: [],
+    agents: [],
+    agentsOn: () => [],
+    ...view,
+  };
   findClusterProblems(findings, all, new Map(incidents.map((each) => [each.key, each])));
   return findings;
 }
@@ -168,6 +174,20 @@ test("the cluster's backups and certificates are problems, which another leader 
     incidents.map((each) => later.isAbsent(each)),
     [false, false, true],
   );
+});
+
+test("a filling disk has not recovered while its agent or master is disconnected, or the leader reports no disks", (t) => {
+  const faults = { warnings: [], lostHosts: [], disks: [], unlistedDisks: 0, stoppedMembers: [] };
+  const status = { faults, missingMasters: { masters: [] }, storeQuotaBytes: 0 };
+  const disks = [{ host: "b", path: "/", usedPercent: 95, inodesPercent: 0, freeBytes: 2 ** 30 }];
+  const incidents = [...checkCluster({ status: { ...status, faults: { ...faults, disks } } }).problems.values()];
+  t.like(incidents, [{ title: "The disk / on b is almost full" }]);
+  const hasEnded = (change, agents = []) => checkCluster({ status: { ...status, ...change }, agents, incidents }).isAbsent(incidents[0]);
+  t.true(hasEnded({}));
+  t.false(hasEnded({}, [agent("b")]));
+  t.false(hasEnded({ missingMasters: { masters: [{ name: "b", address: "b.example" }] } }));
+  t.false(hasEnded({ faults: undefined }));
+  t.false(hasEnded({ faults: { ...faults, unlistedDisks: 1 } }));
 });
 
 test("cron reports a bounded number of failing jobs for each owner, and always those with an incident", async (t) => {

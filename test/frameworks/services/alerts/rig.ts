@@ -1,7 +1,7 @@
 /** Runs `Alerts` in virtual time, with scripted findings, a store in memory, and channels that record what they receive. */
 import { setImmediate } from "node:timers/promises";
 import { Alerts } from "../../../../src/frameworks/services/alerts/alerts.ts";
-import { Findings } from "../../../../src/frameworks/services/alerts/problem.ts";
+import { Findings, keyOf } from "../../../../src/frameworks/services/alerts/problem.ts";
 import { addProjectHosts } from "../../../../src/frameworks/services/alerts/projects.ts";
 import { MemoryStore } from "../../../../src/sdk/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -92,7 +92,8 @@ export class Rig {
     for (const source of this.sources) findings.sources.add(source);
     for (const [name, state] of Object.entries(this.suspects)) findings.hosts.set(name, state);
     for (const each of this.problems.filter(({ source }) => this.sources.includes(source))) {
-      findings.add(each);
+      const key = keyOf(each.kind, each.subject);
+      findings.problems.set(key, { ...each, key });
       if (each.kind === "host") findings.hosts.set(each.subject, "lost");
     }
     this.find?.(findings, incidents);

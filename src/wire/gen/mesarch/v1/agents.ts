@@ -24,6 +24,7 @@ import { MasterAddress } from "./cluster.ts";
 import { RevocationUpdate, RevocationVersion } from "./credentials.ts";
 import { HostAccess, NetworkClaim, NetworkUpdate } from "./network.ts";
 import { OperationFinished, OperationJournal, OperationRecord } from "./operations.ts";
+import { FillingDisks } from "./overview.ts";
 import { BatchMark, EpochId, Incarnation, RevocableResources, RunGrant, TaskGroup, TraceBaggage } from "./registry.ts";
 import { ServiceDns, ServicesInstances } from "./service_dns.ts";
 
@@ -200,7 +201,11 @@ export interface Pong {
     | string
     | undefined;
   /** The agent runs with --jwt-keys but without --jwt-issuer. */
-  acceptsAnyIssuer?: boolean | undefined;
+  acceptsAnyIssuer?:
+    | boolean
+    | undefined;
+  /** Absent while no disk of its host is almost full. */
+  fillingDisks?: FillingDisks | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1512,7 +1517,12 @@ export const EpochRefused: MessageFns<EpochRefused> = {
 };
 
 function createBasePong(): Pong {
-  return { sequence: 0, certificateDoubt: undefined, acceptsAnyIssuer: undefined };
+  return {
+    sequence: 0,
+    certificateDoubt: undefined,
+    acceptsAnyIssuer: undefined,
+    fillingDisks: undefined,
+  };
 }
 
 export const Pong: MessageFns<Pong> = {
@@ -1525,6 +1535,9 @@ export const Pong: MessageFns<Pong> = {
     }
     if (message.acceptsAnyIssuer !== undefined) {
       writer.uint32(24).bool(message.acceptsAnyIssuer);
+    }
+    if (message.fillingDisks !== undefined) {
+      FillingDisks.encode(message.fillingDisks, writer.uint32(34).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1553,6 +1566,11 @@ export const Pong: MessageFns<Pong> = {
             message.acceptsAnyIssuer = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) break;
+            message.fillingDisks = FillingDisks.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1571,6 +1589,9 @@ export const Pong: MessageFns<Pong> = {
     message.sequence = object.sequence ?? 0;
     message.certificateDoubt = object.certificateDoubt ?? undefined;
     message.acceptsAnyIssuer = object.acceptsAnyIssuer ?? undefined;
+    message.fillingDisks = (object.fillingDisks !== undefined && object.fillingDisks !== null)
+      ? FillingDisks.fromPartial(object.fillingDisks)
+      : undefined;
     return message;
   },
 };

@@ -47,7 +47,7 @@ import {
   SetNetwork,
 } from "./network.ts";
 import { ApplyOperation, ListOperations, Operations, OperationView } from "./operations.ts";
-import { Overview } from "./overview.ts";
+import { Faults, Overview } from "./overview.ts";
 import { ListQuotas, ListRoles, QuotaViews, RoleQuota, RoleViews, UpdateQuota } from "./quota.ts";
 import { Authorities, EpochId, OwnerRecord, RolePriority } from "./registry.ts";
 
@@ -464,7 +464,11 @@ export interface Status {
     | BackupStatuses
     | undefined;
   /** Absent in the responses of releases up to 0.3.0. */
-  missingMasters?: MissingMasters | undefined;
+  missingMasters?:
+    | MissingMasters
+    | undefined;
+  /** Absent in the responses of releases up to 0.4.0. */
+  faults?: Faults | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3746,6 +3750,7 @@ function createBaseStatus(): Status {
     network: undefined,
     backups: undefined,
     missingMasters: undefined,
+    faults: undefined,
   };
 }
 
@@ -3831,6 +3836,9 @@ export const Status: MessageFns<Status> = {
     }
     if (message.missingMasters !== undefined) {
       MissingMasters.encode(message.missingMasters, writer.uint32(1282).fork()).join();
+    }
+    if (message.faults !== undefined) {
+      Faults.encode(message.faults, writer.uint32(1362).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3983,6 +3991,11 @@ export const Status: MessageFns<Status> = {
             message.missingMasters = MissingMasters.decode(reader, reader.uint32());
             continue;
           }
+          case 170: {
+            if (tag !== 1362) break;
+            message.faults = Faults.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -4044,6 +4057,9 @@ export const Status: MessageFns<Status> = {
       : undefined;
     message.missingMasters = (object.missingMasters !== undefined && object.missingMasters !== null)
       ? MissingMasters.fromPartial(object.missingMasters)
+      : undefined;
+    message.faults = (object.faults !== undefined && object.faults !== null)
+      ? Faults.fromPartial(object.faults)
       : undefined;
     return message;
   },

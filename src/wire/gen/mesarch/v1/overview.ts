@@ -13,7 +13,7 @@ export const protobufPackage = "mesarch.v1";
 
 export const protobufFileName = "mesarch/v1/overview.proto";
 
-/** The part of the cluster's status that is sent only on request. */
+/** Two parts of the cluster's status: its faults, and the overview, which is sent only on request. */
 
 export interface Overview {
   /** Scalar resources of the registered agents, and what tasks use, by name: cores, and megabytes for mem and disk. */
@@ -59,6 +59,46 @@ export interface EtcdMember {
   usedBytes: number;
   /** Why it is not healthy, if that is known. */
   error: string;
+  /** For how long it has not been healthy. Absent while it is, and in the responses of releases up to 0.4.0. */
+  downMs?: number | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The facts from which clients derive the problems of the cluster. */
+export interface Faults {
+  /** The warnings of the status that do not follow from the other fields of this message or from the size of the store. */
+  warnings: Warning[];
+  lostHosts: LostHost[];
+  /** The number of further agents that are silent or unreachable. */
+  unlistedHosts: number;
+  /** The disks that are almost full, the fullest first. */
+  disks: DiskUse[];
+  unlistedDisks: number;
+  /** The members of etcd that have been down for a while. */
+  stoppedMembers: EtcdMember[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface LostHost {
+  name: string;
+  /** Otherwise its agent is overdue or unreachable, and the host may be running. */
+  isSilent: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface FillingDisks {
+  disks: DiskUse[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface DiskUse {
+  /** The mount point. */
+  path: string;
+  freeBytes: number;
+  usedPercent: number;
+  inodesPercent: number;
+  /** Set only in the status. */
+  host?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -369,7 +409,15 @@ export const Warning: MessageFns<Warning> = {
 };
 
 function createBaseEtcdMember(): EtcdMember {
-  return { endpoint: "", healthy: false, isLeader: false, version: "", usedBytes: 0, error: "" };
+  return {
+    endpoint: "",
+    healthy: false,
+    isLeader: false,
+    version: "",
+    usedBytes: 0,
+    error: "",
+    downMs: undefined,
+  };
 }
 
 export const EtcdMember: MessageFns<EtcdMember> = {
@@ -391,6 +439,9 @@ export const EtcdMember: MessageFns<EtcdMember> = {
     }
     if (message.error !== "") {
       writer.uint32(50).string(message.error);
+    }
+    if (message.downMs !== undefined) {
+      writer.uint32(56).uint64(message.downMs);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -434,6 +485,11 @@ export const EtcdMember: MessageFns<EtcdMember> = {
             message.error = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 56) break;
+            message.downMs = reader.uint64Number();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -455,6 +511,288 @@ export const EtcdMember: MessageFns<EtcdMember> = {
     message.version = object.version ?? "";
     message.usedBytes = object.usedBytes ?? 0;
     message.error = object.error ?? "";
+    message.downMs = object.downMs ?? undefined;
+    return message;
+  },
+};
+
+function createBaseFaults(): Faults {
+  return {
+    warnings: [],
+    lostHosts: [],
+    unlistedHosts: 0,
+    disks: [],
+    unlistedDisks: 0,
+    stoppedMembers: [],
+  };
+}
+
+export const Faults: MessageFns<Faults> = {
+  encode(message: Faults, writer: Writer = new Writer()): Writer {
+    for (const v of message.warnings) {
+      Warning.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.lostHosts) {
+      LostHost.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.unlistedHosts !== 0) {
+      writer.uint32(24).uint32(message.unlistedHosts);
+    }
+    for (const v of message.disks) {
+      DiskUse.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.unlistedDisks !== 0) {
+      writer.uint32(40).uint32(message.unlistedDisks);
+    }
+    for (const v of message.stoppedMembers) {
+      EtcdMember.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Faults {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseFaults();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.warnings = appended(message.warnings, Warning.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.lostHosts = appended(message.lostHosts, LostHost.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.unlistedHosts = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) break;
+            message.disks = appended(message.disks, DiskUse.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) break;
+            message.unlistedDisks = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) break;
+            message.stoppedMembers = appended(message.stoppedMembers, EtcdMember.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Faults>): Faults {
+    return Faults.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Faults>): Faults {
+    const message = createBaseFaults();
+    message.warnings = object.warnings?.map((e) => Warning.fromPartial(e)) || [];
+    message.lostHosts = object.lostHosts?.map((e) => LostHost.fromPartial(e)) || [];
+    message.unlistedHosts = object.unlistedHosts ?? 0;
+    message.disks = object.disks?.map((e) => DiskUse.fromPartial(e)) || [];
+    message.unlistedDisks = object.unlistedDisks ?? 0;
+    message.stoppedMembers = object.stoppedMembers?.map((e) => EtcdMember.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseLostHost(): LostHost {
+  return { name: "", isSilent: false };
+}
+
+export const LostHost: MessageFns<LostHost> = {
+  encode(message: LostHost, writer: Writer = new Writer()): Writer {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.isSilent !== false) {
+      writer.uint32(16).bool(message.isSilent);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): LostHost {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseLostHost();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.isSilent = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<LostHost>): LostHost {
+    return LostHost.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LostHost>): LostHost {
+    const message = createBaseLostHost();
+    message.name = object.name ?? "";
+    message.isSilent = object.isSilent ?? false;
+    return message;
+  },
+};
+
+function createBaseFillingDisks(): FillingDisks {
+  return { disks: [] };
+}
+
+export const FillingDisks: MessageFns<FillingDisks> = {
+  encode(message: FillingDisks, writer: Writer = new Writer()): Writer {
+    for (const v of message.disks) {
+      DiskUse.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): FillingDisks {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseFillingDisks();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.disks = appended(message.disks, DiskUse.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<FillingDisks>): FillingDisks {
+    return FillingDisks.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FillingDisks>): FillingDisks {
+    const message = createBaseFillingDisks();
+    message.disks = object.disks?.map((e) => DiskUse.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseDiskUse(): DiskUse {
+  return { path: "", freeBytes: 0, usedPercent: 0, inodesPercent: 0, host: undefined };
+}
+
+export const DiskUse: MessageFns<DiskUse> = {
+  encode(message: DiskUse, writer: Writer = new Writer()): Writer {
+    if (message.path !== "") {
+      writer.uint32(10).string(message.path);
+    }
+    if (message.freeBytes !== 0) {
+      writer.uint32(16).uint64(message.freeBytes);
+    }
+    if (message.usedPercent !== 0) {
+      writer.uint32(24).uint32(message.usedPercent);
+    }
+    if (message.inodesPercent !== 0) {
+      writer.uint32(32).uint32(message.inodesPercent);
+    }
+    if (message.host !== undefined) {
+      writer.uint32(42).string(message.host);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): DiskUse {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseDiskUse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.path = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.freeBytes = reader.uint64Number();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.usedPercent = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) break;
+            message.inodesPercent = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) break;
+            message.host = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<DiskUse>): DiskUse {
+    return DiskUse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DiskUse>): DiskUse {
+    const message = createBaseDiskUse();
+    message.path = object.path ?? "";
+    message.freeBytes = object.freeBytes ?? 0;
+    message.usedPercent = object.usedPercent ?? 0;
+    message.inodesPercent = object.inodesPercent ?? 0;
+    message.host = object.host ?? undefined;
     return message;
   },
 };

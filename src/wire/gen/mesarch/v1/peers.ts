@@ -20,6 +20,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { BackupStatus } from "./backup.ts";
+import { FillingDisks } from "./overview.ts";
 import { EpochId } from "./registry.ts";
 
 export const protobufPackage = "mesarch.v1";
@@ -52,7 +53,11 @@ export interface PeerHeartbeat {
   /** The sender has seen a queue in which everybody can prove himself, and believes nobody else any more. */
   proofsOnly: boolean;
   hostProbes?: HostProbeList | undefined;
-  backup?: BackupStatus | undefined;
+  backup?:
+    | BackupStatus
+    | undefined;
+  /** Absent while no disk of the sender's host is almost full. */
+  fillingDisks?: FillingDisks | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -118,6 +123,7 @@ function createBasePeerHeartbeat(): PeerHeartbeat {
     proofsOnly: false,
     hostProbes: undefined,
     backup: undefined,
+    fillingDisks: undefined,
   };
 }
 
@@ -173,6 +179,9 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     }
     if (message.backup !== undefined) {
       BackupStatus.encode(message.backup, writer.uint32(138).fork()).join();
+    }
+    if (message.fillingDisks !== undefined) {
+      FillingDisks.encode(message.fillingDisks, writer.uint32(146).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -271,6 +280,11 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
             message.backup = BackupStatus.decode(reader, reader.uint32());
             continue;
           }
+          case 18: {
+            if (tag !== 146) break;
+            message.fillingDisks = FillingDisks.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -308,6 +322,9 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
       : undefined;
     message.backup = (object.backup !== undefined && object.backup !== null)
       ? BackupStatus.fromPartial(object.backup)
+      : undefined;
+    message.fillingDisks = (object.fillingDisks !== undefined && object.fillingDisks !== null)
+      ? FillingDisks.fromPartial(object.fillingDisks)
       : undefined;
     return message;
   },

@@ -1,0 +1,20 @@
+/** Turns the list of problems into findings of `mesarch doctor`. */
+import { describeProblem, type Problem, VOLUME_KINDS } from "../../core/model/problems/problem.ts";
+import type { ProblemList } from "../../core/model/problems/workloads.ts";
+import { type Check, type Finding, warning } from "./finding.ts";
+
+export function clusterFinding(problem: Problem): Finding {
+  return findingOf(problem, problem.kind === "host" ? "agents" : problem.kind === "disk" ? "disk-space" : "cluster");
+}
+
+export function workloadFindings(check: "services" | "jobs", { problems, omitted }: ProblemList): Finding[] {
+  const checkOf = ({ kind }: Problem): Check => (VOLUME_KINDS.has(kind) ? "volumes" : kind === "restore" ? kind : check);
+  const findings = problems.map((problem) => findingOf(problem, checkOf(problem)));
+  return omitted === 0 ? findings : [...findings, warning(check, `further problems: ${omitted}`, "Correct the listed ones first.")];
+}
+
+function findingOf(problem: Problem, check: Check): Finding {
+  const { kind, subject, severity, isExpected, remedy, commands } = problem;
+  const status = isExpected === true ? "warning" : severity;
+  return { check, status, message: describeProblem(problem), remedy, ...(commands.length > 0 && { commands }), problem: { kind, subject } };
+}

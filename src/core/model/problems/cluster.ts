@@ -1,0 +1,170 @@
+/** Finds the problems of hosts, masters and etcd in a status. It also accepts the status of every earlier release. */
+import type { BackupStatus } from "../../../wire/gen/mesarch/v1/backup.ts";
+import type { MissingMaster, Status } from "../../../wire/gen/mesarch/v1/operator.ts";
+import type { DiskUse, EtcdMember, Warning } from "../../../wire/gen/mesarch/v1/overview.ts";
+import { describeDisk, isFull } from "../disk-space.ts";
+import { hostOf } from "../host-port.ts";
+import { hostProblem, otherHostsProblem } from "./hosts.ts";
+import { byImportance, command, type Problem } from "./problem.ts";
+
+/** The web UI has the status as JSON, in which the unknown fields of a message have another type. */
+type Known<T> = T extends readonly (infer Item)[]
+  ? Known<Item>[]
+  : T extends object
+    ? { [K in keyof T as Exclude<K, "_unknownFields">]: Known<T[K]> }
+    : T;
+
+type Field = "leader" | "warnings" | "faults" | "overview" | "missingMasters" | "backups";
+export type StatusFacts = Known<Pick<Status, Field | "agentsSilent" | "agentsUnreachable" | "storeUsedBytes" | "storeQuotaBytes">>;
+
+type WarningRule = Pick<Problem, "kind" | "subject" | "severity" | "title">;
+
+/** Launches are refused at 80 %. */
+export const ETCD_WARNING_SHARE = 0.6;
+export const DISK_REMEDY = "Delete files there, or enlarge the file system. Programs that write to it fail when it is full.";
+const UNTYPED_REMEDY = "Look up this message in docs/troubleshooting.md.";
+/** These describe a choice of configuration, and no fault. */
+const SECURITY_WARNINGS: ReadonlySet<string | undefined> = new Set(["open", "anyIssuer"]);
+
+/** By the kind of warning; see core/views/overview.ts. */
+const WARNING_RULES: Readonly<Record<string, WarningRule>> = {
+  stalled: { kind: "etcd", subject: "quorum", severity: "warning", title: "etcd does not answer" },
+  storeFull: { kind: "etcd", subject: "space", severity: "failure", title: "etcd is full" },
+  etcdMember: { kind: "etcd", subject: "members", severity: "warning", title: "A member of etcd needs attention" },
+  noAgents: { kind: "cluster", subject: "agents", severity: "failure", title: "No agent is connected" },
+  noLeader: { kind: "cluster", subject: "leader", severity: "failure", title: "No master leads" },
+  agentCertificates: { kind: "certificate", subject: "agents", severity: "warning", title: "Certificates of agents expire" },
+};
+
+export function clusterProblems(status: StatusFacts): Problem[] {
+  const typed = status.faults?.warnings ?? status.overview?.warnings;
+  const warnings = typed ?? status.warnings.map((message): Warning => ({ message, remedy: UNTYPED_REMEDY }));
+  const structured = [...missingMasters(status), ...(status.backups?.masters ?? []).flatMap(backupProblem)];
+  // The master also has a warning for each of those, which names no subject.
+  const others = warnings.filter((each) => !isAboutSecurity(each) && !structured.some(({ cause }) => cause.startsWith(each.message)));
+  const all = [...lostHosts(status), ...structured, ...measuredProblems(status), ...others.map((each) => warningProblem(each, status.leader))];
+  return all.sort(byImportance);
+}
+
+export function isAboutSecurity({ kind }: Pick<Warning, "kind">): boolean {
+  return SECURITY_WARNINGS.has(kind);
+}
+
+/** The problems that follow from measurements. The master adds them to `Status.warnings`, which earlier clients show. */
+export function measuredProblems(status: StatusFacts): Problem[] {
+  const { faults, missingMasters: missing } = status;
+  if (faults === undefined) return [];
+  const hasMissingMaster = (member: EtcdMember): boolean => missing?.masters.some((master) => isOnHostOf(master, member)) === true;
+  const members = faults.stoppedMembers.filter((member) => !hasMissingMaster(member));
+  return [
+    ...members.map((member) => memberProblem(member, missing?.isComplete === true)),
+    ...(faults.warnings.some(({ kind }) => kind === "storeFull") ? [] : quotaProblem(status)),
+    ...faults.disks.map(diskProblem),
+    ...(faults.unlistedDisks > 0 ? [otherDisksProblem(faults.unlistedDisks)] : []),
+  ];
+}
+
+export function hostOfEndpoint(endpoint: string): string {
+  return hostOf(endpoint.split("://").at(-1)!);
+}
+
+function lostHosts({ faults, agentsSilent = 0, agentsUnreachable }: StatusFacts): Problem[] {
+  const unlisted = faults?.unlistedHosts ?? agentsSilent + agentsUnreachable;
+  const named = faults?.lostHosts.map(({ name, isSilent }) => hostProblem(name, isSilent)) ?? [];
+  return unlisted > 0 ? [...named, otherHostsProblem(unlisted)] : named;
+}
+
+function missingMasters({ missingMasters: missing, faults }: StatusFacts): Problem[] {
+  const stopped = faults?.stoppedMembers ?? [];
+  return (missing?.masters ?? []).map((master) =>
+    masterProblem(
+      master,
+      missing!.isComplete,
+      stopped.some((member) => isOnHostOf(master, member)),
+    ),
+  );
+}
+
+/** The address has no port only if each etcd member has one master on its host. */
+function isOnHostOf({ address }: MissingMaster, { endpoint }: EtcdMember): boolean {
+  return address === hostOfEndpoint(endpoint);
+}
+
+export function describeMissingMaster({ name, address }: MissingMaster, isComplete: boolean): string {
+  const label = name === address ? `at ${address}` : `${name} at ${address}`;
+  const warning = `the master ${label} is missing: it is not running, or cannot be reached`;
+  return isComplete ? warning : `${warning}. If you have retired it, this warning ends a day after it stopped`;
+}
+
+/** @param isManaged `mesarch setup` has created the cluster, so the commands of `mesarch host` apply. */
+export function masterProblem(master: MissingMaster, isManaged: boolean, isMemberStopped: boolean): Problem {
+  const { name } = master;
+  const member = isMemberStopped ? ". The etcd member on its host is down too" : "";
+  return {
+    kind: "master",
+    subject: name,
+    severity: "warning",
+    title: `Master ${name} is missing`,
+    cause: `${describeMissingMaster(master, isManaged)}${member}`,
+    remedy: `If its host is lost for good, see docs/replace-hosts.md. Otherwise start it on ${name}.`,
+    commands: isManaged ? [command("host start")] : [],
+  };
+}
+
+function memberProblem({ endpoint, error }: EtcdMember, isManaged: boolean): Problem {
+  return {
+    kind: "etcd",
+    subject: endpoint,
+    severity: "warning",
+    title: `The etcd member ${endpoint} is down`,
+    cause: `the etcd member ${endpoint} is down: ${error || "it is not part of a quorum"}`,
+    remedy: `Nothing can start or change without a majority of the members. Check the disk of ${hostOfEndpoint(endpoint)}, and start the member there.`,
+    commands: isManaged ? [command("host start etcd")] : [],
+  };
+}
+
+function quotaProblem({ storeUsedBytes, storeQuotaBytes }: StatusFacts): Problem[] {
+  if (storeQuotaBytes === 0 || storeUsedBytes <= storeQuotaBytes * ETCD_WARNING_SHARE) return [];
+  const cause = `etcd uses ${Math.floor((100 * storeUsedBytes) / storeQuotaBytes)} % of its quota, and launches are refused at 80 %`;
+  const remedy = "Raise etcd's --quota-backend-bytes, or free its unused space on a master's host.";
+  const commands = [command("host compact-etcd")];
+  return [{ kind: "etcd", subject: "quota", severity: "warning", title: "etcd is near its quota", cause, remedy, commands }];
+}
+
+function diskProblem(disk: DiskUse): Problem {
+  const { host = "", path } = disk;
+  return {
+    kind: "disk",
+    subject: `${host}:${path}`,
+    severity: isFull(disk) ? "failure" : "warning",
+    title: `The disk ${path} on ${host} is ${isFull(disk) ? "full" : "almost full"}`,
+    cause: describeDisk(disk, host),
+    remedy: DISK_REMEDY,
+    commands: [],
+  };
+}
+
+function otherDisksProblem(count: number): Problem {
+  const [title, cause] = ["Further disks are almost full", `further hosts or disks that are almost full: ${count}`];
+  return { kind: "disk", subject: "other disks", severity: "warning", title, cause, remedy: "Make room on the listed ones first.", commands: [] };
+}
+
+export function describeFailingBackups({ master, problem }: BackupStatus): string {
+  return `the backups of master ${master} are failing: ${problem}`;
+}
+
+function backupProblem(backup: BackupStatus): Problem[] {
+  if (backup.problem === undefined) return [];
+  const subject = `etcd on ${backup.master}`;
+  const remedy = "Correct the cause on that master's host. It retries within ten minutes. See docs/backup-and-restore.md.";
+  const title = `The backups of ${subject} are failing`;
+  return [{ kind: "backup", subject, severity: "warning", title, cause: describeFailingBackups(backup), remedy, commands: [] }];
+}
+
+function warningProblem({ kind = "other", message, remedy }: Warning, leader: string): Problem {
+  const rule: WarningRule =
+    kind === "masterCertificate"
+      ? { kind: "certificate", subject: `master ${leader}`, severity: "warning", title: `A certificate of master ${leader} expires` }
+      : (WARNING_RULES[kind] ?? { kind: "cluster", subject: kind, severity: "warning", title: "The masters report a warning" });
+  return { ...rule, cause: message, remedy, commands: [] };
+}

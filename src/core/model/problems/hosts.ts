@@ -1,0 +1,44 @@
+/** Decides whether an agent's host is lost. */
+import type { AgentView } from "../../../wire/gen/mesarch/v1/operator.ts";
+import { command, type Problem } from "./problem.ts";
+
+/** `suspect`: its agent is disconnected, so it may soon be lost. `planned`: it is drained, or down for maintenance. */
+export type HostState = "lost" | "suspect" | "planned";
+
+export interface HostFacts extends Pick<AgentView, "confirmed" | "silence" | "drainState" | "machineState"> {
+  readonly isUnreachable: boolean;
+}
+
+const MAX_NAME_LENGTH = 128;
+
+/** Agents choose their own names. */
+export function hostName(hostname: string): string {
+  return hostname.slice(0, MAX_NAME_LENGTH);
+}
+
+/** Undefined in normal operation. */
+export function hostStateOf({ confirmed, silence, drainState, machineState, isUnreachable }: HostFacts): HostState | undefined {
+  if (drainState === "drained" || machineState === "down") return "planned";
+  if (silence !== undefined || isUnreachable) return "lost";
+  if (drainState === "draining") return "planned";
+  return confirmed ? undefined : "suspect";
+}
+
+/** It does not suggest `agent gone`, which gives up the host's volumes. */
+export function hostProblem(name: string, isSilent: boolean): Problem {
+  return {
+    kind: "host",
+    subject: name,
+    severity: "warning",
+    title: `Host ${name} is lost`,
+    cause: isSilent ? `neither ${name} nor its agent answers` : `the agent on ${name} is unreachable`,
+    remedy: "Check its power, its network and its agent. Waiting loses no data. Read docs/losing-a-host.md before you give it up.",
+    commands: [],
+  };
+}
+
+/** For the hosts that the leader only counts. */
+export function otherHostsProblem(count: number): Problem {
+  const cause = `agents that are silent or unreachable, and are not named here: ${count}`;
+  return { ...hostProblem("other hosts", false), title: "Hosts are lost", cause, commands: [command("agent list")] };
+}

@@ -1,0 +1,103 @@
+/**
+ * The list of problems, which `status`, `doctor`, the web UI, notifications and the metrics all show. A problem is listed if a client
+ * cannot be served, or if one more fault would cause that or lose data.
+ *
+ *     the leader's status   --- cluster.ts ------------+
+ *     a service's view      --- services/problems.ts --+--> Problem[]
+ *     a job's health        --- workloads.ts ----------+
+ */
+import type { HealthState } from "../workload-health.ts";
+
+/** The names are stable. Causes come before their usual consequences, which is the order in which problems are shown. */
+export const PROBLEM_KINDS = [
+  "host",
+  "master",
+  "etcd",
+  "disk",
+  "cluster",
+  "framework",
+  "channel",
+  "restore",
+  "service",
+  "route",
+  "ingress",
+  "rollout",
+  "degraded",
+  "job",
+  "volume",
+  "backup",
+  "copy",
+  "image",
+  "diverged",
+  "recovery",
+  "certificate",
+] as const;
+
+export type ProblemKind = (typeof PROBLEM_KINDS)[number];
+
+export const VOLUME_KINDS: ReadonlySet<ProblemKind> = new Set(["volume", "backup", "copy", "image", "diverged"]);
+
+export interface Problem {
+  /** A later release may send further kinds. */
+  readonly kind: ProblemKind;
+  /** The name of what is affected, such as a host or a service. */
+  readonly subject: string;
+  /** `failure`: something does not work now. `warning`: it is a risk. */
+  readonly severity: "failure" | "warning";
+  /** Such as "Service /web is down". */
+  readonly title: string;
+  /** One line without a final period. */
+  readonly cause: string;
+  /** The next step, in whole sentences. */
+  readonly remedy: string;
+  /** Alternative commands for that step, without placeholders. */
+  readonly commands: readonly string[];
+  readonly workload?: Workload | undefined;
+  /** For the volumes of a service: their instance. */
+  readonly index?: number | undefined;
+  /** Set if the problem is the health of its workload. */
+  readonly state?: HealthState | undefined;
+  /** The task whose output may show the cause. */
+  readonly failedTaskId?: string | undefined;
+  /** If this changes, it is a new problem of the same kind and subject. */
+  readonly occurrence?: string | undefined;
+  /** It follows from a command of the owner, such as a move or a rollout. It is listed, but raises neither a notification nor an alert. */
+  readonly isExpected?: true | undefined;
+}
+
+export interface Workload {
+  readonly type: "service" | "job";
+  readonly name: string;
+}
+
+/** Failures come first. */
+export function byImportance(a: Problem, b: Problem): number {
+  return importanceRank(a) - importanceRank(b);
+}
+
+function importanceRank({ kind, severity, isExpected }: Problem): number {
+  const group = isExpected === true ? 2 : severity === "failure" ? 0 : 1;
+  return group * 100 + PROBLEM_KINDS.indexOf(kind);
+}
+
+/** One line. The cause of a problem of the cluster already names its subject. */
+export function describeProblem({ kind, title, cause, workload }: Problem): string {
+  return workload === undefined && kind !== "framework" ? cause : `${title}: ${cause}`;
+}
+
+/** Returns a command line for a POSIX shell. Agents choose their own names, so arguments are quoted where necessary. */
+export function command(words: string, ...args: readonly (string | number)[]): string {
+  const quote = (text: string): string => (/^[\w/.:@=,+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
+  return ["mesarch", words, ...args.map((each) => quote(String(each)))].join(" ");
+}
+
+/** The remedy with its commands, as one line. */
+export function nextStep({ remedy, commands }: Pick<Problem, "remedy" | "commands">): string {
+  return commands.length === 0 ? remedy : `${remedy} Run ${commands.map((each) => `\`${each}\``).join(" or ")}`;
+}
+
+/** Returns the attributes of the metric `mesarch.problems` for each problem that should raise an alert, without duplicates. */
+export function problemSeries(problems: readonly Problem[]): Record<"kind" | "subject" | "severity", string>[] {
+  const series = problems.flatMap(({ kind, subject, severity, isExpected }) => (isExpected === true ? [] : [{ kind, subject, severity }]));
+  return [...new Map(series.map((each) => [Object.values(each).join("\n"), each])).values()];
+}

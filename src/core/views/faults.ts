@@ -1,0 +1,50 @@
+/** The faults of agents and their hosts, for the status. The work and the result are bounded. */
+import type { DiskUse, Faults, LostHost, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
+import { fullnessOf } from "../model/disk-space.ts";
+import { hostName, hostStateOf } from "../model/problems/hosts.ts";
+import { drainStateOf } from "../registry/agent-maintenance.ts";
+import type { Tables } from "../registry/tables.ts";
+import type { LiveFacts } from "./live-facts.ts";
+
+const MAX_EXAMINED = 200;
+const MAX_LISTED = 20;
+
+/** The master process adds its own warnings, the disks of the masters, and the members of etcd. */
+export function faultsOf(tables: Tables, live: LiveFacts | undefined, warnings: Warning[]): Faults {
+  const reports = live?.agents.fillingDisks ?? new Map<string, readonly DiskUse[]>();
+  const disks = reports
+    .entries()
+    .take(MAX_EXAMINED)
+    .flatMap(([id, each]) => each.map((disk) => ({ ...disk, host: nameOf(tables, id) })));
+  const unlistedDisks = Math.max(0, reports.size - MAX_EXAMINED);
+  return withDisks({ warnings, ...lostHosts(tables, live), disks: [], unlistedDisks, stoppedMembers: [] }, [...disks]);
+}
+
+/** Keeps the fullest ones. The master and the agent of a host may report the same disk. */
+export function withDisks(faults: Faults, added: readonly DiskUse[]): Faults {
+  const distinct = new Map([...added, ...faults.disks].map((disk) => [`${disk.host}:${disk.path}`, disk]));
+  const all = [...distinct.values()].sort((a, b) => fullnessOf(b) - fullnessOf(a));
+  return { ...faults, disks: all.slice(0, MAX_LISTED), unlistedDisks: faults.unlistedDisks + Math.max(0, all.length - MAX_LISTED) };
+}
+
+function lostHosts(tables: Tables, live: LiveFacts | undefined): Pick<Faults, "lostHosts" | "unlistedHosts"> {
+  const { unreachable, hostnames } = tables.agents;
+  const silences = live?.hosts.silences ?? new Map<string, never>();
+  const examined = [...silences.keys().take(MAX_EXAMINED), ...unreachable.values().take(MAX_EXAMINED)];
+  const lost = new Map<string, LostHost>();
+  for (const id of examined) {
+    const record = tables.agents.get(id);
+    const [isUnreachable, silence] = [unreachable.has(id), silences.get(id)?.kind];
+    // A reinstalled host has a new agent, and the old one stays unreachable.
+    if (record === undefined || (isUnreachable && hostnames.has(record.info?.hostname ?? ""))) continue;
+    const machineState = tables.maintenance.schedule.ofAgent(record)?.machine.down === true ? "down" : undefined;
+    const state = hostStateOf({ confirmed: false, silence, isUnreachable, machineState, drainState: drainStateOf(record) });
+    if (state === "lost") lost.set(nameOf(tables, id), { name: nameOf(tables, id), isSilent: silence === "silent" });
+  }
+  const unexamined = silences.size + unreachable.size - examined.length;
+  return { lostHosts: [...lost.values().take(MAX_LISTED)], unlistedHosts: unexamined + Math.max(0, lost.size - MAX_LISTED) };
+}
+
+function nameOf(tables: Tables, id: string): string {
+  return hostName(tables.agents.get(id)?.info?.hostname || id);
+}

@@ -1,0 +1,217 @@
+/** Finds the problems of one service in its view. health.ts and protection.ts decide its health and the warnings about its volumes. */
+import { byImportance, command, type Problem } from "../../core/model/problems/problem.ts";
+import { healthProblem, type ProblemList, protectionProblems } from "../../core/model/problems/workloads.ts";
+import { isUnhealthy } from "../../core/model/workload-health.ts";
+import { systemClock } from "../../sdk/index.ts";
+import { formatDuration } from "../../util/base/units.ts";
+import { pacer } from "../common/machine-runner.ts";
+import type { IndexCopiesView } from "./copy-views.ts";
+import { leaseSecondsOf } from "./definitions/durability.ts";
+import { hasEndedBehindRoutes, needsBackends } from "./health.ts";
+import { protectionOf } from "./protection.ts";
+import type { RouteProblem, ServiceView } from "./views.ts";
+import { fillingVolume } from "./volume-views.ts";
+
+type Details = Pick<Problem, "kind" | "title" | "cause" | "remedy"> & Partial<Problem>;
+type NextStep = Pick<Problem, "remedy" | "commands">;
+
+/** A service may have thousands of instances or routes with the same problem. */
+const MAX_OF_A_KIND = 10;
+const CERTIFICATE_CODES: ReadonlySet<RouteProblem["code"]> = new Set(["certificate_failed", "certificate_not_valid", "certificate_expiring"]);
+const CLOSED_ROUTE_CODES: ReadonlySet<RouteProblem["code"]> = new Set(["no_ingress", "port_unavailable", "conflict", "passwords_unusable"]);
+const EXPIRY_WARNING_MS = 14 * 86_400_000;
+const RECOVERY_LISTED_MS = 3_600_000;
+
+/**
+ * An unhealthy service has at least one problem.
+ *
+ * @param now milliseconds since 1970.
+ */
+export function serviceProblems(view: ServiceView, now: number): Problem[] {
+  if (view.status === "removing") return [];
+  const found = [...rolloutProblem(view), ...routeProblems(view), ...certificateProblems(view, now), ...volumeProblems(view, now)];
+  const specific = [...Map.groupBy(found, ({ kind }) => kind).values()].flatMap((ofKind) => ofKind.slice(0, MAX_OF_A_KIND));
+  const { state, reason } = view.health;
+  if (!isUnhealthy(state)) return specific.sort(byImportance);
+  const general = healthProblem("service", {
+    name: view.id,
+    health: { state, reason: withoutRecoveryAdvice(view) },
+    failedTaskId: failedTaskOf(view),
+  });
+  const outage = outageOf(view, general);
+  // A specific problem may be the reason for the state.
+  const same = specific.find(({ cause }) => reason.endsWith(cause));
+  const others = specific.map((each) => (each === same ? { ...each, state, failedTaskId: general.failedTaskId } : each));
+  if (outage !== undefined) return [outage, ...others].sort(byImportance);
+  if (same !== undefined) return others.sort(byImportance);
+  // A rollout that does not end by itself fails, which is a problem of its own.
+  const degraded: Problem = { ...general, kind: "degraded", severity: "warning", ...(view.status === "deploying" && { isExpected: true }) };
+  return [{ ...degraded, ...nextStepOf(view) }, ...others].sort(byImportance);
+}
+
+/** Returns the most important problems of these services and of `shared`. `views` are read in slices. */
+export async function surveyProblems(views: Iterable<ServiceView>, shared: readonly Problem[], limit: number, now: number): Promise<ProblemList> {
+  const pace = pacer(systemClock);
+  let [problems, count] = [[...shared], shared.length];
+  for (const view of views) {
+    const own = serviceProblems(view, now);
+    count += own.length;
+    if (problems.push(...own) > 2 * limit) problems = problems.sort(byImportance).slice(0, limit);
+    await pace();
+  }
+  return { problems: problems.sort(byImportance).slice(0, limit), omitted: Math.max(0, count - limit) };
+}
+
+export function failedTaskOf({ health, releaseStep, lastFailure }: ServiceView): string | undefined {
+  return health.state === "failing" ? (releaseStep?.state === "failed" ? releaseStep : lastFailure)?.taskId : undefined;
+}
+
+export function domainOf(url: string): string {
+  return url.split("/")[2]!.split(":")[0]!;
+}
+
+function problemOf({ id }: ServiceView, details: Details): Problem {
+  return { subject: id, severity: "warning", commands: [command("service status", id)], workload: { type: "service", name: id }, ...details };
+}
+
+/** The next step of the problem has that advice. */
+function withoutRecoveryAdvice({ id, health }: ServiceView): string {
+  const [first, ...others] = health.reason.split(". ");
+  return [first, ...others.filter((sentence) => !sentence.includes(command("service recover", id)))].join(". ");
+}
+
+function hasFailedRollout({ rollout }: ServiceView): boolean {
+  return rollout?.failure !== undefined && rollout.state !== "rolled_back";
+}
+
+function outageOf(view: ServiceView, general: Problem): Problem | undefined {
+  const { id, health, counts, desired, lastFailure, volumeUsage = [] } = view;
+  const outage: Problem = { ...general, ...nextStepOf(view), ...(isStoppedOnPurpose(view) && { isExpected: true }) };
+  // The health of a service with a failed rollout describes only that.
+  if (hasFailedRollout(view)) {
+    const isDown = desired > 0 && counts.ready === 0;
+    const down = { title: `Service ${id} is down`, cause: "no instance is ready", state: "down", failedTaskId: undefined } as const;
+    return isDown ? { ...outage, ...down } : undefined;
+  }
+  // While the earlier version serves, the crashes of a new one end as the failure of its rollout.
+  const isFailing = health.state === "failing" && (view.status !== "deploying" || counts.ready === counts.updated);
+  if (!isFailing) return health.state === "down" ? outage : undefined;
+  const full = volumeUsage.find((usage) => usage.index === lastFailure?.index && fillingVolume(id, usage) !== undefined);
+  return full === undefined ? outage : { ...outage, cause: `${outage.cause}; its volume ${full.containerPath} on ${full.host} is almost full` };
+}
+
+/** Its owner is moving, importing or restoring its volumes. */
+function isStoppedOnPurpose({ copies = [], volumeBackups = [], notices = [] }: ServiceView): boolean {
+  return (
+    copies.some(({ transfer, hostState }) => hostState === "up" && transfer?.kind === "move" && transfer.stage === "stopping") ||
+    volumeBackups.some(({ activity, problem }) => activity === "restore" && problem === undefined) ||
+    notices.some(({ code }) => code === "volume_importing")
+  );
+}
+
+/** Undefined if only a look at the service can show what to do. */
+function nextStepOf(view: ServiceView): NextStep | undefined {
+  const { id, copies = [], waiting, lastFailure, health } = view;
+  const stranded = copies.find(({ hostState }) => hostState !== "up");
+  if (stranded !== undefined) return recoveryStep(view, stranded);
+  if (hasEndedBehindRoutes(view)) {
+    const remedy = "Start it again. To have that done after every exit, give it the restart policy always.";
+    return { remedy, commands: [command("service restart", id)] };
+  }
+  const remedy = health.state === "failing" ? lastFailure?.remedy : waiting[0]?.remedy;
+  return remedy === undefined ? undefined : { remedy, commands: [command("service status", id)] };
+}
+
+function recoveryStep({ id, app }: ServiceView, { index, host, hostState, copies: [best], transfer }: IndexCopiesView): NextStep {
+  const look = [command("service status", id)];
+  if (transfer?.kind === "recovery" && transfer.stage !== "done" && transfer.stage !== "failed")
+    return { remedy: "A recovery is in progress.", commands: look };
+  if (best?.takenAt === undefined)
+    return { remedy: `Instance ${index} has no copy, so bring ${host} back. docs/losing-a-host.md has the other choices.`, commands: look };
+  const flags = hostState === "gone" ? [] : ["--host-is-off"];
+  const wait = leaseSecondsOf(app) === undefined ? `Wait for ${host}, which loses nothing` : `Wait for ${host} or for an automatic recovery`;
+  const first = hostState === "gone" ? "Continue" : `${wait}. Or switch ${host} off, and continue`;
+  const source = `the copy of ${new Date(best.takenAt).toISOString()} on ${best.host}`;
+  return {
+    remedy: `${first} from ${source}, for this instance or for all that ${host} held.`,
+    commands: [command("service recover", id, index, ...flags), command("service recover --host", host, ...flags)],
+  };
+}
+
+function rolloutProblem(view: ServiceView): Problem[] {
+  const { id, rollout, health } = view;
+  if (rollout?.failure === undefined) return [];
+  const cause = hasFailedRollout(view) ? health.reason : `the last change was rolled back: ${rollout.failure.message}`;
+  const remedy = view.lastFailure?.remedy ?? view.waiting[0]?.remedy ?? "Correct the definition, and apply it again.";
+  return [problemOf(view, { kind: "rollout", title: `The rollout of ${id} has failed`, cause, remedy, occurrence: rollout.failure.runVersion })];
+}
+
+function routeProblems(view: ServiceView): Problem[] {
+  const { id, routes = [], notices = [], health } = view;
+  const closed = (cause: string): Problem =>
+    problemOf(view, { kind: "route", severity: "failure", title: `A route of ${id} does not work`, cause, remedy: "Look at its routes." });
+  const problems = routes.flatMap(({ url, problem }) =>
+    problem && CLOSED_ROUTE_CODES.has(problem.code) ? [closed(`${url}: ${problem.message}`)] : [],
+  );
+  if (!needsBackends(view)) return problems;
+  const unreachable = notices.find(({ code, message }) => (code === "wrong_port" || code === "loopback") && message === health.reason);
+  if (unreachable !== undefined && health.state === "degraded") problems.push(closed(unreachable.message));
+  if (health.state !== "suspended") return problems;
+  const step = { remedy: "Start an instance, or remove its routes.", commands: [command("service scale", id, 1)] };
+  return [...problems, { ...closed(`${routes[0]!.url} has no backend, because ${health.reason}`), ...step, severity: "warning", isExpected: true }];
+}
+
+function certificateProblems(view: ServiceView, now: number): Problem[] {
+  return (view.routes ?? []).flatMap(({ url, problem, certificateExpiresAt = Infinity }) => {
+    if (problem === undefined || !url.startsWith("https://")) return [];
+    const isNotRenewed = problem.code === "acme_disabled" && certificateExpiresAt < now + EXPIRY_WARNING_MS;
+    if (!CERTIFICATE_CODES.has(problem.code) && !isNotRenewed) return [];
+    const [subject, remedy] = [domainOf(url), "Clients refuse the site while it has no valid certificate."];
+    return problemOf(view, { kind: "certificate", subject, title: `The certificate of ${subject} needs attention`, cause: problem.message, remedy });
+  });
+}
+
+function volumeProblems(view: ServiceView, now: number): Problem[] {
+  const { id, copies = [], volumeUsage = [] } = view;
+  const filling = volumeUsage.flatMap((usage) => {
+    const advice = fillingVolume(id, usage);
+    const title = `A volume of ${id} is almost full`;
+    return advice === undefined ? [] : problemOf(view, { kind: "volume", title, ...advice, commands: [], index: usage.index });
+  });
+  const protection = protectionOf(view).flatMap((volumes, position) => {
+    const [best] = copies[position]!.copies;
+    // A first copy may take hours.
+    const isOnItsWay = (best === undefined || best.state === "missing") && best?.problem === undefined;
+    return protectionProblems(volumes).map((each): Problem => (each.kind === "copy" && isOnItsWay ? { ...each, isExpected: true } : each));
+  });
+  return [...filling, ...protection, ...copies.flatMap((volumes) => [...imageProblem(view, volumes), ...recoveryNotice(view, volumes, now)])];
+}
+
+function imageProblem(view: ServiceView, { index, copies: [best] }: IndexCopiesView): Problem[] {
+  if (best?.image?.state !== "failed") return [];
+  const [title, cause] = [`The copy of ${view.id} lacks its image`, `instance ${index}: ${best.image.message}`];
+  const remedy = "A recovery would probably not start. Check that the copy's host can pull the image, and has room for it.";
+  return [problemOf(view, { kind: "image", title, cause, remedy, commands: [command("service copies", view.id)], index })];
+}
+
+function recoveryNotice(view: ServiceView, { index, host, transfer }: IndexCopiesView, now: number): Problem[] {
+  if (transfer?.kind !== "recovery" || transfer.cause === "seed") return [];
+  const { id: occurrence, stage, startedAt, fromHost, lost, cause: reason } = transfer;
+  if (stage !== "starting" && (stage !== "done" || now - startedAt >= RECOVERY_LISTED_MS)) return [];
+  const time = (ms: number): string => new Date(ms).toISOString();
+  const how = { automatic: `recovered automatically from the loss of ${fromHost}`, rewind: "returned to an earlier snapshot" };
+  const event = `instance ${index} was ${reason === "automatic" || reason === "rewind" ? how[reason] : `recovered from the loss of ${fromHost}`}`;
+  const span = lost && formatDuration(Math.max(0, Math.ceil((lost.until - lost.from) / 1_000)) * 1_000);
+  const loss = lost === undefined ? "" : `. It lost any writes from ${time(lost.from)} to ${time(lost.until)} (${span})`;
+  return [
+    problemOf(view, {
+      kind: "recovery",
+      title: `Service ${view.id} was recovered on ${host}${span === undefined ? "" : `, and lost up to ${span} of writes`}`,
+      cause: `${event}, and continues on ${host}${loss}`,
+      remedy: `Check what clients wrote in that time. Those writes stay on ${fromHost} for as long as its disk works.`,
+      commands: [command("service copies", view.id)],
+      index,
+      occurrence,
+    }),
+  ];
+}

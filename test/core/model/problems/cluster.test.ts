@@ -1,0 +1,58 @@
+import test from "ava";
+import { clusterProblems } from "../../../../src/core/model/problems/cluster.ts";
+import { command } from "../../../../src/core/model/problems/problem.ts";
+import { Scenario } from "../../master/kit/scenario.ts";
+import { confirmedAgent } from "../../master/kit/scenes.ts";
+import { disk, leaderReport, member } from "./scenes.ts";
+
+const causesOf = (status) => clusterProblems(status).map(({ cause }) => cause);
+
+test("a disk is listed once while its host's daemons report it, and is a warning for earlier clients", (t) => {
+  const s = new Scenario();
+  const [first, second] = [confirmedAgent(s, "h1"), confirmedAgent(s, "h2")];
+  const pong = ({ session }, fillingDisks) => s.step({ kind: "agentPong", session, sequence: 0, fillingDisks });
+  const { status } = leaderReport(s, { disks: () => [disk("/", 98), disk("/boot", 89)] });
+  pong(first, [disk("/", 98)]);
+  pong(second, [disk("/data", 20, { inodesPercent: 100 })]);
+  const causes = ["the disk /data on h2 is 100 % full by its number of files (inodes)", "the disk / on h1 is 98 % full, with 160 MiB free"];
+  t.deepEqual([causesOf(status()), status(false).warnings], [causes, causes]);
+  t.like(clusterProblems(status()), [{ severity: "failure", subject: "h2:/data" }, { severity: "warning" }]);
+  pong(second, undefined);
+  t.deepEqual(causesOf(status()), causes.slice(1));
+});
+
+test("the status names a bounded number of disks, the fullest first, and counts the rest", (t) => {
+  const s = new Scenario();
+  for (let i = 0; i < 25; i++) {
+    s.step({ kind: "agentPong", session: confirmedAgent(s, `a${i}`).session, sequence: 0, fillingDisks: [disk("/", i === 24 ? 97 : 91)] });
+  }
+  const causes = causesOf(leaderReport(s).status());
+  t.is(causes.length, 21);
+  t.regex(causes[0], /on a24/);
+  t.regex(causes[20], /almost full: 5$/);
+});
+
+test("an etcd member is listed when it has been down for ten seconds, and as part of its missing master", (t) => {
+  const peers = [{ master: "h2", address: "10.0.0.2:6050" }];
+  const listed = (downMs, more) =>
+    clusterProblems(leaderReport(undefined, { members: [member("10.0.0.1"), member("10.0.0.2", downMs)], ...more }).status());
+  t.deepEqual(listed(9_000, { peers }), []);
+  t.like(listed(10_000, { peers }), { length: 1, 0: { kind: "etcd", commands: ["mesarch host start etcd"] } });
+  t.like(listed(10_000, { peers, hasMasterPerEtcdMember: false }), { length: 1, 0: { kind: "etcd", commands: { length: 0 } } });
+  const [master, ...others] = listed(10_000, {});
+  t.regex(master.cause, /master at 10.0.0.2 is missing.*etcd member on its host is down/);
+  t.deepEqual(others, []);
+});
+
+test("the status of an earlier release gives each of its warnings once, and counts the lost hosts", (t) => {
+  const missingMasters = { masters: [{ name: "h2", address: "10.0.0.2" }], isComplete: true };
+  const message = "the master h2 at 10.0.0.2 is missing: it is not running, or cannot be reached";
+  const status = { leader: "h1", warnings: [message], missingMasters, agentsUnreachable: 0 };
+  const overview = { warnings: ["missingMaster", "open"].map((kind) => ({ kind, message, remedy: "" })) };
+  t.deepEqual([causesOf(status), causesOf({ ...status, overview })], [[message], [message]]);
+  t.like(clusterProblems({ warnings: [], agentsUnreachable: 1, agentsSilent: 1 }), [{ kind: "host", commands: ["mesarch agent list"] }]);
+});
+
+test("a name in a command stays one argument of a shell", (t) => {
+  t.is(command("service recover --host", "it's; on"), "mesarch service recover --host 'it'\\''s; on'");
+});
