@@ -58,7 +58,7 @@ export async function recoverAll(client: Client, options: Options): Promise<void
   const started = await mapLimited(plan, (planned) => (planned.state === "planned" ? start(client, planned, scope) : planned));
   const results = options.detach === true ? started : await followAll(client, started, options.waitMs);
   await print(client, results, scope);
-  throwIfIncomplete(results);
+  throwIfIncomplete(results, from);
 }
 
 function scopeOf({ host: hosts = [], project, from, as, hostIsOff = false }: Options): RecoveryScope {
@@ -191,14 +191,21 @@ function noteProblems({ note }: Client, recoveries: readonly Recovery[], warning
   for (const warning of warnings) note(printable(`warning: ${warning}`));
 }
 
-function throwIfIncomplete(recoveries: readonly Recovery[]): void {
+function throwIfIncomplete(recoveries: readonly Recovery[], from: string | undefined): void {
   const problems = recoveries.flatMap(({ problem }) => problem ?? []);
   if (problems.length === 0) return;
   const total = recoveries.filter(({ state }) => state !== "unaffected").length;
   const code = (["timed_out", "refused"] as const).find((each) => problems.every((problem) => problem.code === each)) ?? "conflict";
   throw new MesarchError(code, `${problems.length} of ${counted(total, "instance")} ${problems.length === 1 ? "is" : "are"} not recovered`, {
-    remedy: "Follow the advice for each. It is safe to repeat the command.",
+    remedy: `Follow the advice for each. ${repeatAdvice(recoveries, from)}`,
   });
+}
+
+/** A later run of a command with `--from` would take the recovered instances back again. */
+function repeatAdvice(recoveries: readonly Recovery[], from: string | undefined): string {
+  if (from === undefined) return "It is safe to repeat the command.";
+  const { id, index } = recoveries.find(({ problem }) => problem !== undefined)!;
+  return `Then continue with each instance alone, as in mesarch service recover ${id} ${index} --from ${from}`;
 }
 
 /** Rethrows anything but the refusal or the failure of one request. */

@@ -91,6 +91,15 @@ test("21.10: a failed pull ends the move with the instance untouched, and does n
   t.like(cluster.view(), { host: "agent1", transfer: { stage: "done" } });
 });
 
+test("21.10: after a failed pull, only a drain that stops the instance anyway moves it", (t) => {
+  for (const [mode, host] of Object.entries({ safe: "agent0", safe_stop_immovable: "agent1", deadline: "agent1" })) {
+    const cluster = CopyCluster.running(withImage("db:1"), 2, ({ imageReports }) => imageReports.set("agent1", FAILED));
+    cluster.drain(cluster.writerHost, mode);
+    cluster.run(20 * SECOND);
+    t.deepEqual([cluster.view().host, cluster.liveTasks("/web").length > 0], [host, true], mode);
+  }
+});
+
 test("21.10: a move does not stop an instance whose secret was removed, and the copy continues", (t) => {
   const cluster = withCredentials();
   cluster.command((state) => removeSecret(state, "", "login"));

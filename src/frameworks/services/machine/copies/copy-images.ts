@@ -34,7 +34,8 @@ export function imageRequestFor(state: State, service: Service, index: number): 
 
 /** Whether the task of the copy must be replaced for other images. That waits while it would restart a long transfer, or disturb a recovery. */
 export function needsOtherImages(state: State, service: Service, writer: Writer, copy: CopyRecord): boolean {
-  if (copy.task?.action !== "follow" || state.copies.watch(copy.token).progress !== undefined) return false;
+  const { hasReported, progress } = state.copies.watch(copy.token);
+  if (copy.task?.action !== "follow" || hasReported !== true || progress !== undefined) return false;
   return copy.task.imagesKey !== imagesKeyOf(state, service, writer.index) && !isWriterAway(state, writer) && !isCopyAway(state, copy);
 }
 

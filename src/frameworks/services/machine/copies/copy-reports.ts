@@ -53,6 +53,7 @@ function applyStatus(state: State, writer: Writer, token: string, status: TaskSt
   if (report === undefined) return;
   const watch = state.copies.watch(token);
   watch.progress = report.progress;
+  watch.hasReported = true;
   if (task.rounds > 0) {
     watch.failures = 0;
     Object.assign(state.copies.watch(writer.token), { failures: 0, creationFailure: undefined });

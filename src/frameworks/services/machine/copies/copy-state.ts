@@ -15,6 +15,8 @@ export interface Watch {
   operateAt: number;
   failures: number;
   progress?: CopyReport["progress"];
+  /** For a copy: it has reported in this term, so the absence of `progress` is a fact. */
+  hasReported?: true;
   /** Since when a writer's host has been out of contact, or a copy out of service. */
   outSince?: number | undefined;
   /** For a writer: why the first task of its last new copy did not start. */

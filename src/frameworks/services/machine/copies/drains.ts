@@ -38,6 +38,12 @@ export function moveForDrain(state: State, service: Service, index: number): boo
   return true;
 }
 
+/** Whether the drain leaves the instance running if its move fails. Any other drain would stop it with its data on the drained host. */
+export function isDrainPatient(state: State, writer: Writer): boolean {
+  const mode = state.placement.inverseOffers.get(writer.agentId)?.mode;
+  return mode !== "deadline" && mode !== "safe_stop_immovable";
+}
+
 export function isDrainCancelled(state: State, writer: Writer): boolean {
   if (state.placement.vacatedAgents.has(writer.agentId) || state.roster.stateOf(writer.agentId) !== "active") return false;
   return state.subscribedAt !== undefined && isDue(state, writer, state.subscribedAt + RENEWAL_MS);

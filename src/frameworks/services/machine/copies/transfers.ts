@@ -11,7 +11,7 @@ import { currentVersion, type Service, type State } from "../state.ts";
 import { imageViewOf, launchObstacle } from "./copy-images.ts";
 import { isSyncTask } from "./copy-launches.ts";
 import { requestCopy } from "./copy-placement.ts";
-import { isDrainCancelled } from "./drains.ts";
+import { isDrainCancelled, isDrainPatient } from "./drains.ts";
 import { isFenced, whyNotAutomatic } from "./leases.ts";
 import { handOver, replaceWriter, rewindInPlace } from "./promotion.ts";
 import type { CopyRecord, CopyTask, Transfer, TransferStage, Writer } from "./set-records.ts";
@@ -57,11 +57,13 @@ const STEPS: Readonly<Record<Exclude<TransferStage, "done" | "failed">, Step>> =
     const rounds = isSyncing && problem === undefined ? task.rounds : 0;
     // Until this task has reported a round, the state of the images may be that of an earlier task.
     const image = rounds > 0 ? imageViewOf(state, service, writer, target) : undefined;
-    if (image?.state === "failed") return image.message;
+    const mayFail = transfer.reason !== "drain" || isDrainPatient(state, writer);
+    if (image?.state === "failed" && mayFail) return image.message;
     if (image?.state === "fetching") return isDue(state, writer, transfer.since + IMAGE_TIMEOUT_MS) ? `after an hour, ${image.message}` : undefined;
     if (rounds > 1 || (rounds === 1 && state.now < task!.launchedAt + RECENT_MS)) {
       if (!mayStop(service, writer, transfer)) return;
-      return launchObstacle(state, service, writer.index) ?? advanceTransfer(state, service, setStage(state, writer, "stopping"));
+      const obstacle = mayFail ? launchObstacle(state, service, writer.index) : undefined;
+      return obstacle ?? advanceTransfer(state, service, setStage(state, writer, "stopping"));
     }
     const isWorking = isSyncing && problem === undefined && (rounds > 0 || state.copies.watch(token).progress !== undefined);
     if (isWorking || !isOverdue(state, writer, transfer.since + STALL_TIMEOUT_MS)) return;
