@@ -13,7 +13,6 @@ export const MEBIBYTE = 1024 * 1024;
 const CHUNKS_BYTES = 1_280 * MEBIBYTE;
 /** Far below the largest file of ext4. */
 const MAX_SPARSE_BYTES = 1024 * 1024 * MEBIBYTE;
-const MIN_RESIZE_BYTES = 16 * MEBIBYTE;
 /** An allocation leaves this share of the host's disk free. */
 const HOST_SHARE = 0.1;
 
@@ -52,10 +51,12 @@ export function ceilingFor(volumeBytes: number): number {
 export function nextSize(facts: ImageFacts, { reservedBytes, ceilingBytes }: ImageLimits): number | undefined {
   const { bytes, usedBytes, allocatedBytes, hostFreeBytes } = facts;
   const sparseBytes = Math.min(Math.max(0, hostFreeBytes), MAX_SPARSE_BYTES);
-  const wanted = Math.max(reservedBytes, Math.min(ceilingBytes, roundDown(allocatedBytes + sparseBytes)));
-  if (wanted === bytes || (wanted < bytes && usedBytes > 0.9 * wanted)) return undefined;
-  const isAtBound = wanted === reservedBytes || wanted === ceilingBytes;
-  return isAtBound || Math.abs(wanted - bytes) > Math.max(MIN_RESIZE_BYTES, sparseBytes / 4) ? wanted : undefined;
+  const sizeWith = (share: number): number => Math.max(reservedBytes, Math.min(ceilingBytes, roundDown(allocatedBytes + share * sparseBytes)));
+  // Between these shares nothing changes, so that other writers on the host do not cause a resize at each check.
+  const [least, wanted, most] = [sizeWith(0.8), sizeWith(0.9), sizeWith(1)];
+  if (bytes < least) return wanted;
+  const fits = wanted - usedBytes >= Math.min(CHUNKS_BYTES, wanted / 10);
+  return bytes > most && fits ? wanted : undefined;
 }
 
 /** Returns the length of the part to allocate, or undefined if enough is allocated or the host has no room for more. */

@@ -1,8 +1,8 @@
 /** The room that a set has, with real Btrfs (21.11). */
 import test, { type ExecutionContext } from "ava";
 import { randomBytes } from "node:crypto";
-import { closeSync, fdatasyncSync, openSync, statSync, writeSync } from "node:fs";
-import { rm } from "node:fs/promises";
+import { statSync } from "node:fs";
+import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { isShort } from "../../../../src/core/copies/retention.ts";
 import { seededRandom } from "../../../../src/util/base/random.ts";
@@ -33,15 +33,15 @@ function allocatedMebibytes({ root }: SetHost): number {
 }
 
 /** Overwrites nine of ten pages, in random order. */
-function overwrite(path: string, seed: number): void {
-  const [file, random, page] = [openSync(path, "r+"), seededRandom(seed), randomBytes(PAGE_BYTES)];
+async function overwrite(path: string, seed: number): Promise<void> {
+  await using file = await open(path, "r+");
+  const [random, page] = [seededRandom(seed), randomBytes(PAGE_BYTES)];
   const pages = Array.from({ length: statSync(path).size / PAGE_BYTES }, (_, index) => ({ index, order: random.uniform() }));
   for (const { index } of pages.filter(({ order }) => order < 0.9).sort((a, b) => a.order - b.order)) {
     page.writeUInt32LE(index);
-    writeSync(file, page, 0, PAGE_BYTES, index * PAGE_BYTES);
+    await file.write(page, 0, PAGE_BYTES, index * PAGE_BYTES);
   }
-  fdatasyncSync(file);
-  closeSync(file);
+  await file.datasync();
 }
 
 test.serial.skipIf(Btrfs.missing)("a writer and its copy continue with their rounds while other files fill both disks", async (t) => {
@@ -144,9 +144,9 @@ test.serial.skipIf(Btrfs.missing)("a volume that is nine tenths full and overwri
     last = id;
   }
   await round("1-1", undefined);
-  overwrite(disks[0].pathOf(volume, "pages"), 1);
+  await overwrite(disks[0].pathOf(volume, "pages"), 1);
   await round("1-2", "1-1");
-  overwrite(disks[0].pathOf(volume, "pages"), 2);
+  await overwrite(disks[0].pathOf(volume, "pages"), 2);
   await round("1-3", undefined);
   await copy.restore(volume, "1-3");
   await t.notThrowsAsync(shell(`cmp ${disks.map((each) => each.pathOf(volume, "pages")).join(" ")}`));
