@@ -53,7 +53,7 @@ export class CopyTask {
     return this.task.run.id;
   }
 
-  /** Whether nobody chose the size of its volumes. A task that release 0.4.0 launched shows that only by the volumes themselves. */
+  /** Whether a volume has the default size. The instructions of release 0.4.0 lack that fact, so the volumes themselves decide then. */
   get grows(): boolean {
     if (this.instruction.action !== "write") return false;
     const isDefault = ({ path, volume }: VolumeMount): boolean => isGeneratedVolume(path) && volume.bytes === DEFAULT_VOLUME_MIB * 1024 ** 2;

@@ -22,15 +22,16 @@ const OBSTACLES: Readonly<Record<string, string>> = {
 };
 
 /**
- * mkfs chooses a random file system id. A second copy of the metadata in the same file would only slow every fsync, and so would larger
- * nodes. A node cannot be smaller than a page. If the host's disk is Btrfs too, only a file with the attribute C keeps its allocation.
+ * mkfs chooses a random file system id. A second copy of the metadata in the same file would only slow every fsync.
+ * Nodes of 4 KiB would write less, but cannot hold the longest links and extended attributes that ext4 and existing images accept.
+ * If the host's disk is Btrfs too, only a file with the attribute C keeps its allocation.
  */
 const MAKE = `
 umask 077
 touch "$image"
 chattr +C "$image" 2> /dev/null || :
 truncate -s "$bytes" "$image"
-mkfs.btrfs -q --nodesize "$(getconf PAGESIZE)" --nodiscard --metadata single --data single "$image" > /dev/null
+mkfs.btrfs -q --nodiscard --metadata single --data single "$image" > /dev/null
 sync "$image" "\${image%/*}"`;
 
 /**

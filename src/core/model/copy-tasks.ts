@@ -50,7 +50,7 @@ export interface WriteInstruction {
   readonly keep: Retention;
   /** After the comparison, the set becomes plain volumes again, and loses its snapshots and state. Not with a lease. */
   readonly dissolve?: boolean | undefined;
-  /** Nobody chose the size of the volumes, so the set grows with its files (21.11). */
+  /** A volume has the default size, so the set grows with its files (21.11). */
   readonly grows?: boolean | undefined;
 }
 

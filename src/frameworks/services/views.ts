@@ -40,7 +40,7 @@ export interface ServiceView {
   readonly copies?: readonly IndexCopiesView[] | undefined;
   /** For each index that has volumes. Undefined without `durability.backup`. */
   readonly volumeBackups?: readonly IndexBackupsView[] | undefined;
-  /** For each volume that has been measured. Absent if there is none, and in the responses of releases up to 0.4.0. */
+  /** The volumes that have been measured. Absent before the first measurement, and in the responses of releases up to 0.4.0. */
   readonly volumeUsage?: readonly VolumeUsageView[];
   /** Only for a guest, and for a holder that has some. */
   readonly sharing?: SharingView | undefined;

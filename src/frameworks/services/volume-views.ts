@@ -12,7 +12,7 @@ export interface VolumeUsageView {
   readonly size: number;
   /** The disk space of its files at the last measurement, without snapshots. */
   readonly usedBytes: number;
-  /** Nobody chose its size, and only the disks of its hosts limit it. */
+  /** It has the default size, and only the disks of its hosts limit it. */
   readonly grows: boolean;
   /** Its host lets writes fail, or stops the instance, at some point beyond its size. */
   readonly isLimited: boolean;

@@ -4,7 +4,7 @@ import { copiedPair, HOUR, MemoryHosts } from "./memory-hosts.ts";
 
 const MINUTE = 60_000;
 
-test("a writer may grow if its instruction says so, also after a restart of its agent (21.11)", async (t) => {
+test("a writer may grow if its instruction allows that, also after a restart of its agent (21.11)", async (t) => {
   await using world = new MemoryHosts();
   const a = await world.add("a");
   let calls = 0;

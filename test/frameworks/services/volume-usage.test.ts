@@ -61,12 +61,12 @@ test("a change is compared with the files by the size that it asks for", (t) => 
   t.deepEqual(compare(withVolume("data", 600)), []);
 });
 
-test("only the writer of a volume with the default size is told to grow (21.11)", (t) => {
+test("only the writer of a volume with the default size gets the instruction to grow (21.11)", (t) => {
   const growsAt = (size: number) => instructionOf(CopyCluster.running(withVolume("volume-db", size)).tasksWith("write")[0].info).value.grows;
   t.deepEqual([growsAt(1_024), growsAt(100)], [true, false]);
 });
 
-test("the definitions that earlier releases stored show which sizes nobody chose", (t) => {
+test("the definitions that earlier releases stored show which sizes are defaults", (t) => {
   const isDefault = (name: string, size: number, parts: object[] = [], fields = {}) => {
     const labels = { "compose.volumes": JSON.stringify(Object.fromEntries(parts.map((part, index) => [`local/project/${index}`, part]))) };
     return defaultSizedVolumes({ ...withVolume(name, size), labels, ...fields }).has(name);

@@ -70,7 +70,8 @@ test.serial.skipIf(Btrfs.missing)("an image stays sparse while its host lacks th
   const options = (): Promise<string> => shell(`findmnt -n -o OPTIONS ${host.root}`);
   t.true(allocatedMebibytes(host) < 32);
   t.regex(await options(), /discard=async/);
-  t.is(await shell(`btrfs inspect-internal dump-super ${host.root}.btrfs | awk '$1 == "nodesize" { print $2 }'`), await shell("getconf PAGESIZE"));
+  // The longest link that ext4 holds does not fit into a node of 4 KiB.
+  await host.run(`ln -s ${"x".repeat(4_095)} link`);
   await rm(join(host.disks.work, "ballast"));
   await host.store.space(DATA);
   t.is(allocatedMebibytes(host), RESERVED_MIB);
