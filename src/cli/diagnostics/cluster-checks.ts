@@ -58,8 +58,10 @@ function checkAgents({ status, agents, probes, isStale }: ClusterFacts): readonl
   if (isStale) return [skipped("agents", "only the leader knows which agents are connected", "Run this command again when a master leads.")];
   const present = agents.filter(({ record }) => record?.standing?.$case !== "goneAt");
   const names = (some: readonly AgentView[]): string => someOf(some.map(({ id, record }) => record?.info?.hostname ?? id));
-  const problems = unreachable("agents", probes, "agent");
+  // These are in the list of problems.
   const lost = new Set(status.faults?.lostHosts.map(({ name }) => name));
+  const expected = probes.filter(({ name }) => !lost.has(name));
+  const problems = unreachable("agents", expected, "agent");
   const away = present.filter(({ connected, record }) => !connected && !lost.has(record?.info?.hostname ?? ""));
   if (away.length > 0) problems.push(warning("agents", `not connected: ${names(away)}`, ABSENT_AGENTS));
   const limited = Map.groupBy(present, ({ record }) => record?.shortcomings ?? "");

@@ -91,6 +91,15 @@ for (const [name, change, ...patterns] of [
   ["a cluster without a leader", { isStale: true }, /^failure cluster/, /^skipped agents/],
   ["a single master", { masters: masters.slice(0, 1) }, /1 master, so no other can take over/],
   ["many absent agents in one line", { agents: away }, /not connected: a0, a1, a2 and 997 more$/],
+  [
+    "a lost host once",
+    {
+      status: { faults: { warnings: [], lostHosts: [{ name: "a1", isSilent: true }], disks: [], stoppedMembers: [] }, storeQuotaBytes: 0 },
+      probes: probe(new Error("timeout")),
+    },
+    /^warning agents: neither a1 nor its agent answers/,
+    /^skipped clocks/,
+  ],
   ["what an agent's host lacks", { agents: [agent("a1", { shortcomings: "no limits" })] }, /a1: no limits/],
   ["version skew", { agents: [agent("a1", { version: "1" })] }, /^warning versions: .* 2 \(m1, m2, m3\), 1 \(a1\)/],
   ["clock skew", { probes: probe({ skewMs: -90_000 }) }, /^warning clocks: .*agent a1 is 90 s behind/],

@@ -56,6 +56,8 @@ test("one member of three is the store if no other answers for a while, and not 
   t.is(await store.grantLease(5, never()), 5);
   // On a busy host, a read can outlast the short timeout of this store.
   t.deepEqual(await eventually("the candidates", () => store.candidates(never())), []);
+  const members = await eventually("a healthy member", () => store.members()[2]!.healthy && store.members());
+  t.deepEqual(members.map(({ downMs }) => downMs && downMs > 4_000), [true, true, undefined]);
 
   // It may be a stray one: a registry is used there, but not created.
   const [meta, head] = [Buffer.from("meta"), Buffer.from("head")];
