@@ -85,8 +85,8 @@ export class Tracker {
     for (const problem of problems.values()) {
       const { key, kind, share } = problem;
       const known = incidents.get(key);
-      // Most services are degraded only until their instances are replaced, which the host's notification need not mention.
-      const cause = kind === "degraded" && !isDue(problem) ? undefined : causeOf(problem, incidents);
+      const host = causeOf(problem, incidents);
+      const cause = host !== undefined && isUsuallyBrief(problem, incidents.get(host)!) && !isDue(problem) ? undefined : host;
       // A consequence that has ended, and returns for another reason, is a problem of its own.
       if (known?.cause !== undefined && known.end !== undefined && cause === undefined) incidents.delete(key);
       else if (known !== undefined && known.occurrence === problem.occurrence) {
@@ -124,6 +124,11 @@ export class Tracker {
 function causeOf({ hosts = [] }: Problem, incidents: Incidents): string | undefined {
   const open = hosts.flatMap((host) => incidents.get(keyOf("host", host)) ?? []).filter(({ end }) => end === undefined);
   return (open.find(({ isAnnounced }) => !isAnnounced) ?? open[0])?.key;
+}
+
+/** Most services are degraded only until their instances are replaced, and the etcd member of a returning host may follow its master. */
+function isUsuallyBrief({ kind }: Problem, host: Incident): boolean {
+  return kind === "degraded" || (kind === "etcd" && host.isAnnounced);
 }
 
 /** For example, the database runs again on another host, but the service that uses it still crashes. */

@@ -81,6 +81,16 @@ test("27.2 what is still broken after its host has returned gets its own notific
   t.deepEqual(await rig.titles(300), ["Resolved: the outage of service /db"]);
 });
 
+test("27.2 the notifications of a host omit a service that is briefly degraded, and an etcd member that returns a little later", async (t) => {
+  const rig = new Rig(t);
+  rig.problems = [host("b"), problem("degraded", "/web", onB)];
+  t.deepEqual((await rig.run(60)).map(subjectsOf), [["host b"]]);
+  rig.problems = [host("b"), problem("etcd", "b:6052", onB)];
+  await rig.run(6);
+  rig.problems = [];
+  t.deepEqual((await rig.run(60)).map(subjectsOf), [["host b"]]);
+});
+
 const projectLoss = [host("b"), problem("service", "/shop/db", onB)];
 const failing = (id, more = {}) => problem("service", id, { failsByItself: true, ...more });
 
