@@ -2,6 +2,7 @@ import test from "ava";
 import { digestIn, imagePinOf } from "../../../src/core/model/image-pins.ts";
 import { IMAGE_LABEL } from "../../../src/core/model/labels.ts";
 import { restart, rollback, scale } from "../../../src/frameworks/services/machine/commands.ts";
+import { startOneOff } from "../../../src/frameworks/services/machine/instances/one-offs.ts";
 import type { ChangeResult, ResolvedImage } from "../../../src/frameworks/services/views.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import { SimulatedCluster, type SimulatedTask } from "./driver.ts";
@@ -136,6 +137,18 @@ test("apply restarts the instances of an earlier release only if one has another
     t.is(cluster.tasks.size, action === "none" ? 2 : 4);
     t.is(cluster.service().app.imageDigest, ONE);
   }
+});
+
+test("a task that lists backups does not pin the version to the image of restic", (t) => {
+  const cluster = new DigestCluster();
+  cluster.tag = () => undefined;
+  cluster.deploy();
+  const { app, version } = cluster.machine.queries.definition("/web");
+  cluster.tag = () => TWO;
+  cluster.command((state) => startOneOff(state, { app, version, timeLimitSeconds: 60, isForBackups: true }));
+  cluster.run(10_000);
+  t.deepEqual([...cluster.ran.values()], [undefined, TWO]);
+  t.is(cluster.service().app.imageDigest, undefined);
 });
 
 test("a launch names the agents that have run its image, also after a takeover", (t) => {

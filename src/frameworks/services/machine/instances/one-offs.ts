@@ -80,7 +80,8 @@ export function applyOneOffChange(state: State, change: TaskChange): boolean {
   const { key: taskId, hostname: host } = change.task;
   const oneOff = state.instances.oneOffs.get(taskId);
   const version = oneOff?.launched && oneOff.service.versions.get(oneOff.launched.version);
-  if (version !== undefined) learnImage(state, oneOff!.service, version.runVersion, change.task.status);
+  // A task for backups runs the image of restic, to which the version must not be pinned.
+  if (version !== undefined && oneOff!.isForBackups !== true) learnImage(state, oneOff!.service, version.runVersion, change.task.status);
   if (oneOff === undefined || change.type !== "ended") return oneOff !== undefined;
   const { status, error } = change;
   const message = error instanceof Error ? error.message : status && (status.message ?? taskStateName(status.state));
