@@ -96,6 +96,7 @@ class ContainerdImages implements Images {
   }
 
   async rootFor(runId: string, request: ImageRequest, signal: AbortSignal): Promise<RootFileSystem> {
+    if (request.prefersHostRestic === true) return this.#resticRootFor(runId, request, signal);
     const given = this.#sources.parse(request.reference);
     const isFromTag = request.pin?.isFromTag === true;
     // A directory of archives has no digests.
@@ -208,6 +209,25 @@ class ContainerdImages implements Images {
         if (attempt === MAX_ATTEMPTS) throw translateContainerdError(error);
       }
     }
+  }
+
+  /** A host whose restic is missing or unusable pulls the image that the task names. */
+  async #resticRootFor(runId: string, request: ImageRequest, signal: AbortSignal): Promise<RootFileSystem> {
+    let obstacle = "To need no image registry, install restic 0.17.1 or later on this host.";
+    const reference = await this.#sources.findHostRestic(signal).catch((error: unknown) => {
+      signal.throwIfAborted();
+      obstacle = `The restic of this host cannot be used instead: ${toMesarchError(error).message}.`;
+    });
+    if (reference === undefined) {
+      return this.rootFor(runId, { ...request, prefersHostRestic: false }, signal).catch((cause: unknown) => {
+        signal.throwIfAborted();
+        const { code, message } = toMesarchError(cause);
+        throw new MesarchError(code, message, { remedy: obstacle, cause });
+      });
+    }
+    this.#runs.add(runOf(runId));
+    const own = { reference: "restic", isCached: true };
+    return this.#withContainerd((containerd) => this.#rootFor(containerd, runId, reference, own, signal), signal);
   }
 
   async #rootFor(containerd: Containerd, runId: string, reference: Reference, request: ImageRequest, signal: AbortSignal): Promise<RootFileSystem> {

@@ -8,6 +8,7 @@ import { runCredentialHelper } from "./credential-helper.ts";
 import { type Credentials, findEntry, findHelper, type HelperCall } from "./docker-config.ts";
 import type { Timeouts } from "./exchange.ts";
 import { DOCKER_HUB, isDigest, parseReference, type Reference, type RegistryReference } from "../../core/model/image-reference.ts";
+import { HostResticSource } from "./host-restic.ts";
 import { digestOf } from "./manifest.ts";
 import { type RegistryOptions, RegistrySource } from "./registry.ts";
 import type { Logins } from "./registry-client.ts";
@@ -18,6 +19,7 @@ import { isUpload, uploadDigest, UploadedSource } from "./uploaded.ts";
 import type { ServicesApi } from "../../core/interfaces/services-api.ts";
 import { isUploadedImage } from "../../core/model/uploaded-images.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import { searchPath } from "../../util/programs/environment.ts";
 
 export interface SourcesOptions extends HostOptions, Timeouts {
   /** The registry of names that have none, as `[scheme://]host[:port][/path]`, or a directory of archives. Default: Docker Hub. */
@@ -31,6 +33,8 @@ export interface SourcesOptions extends HostOptions, Timeouts {
 /** Tasks can name any number of registries, and each may need its own helper call. */
 const MAX_HELPER_PROCESSES = 4;
 const RESOLVE_STALL_MS = 4_000;
+/** No reference parses to this registry, so no task can store another image under its names. */
+const THIS_HOST = "host:";
 
 export class Sources {
   readonly #options: SourcesOptions;
@@ -39,6 +43,8 @@ export class Sources {
   readonly #homeScheme: string | undefined;
   readonly #helperCalls = new SharedWork<Checked<Credentials | undefined>>();
   readonly #helperSlots = new Semaphore(MAX_HELPER_PROCESSES);
+  readonly #resticSearch = new SharedWork<HostResticSource | undefined>();
+  #hostRestic: HostResticSource | undefined;
 
   constructor(options: SourcesOptions) {
     const { registry = DOCKER_HUB } = options;
@@ -53,9 +59,18 @@ export class Sources {
     return parseReference(reference, isUploadedImage(reference) ? DOCKER_HUB : this.#home);
   }
 
+  /** Returns the reference of an image of the host's restic, or undefined if the host has none. Each call looks at the host's files again. */
+  async findHostRestic(signal: AbortSignal): Promise<Reference | undefined> {
+    const source = await this.#resticSearch.join("", (shared) => HostResticSource.find(searchPath(), shared), signal);
+    if (source === undefined) return undefined;
+    this.#hostRestic = source;
+    return { kind: "registry", registry: THIS_HOST, repository: "restic", version: source.digest };
+  }
+
   /** `taskConfig` is the task's `config.json`. For `user` and `owner`, see `ImageRequest`. */
   open(reference: Reference, taskConfig: string | undefined, user?: UserIds, owner: string = ""): Promise<Source & AsyncDisposable> {
     if (isUpload(reference)) return this.#openUpload(reference, owner);
+    if (reference.kind === "registry" && reference.registry === THIS_HOST) return Promise.resolve(this.#hostRestic!);
     return reference.kind === "archive" ? ArchiveSource.open(reference, user) : this.#openRegistry(reference, taskConfig);
   }
 

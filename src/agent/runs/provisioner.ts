@@ -17,6 +17,8 @@ import { nameRequestOf, withNames } from "./container-names.ts";
 import type { Preparation } from "./preparation/pipeline.ts";
 import { asContainer, imageOf, imageVolumesOf, isContainer, type Isolation } from "./run-container.ts";
 import { imagePinOf } from "../../core/model/image-pins.ts";
+import { labelOf } from "../../core/model/labels.ts";
+import { HOST_RESTIC_LABEL } from "../../core/model/restic.ts";
 
 const IMAGES = "container images, for which it must run as root on Linux, with runc and containerd";
 
@@ -75,7 +77,8 @@ export class Provisioner {
     if (images === undefined) throw unsupported(IMAGES);
     const access = { ...(await this.#rightsOf(spec)), ...(containerRequest.command.uris.length > 0 && { sandbox: spec.sandbox }) };
     const pin = containerRequest.instance && { pin: imagePinOf(containerRequest.instance) };
-    const root = image && (await images.rootFor(spec.runId, { ...image, ...access, ...pin }, signal));
+    const restic = labelOf(containerRequest.instance, HOST_RESTIC_LABEL) !== undefined && { prefersHostRestic: true };
+    const root = image && (await images.rootFor(spec.runId, { ...image, ...access, ...pin, ...restic }, signal));
     const imageVolumes = [];
     const paths = mountArguments(containerRequest.container?.docker?.parameters, IMAGE_PATH_PARAMETER);
     for (const [at, { target, isReadOnly, image: wanted }] of volumes.entries()) {

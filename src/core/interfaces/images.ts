@@ -18,6 +18,8 @@ export interface ImageRequest {
   readonly owner?: string | undefined;
   /** Set for the tasks of services. Their images are also stored under their digests, and are served to other agents. */
   readonly pin?: ImagePin | undefined;
+  /** If the host has restic, an image of that is used instead. */
+  readonly prefersHostRestic?: boolean;
 }
 
 export interface BlobRequest {
