@@ -22,8 +22,8 @@ const saved = new Map();
 const pathOf = (program) => spawnSync("sh", ["-c", `command -v ${program}`], { encoding: "utf8" }).stdout.trim();
 const backupsOf = async (name) => (await cluster.admin.callServices("GET", `/mesarch/v1/services/bank/${name}`)).volumeBackups[0];
 
-/** Starts a cluster, and an S3 server on its outside host. Only the buckets survive from an earlier cluster. */
-async function startCluster() {
+/** Starts a cluster, and an S3 server on its outside host. Only the buckets survive from an earlier cluster. Either the host or the image registry has restic. */
+async function startCluster(restic: "host" | "registry") {
   using buckets = mkdtempDisposableSync(join(tmpdir(), "buckets-"));
   if (cluster !== undefined) cpSync(join(cluster.outside.disk, "root/s3"), buckets.path, { recursive: true });
   await cluster?.[Symbol.asyncDispose]();
@@ -39,8 +39,13 @@ async function startCluster() {
   const options = `--config /dev/null --addr ${outside.address}:9000 --auth-key ${SECRETS.accessKeyId},${SECRETS.secretAccessKey}`;
   await outside.sh(`mkdir -p s3/backups; chmod +x rclone; setsid ./rclone serve s3 ${options} s3 >rclone.log 2>&1 &`);
   await pushDatabases(cluster);
-  // restic needs the dynamic loader, which comes with the other program.
-  await cluster.pushImage("restic/restic:0.18.1", [programLayer(pathOf("restic"), "/bin/true")], { Entrypoint: ["/usr/bin/restic"] });
+  if (restic === "host") {
+    host.write("/usr/local/sbin/restic", readFileSync(pathOf("restic")));
+    await host.sh("chmod 755 /usr/local/sbin/restic");
+  } else {
+    // restic needs the dynamic loader, which comes with the other program.
+    await cluster.pushImage("restic/restic:0.18.1", [programLayer(pathOf("restic"), "/bin/true")], { Entrypoint: ["/usr/bin/restic"] });
+  }
   await eventually("the S3 server", () => outside.sh("grep Starting rclone.log"));
 }
 
@@ -66,7 +71,7 @@ async function assertRestored(t, name, prefix = "") {
 }
 
 ava.before(async () => {
-  if (!missing) await startCluster();
+  if (!missing) await startCluster("registry");
 });
 
 ava.afterEach.always(async (t) => {
@@ -109,9 +114,9 @@ test("a running database returns to its backup, and its volumes are kept", async
   await eventually("a backup of the restored data", async () => (await backupsOf("postgres")).state === "current", 300_000);
 });
 
-test("in a new cluster, a wrong password starts nothing", async (t) => {
+test("in a new cluster whose image registry lacks restic, a wrong password starts nothing", async (t) => {
   t.timeout(600_000);
-  await startCluster();
+  await startCluster("host");
   await host.sh("mesarch token create framework bank | MESARCH_IDENTITY=/root/bank.pem mesarch login");
   await storeSecrets(TENANT);
   writeProject("backups", { role: "bank" }, { password: "accessKeyId" });

@@ -17,6 +17,10 @@ export interface IndexBackupsView {
   readonly nextAt?: number | undefined;
   /** Why the latest attempt failed, or why none can be made, with a remedy. A state of `missing` without a problem is no fault yet. */
   readonly problem?: string | undefined;
+  /** When a backup last checked the repository. */
+  readonly lastCheckAt?: number | undefined;
+  /** Set from a check that finds damage until one that reads all data finds none, with a remedy. It is also `problem`, unless there is another. */
+  readonly damage?: string | undefined;
   readonly lastAttempt?: BackupAttemptView | undefined;
 }
 
@@ -27,6 +31,6 @@ export interface BackupAttemptView {
   readonly startedAt: number;
   readonly endedAt: number;
   readonly isSuccess: boolean;
-  /** A backup that has succeeded has one if its retention has failed. */
+  /** A backup that has succeeded has one if its check or its retention has failed. */
   readonly problem: string | undefined;
 }

@@ -44,7 +44,8 @@ function copyWarning({ state, problem, progress }: CopyView): ProtectionWarning 
 }
 
 /** A first backup that is not due yet is no fault. */
-function backupWarning({ state, problem }: IndexBackupsView): ProtectionWarning | undefined {
+function backupWarning({ state, problem, damage }: IndexBackupsView): ProtectionWarning | undefined {
+  if (damage !== undefined && problem === damage && state !== "old") return { code: "backup_failed", message: `its backups are at risk: ${damage}` };
   if (state === "old") return { code: "backup_old", message: `its backup is old: ${problem ?? "the scheduled ones have not completed"}` };
   if (problem === undefined) return undefined;
   return { code: "backup_failed", message: `${state === "missing" ? "it has no backup" : "its latest backup failed"}: ${problem}` };

@@ -1,11 +1,13 @@
 /** The decisions about backups and restores. The tests end the tasks of restic themselves; e2e/backup-script.test.ts runs the real ones. */
 import test from "ava";
-import { EXIT_STATUS_LABEL } from "../../../src/core/model/labels.ts";
+import { EXIT_STATUS_LABEL, labelOf } from "../../../src/core/model/labels.ts";
+import { HOST_RESTIC_LABEL } from "../../../src/core/model/restic.ts";
 import { BACKUP_SCRIPTS, EXIT } from "../../../src/frameworks/services/launch/backup-script.ts";
 import { applyFromBackup, cancelRestore, requestBackup, restoreBackup } from "../../../src/frameworks/services/machine/backups/backup-commands.ts";
 import { putSecret } from "../../../src/frameworks/services/machine/changes/secrets.ts";
 import { remove } from "../../../src/frameworks/services/machine/commands.ts";
 import { restore, switchVolumes, wipe } from "../../../src/frameworks/services/machine/volumes/volume-commands.ts";
+import { protectionOf } from "../../../src/frameworks/services/protection.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import { ContainerInfo_Type } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { CopyCluster, instructionIn, MINUTE, SECOND, VOLUME } from "./copies/copy-cluster.ts";
@@ -153,6 +155,57 @@ test("a backup whose retention has failed counts, is reported, and is not repeat
   cluster.run(2 * MINUTE);
   t.like(cluster.backups, { state: "current", activity: undefined });
   t.regex(cluster.backups.problem, /old backups could not be deleted/);
+});
+
+const checkIn = ({ env }) => env.BACKUP_CHECK_PARTS && `${env.BACKUP_CHECK_ROUND} of ${env.BACKUP_CHECK_PARTS}`;
+
+test("one scheduled backup a day and each requested one check the next part of the repository", (t) => {
+  const cluster = new BackupCluster();
+  const next = (status = 0) => checkIn(cluster.finish("backup", status));
+  cluster.apply(definition());
+  t.deepEqual([next(EXIT.unchecked), next(EXIT.retention), next()], ["0 of 32", "0 of 32", undefined]);
+  cluster.command((state) => requestBackup(state, "/web", 0));
+  t.is(next(), "1 of 32");
+  cluster.takeOver();
+  cluster.skip(24 * 60 * MINUTE);
+  t.is(next(), "2 of 32");
+  cluster.skip(7 * 24 * 60 * MINUTE);
+  t.is(next(), "3 of 4");
+});
+
+test("damage is a warning and stops the retention, until all data has been read again or the repository is another", (t) => {
+  const cluster = new BackupCluster();
+  const request = () => cluster.command((state) => requestBackup(state, "/web", 0));
+  const warnings = () => protectionOf(cluster.service())[0].warnings.map(({ message }) => message);
+  cluster.apply(definition());
+  cluster.finish("backup", EXIT.damaged);
+  cluster.takeOver();
+  t.like(cluster.finish("backup").env, { BACKUP_KEEP: "", BACKUP_CHECK_PARTS: undefined });
+  t.is(cluster.backups.state, "current");
+  t.regex(warnings().join(), /^its backups are at risk: the repository is damaged/);
+  request();
+  t.is(checkIn(cluster.finish("backup", EXIT.unchecked)), "1 of 1");
+  t.regex(cluster.backups.damage, /damaged/);
+  request();
+  cluster.finish("backup");
+  t.deepEqual(warnings(), []);
+  request();
+  t.not(cluster.finish("backup", EXIT.damaged).env.BACKUP_KEEP, "");
+  cluster.apply(definition({ repository: "s3:s3.example/second" }), { force: true });
+  t.deepEqual(warnings(), []);
+  t.is(checkIn(cluster.finish("backup")), "0 of 32");
+});
+
+test("the host's restic is asked for only if the definition names no image, and older agents still get an image", (t) => {
+  for (const [image, expected] of [
+    [undefined, ["true", "restic/restic:0.18.1"]],
+    ["own/restic:1", [undefined, "own/restic:1"]],
+  ]) {
+    const cluster = new BackupCluster();
+    cluster.apply(definition({ image }));
+    const { info } = cluster.finish("backup");
+    t.deepEqual([labelOf(info, HOST_RESTIC_LABEL), info.container.mesos.image.docker.name], expected);
+  }
 });
 
 test("an event reports backups of other data", (t) => {

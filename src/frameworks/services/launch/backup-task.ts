@@ -1,6 +1,7 @@
 /** Builds the tasks that run restic for a service. They have its role, user and network, and of its secrets only those for the backup. */
 import { copyLabel } from "../../../core/model/copy-labels.ts";
 import type { CopyInstruction } from "../../../core/model/copy-tasks.ts";
+import { HOST_RESTIC_LABEL } from "../../../core/model/restic.ts";
 import type { TaskInfo } from "../../../sdk/index.ts";
 import { type App, persistentVolumes, roleOf, type Volume } from "../definitions/app.ts";
 import { type BackupChoice, isBackupId } from "../definitions/backup.ts";
@@ -13,8 +14,17 @@ import { taskInfoOf, taskName } from "./task-info.ts";
 export type BackupJob =
   | { readonly action: "list" }
   | { readonly action: "choose" | "restore"; readonly index: number; readonly from: BackupChoice }
-  | { readonly action: "backup"; readonly index: number; readonly lineage: string; readonly isRestored: boolean };
+  | { readonly action: "backup"; readonly index: number; readonly lineage: string; readonly isRestored: boolean; readonly check?: CheckPlan };
 
+/** What follows the backup. */
+export interface CheckPlan {
+  /** Absent if no check is due. The check reads one part of the data: that with the number `round`, modulo the number of parts. */
+  readonly read?: { readonly round: number; readonly maxParts: number } | undefined;
+  /** An earlier check has found damage. No backup is deleted then, because the old ones may be the intact ones. */
+  readonly isDamaged: boolean;
+}
+
+/** For a host that has no restic of its own. */
 const DEFAULT_IMAGE = "restic/restic:0.18.1";
 /** Backups contain this path, so it cannot change. */
 const ROOT = "/volumes";
@@ -22,14 +32,15 @@ const NETWORK_PARAMETERS: ReadonlySet<string> = new Set(["dns", "dns-search", "d
 
 /** `service` must have `durability.backup`. */
 export function backupAppOf(service: App, job: BackupJob, hasGuests: boolean = false): App {
-  const { image = DEFAULT_IMAGE, mem, secrets } = service.durability!.backup!;
+  const { image, mem, secrets } = service.durability!.backup!;
   const { id, container, acceptedResourceRoles, networks, priority, upgradeStrategy, killSelection, unreachableStrategy } = service;
   const parameters = container?.docker?.parameters ?? [];
   return {
     ...{ id, acceptedResourceRoles, networks, priority, upgradeStrategy, killSelection, unreachableStrategy },
-    ...{ instances: 1, tty: false, labels: {}, fetch: [], ports: [], healthChecks: [], readinessChecks: [], dependencies: [] },
+    ...{ instances: 1, tty: false, fetch: [], ports: [], healthChecks: [], readinessChecks: [], dependencies: [] },
     ...{ backoffSeconds: 0, backoffFactor: 1, maxLaunchDelaySeconds: 0, marathonVariables: false },
     ...{ cpus: 0.1, mem: 128, disk: 0, gpus: 0, resourceLimits: { cpus: 2, mem } },
+    labels: image === undefined ? { [HOST_RESTIC_LABEL]: "true" } : {},
     role: roleOf(service),
     stableAddresses: service.stableAddresses,
     networkGroups: backupGroupsOf(service),
@@ -47,7 +58,12 @@ export function backupAppOf(service: App, job: BackupJob, hasGuests: boolean = f
       // The files of a plain process belong to an account of the host, which the type MESOS uses. Those of an image or a guest may
       // belong to any uid. The type DOCKER then runs as root, unless the owner is restricted, in which case all files belong to the task's user.
       type: container?.docker === undefined && !hasGuests ? "MESOS" : "DOCKER",
-      docker: { image, forcePullImage: false, privileged: false, parameters: parameters.filter(({ key }) => NETWORK_PARAMETERS.has(key)) },
+      docker: {
+        image: image ?? DEFAULT_IMAGE,
+        forcePullImage: false,
+        privileged: false,
+        parameters: parameters.filter(({ key }) => NETWORK_PARAMETERS.has(key)),
+      },
       volumes: job.action === "restore" ? writableVolumes(service) : [],
     },
   };
@@ -59,7 +75,7 @@ export function backupGroupsOf(service: App): string[] {
 }
 
 export function backupVariables({ id, durability }: App, job: BackupJob): Record<string, string> {
-  const { repository, region, keep } = durability!.backup!;
+  const { repository, region, keep, timeoutSeconds } = durability!.backup!;
   return {
     RESTIC_REPOSITORY: repository,
     ...(region !== undefined && { AWS_DEFAULT_REGION: region }),
@@ -71,10 +87,15 @@ export function backupVariables({ id, durability }: App, job: BackupJob): Record
     ...(job.action === "backup" && {
       BACKUP_LINEAGE: job.lineage,
       BACKUP_TAGS: [`service=${id}`, `lineage=${job.lineage}`, ...(job.isRestored ? ["restored"] : [])].join(),
-      BACKUP_KEEP: Object.entries(keep === "all" ? {} : keep)
+      BACKUP_KEEP: Object.entries(keep === "all" || job.check?.isDamaged === true ? {} : keep)
         .map(([period, count]) => `--keep-${period}=${count}`)
         .join(" "),
       BACKUP_LOCK_WAIT: "1m",
+      ...(job.check?.read && {
+        BACKUP_CHECK_ROUND: String(job.check.read.round),
+        BACKUP_CHECK_PARTS: String(job.check.read.maxParts),
+        BACKUP_TIMEOUT: String(timeoutSeconds),
+      }),
     }),
   };
 }

@@ -20,6 +20,16 @@ export interface BackupRecord {
   /** Stored before it is launched, and until it has ended. */
   readonly task?: BackupTask | undefined;
   readonly attempt?: Attempt | undefined;
+  readonly check?: RepositoryCheck | undefined;
+}
+
+/** The latest check that has come to a result. */
+export interface RepositoryCheck {
+  readonly repository: string;
+  readonly at: number;
+  /** The number of such checks of this repository. It chooses the part of the data that the next one reads. */
+  readonly rounds: number;
+  readonly isDamaged: boolean;
 }
 
 export interface RestoreRequest {
@@ -44,6 +54,8 @@ export interface BackupTask {
   /** When it was launched, or else when it began to wait. */
   readonly startedAt: number;
   readonly origin?: LaunchOrigin | undefined;
+  /** It checks the repository after the backup. */
+  readonly checks?: boolean | undefined;
 }
 
 /** The latest task that has ended. */

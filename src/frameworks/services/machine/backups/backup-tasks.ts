@@ -3,7 +3,7 @@ import { reportIn } from "../../../../core/model/copy-labels.ts";
 import type { CopyInstruction } from "../../../../core/model/copy-tasks.ts";
 import { wasDroppedByAgent } from "../../../../core/model/task-state.ts";
 import { exitStatus, type TaskChange, TaskState, TaskStatus_Reason as Reason, taskStateName } from "../../../../sdk/index.ts";
-import { backupProblemOf, EXIT } from "../../launch/backup-script.ts";
+import { backupProblemOf, EXIT, isSaved } from "../../launch/backup-script.ts";
 import { backupAppOf, type BackupJob, backupPaths, backupTaskOf } from "../../launch/backup-task.ts";
 import { raiseFormat } from "../copies/store-format.ts";
 import { guestsOf } from "../guests/holders.ts";
@@ -17,11 +17,12 @@ import { forgetLoss } from "../volumes/losses.ts";
 import { persistenceId } from "../volumes/volume-resources.ts";
 import { saveVolume } from "../volumes/volumes.ts";
 import type { BackupRecord, BackupTask, IndexBackups } from "./backup-state.ts";
+import { checkAfter } from "./checks.ts";
 
 interface Result {
   readonly isSuccess: boolean;
   readonly problem?: string | undefined;
-  readonly foundOtherData?: boolean;
+  readonly exitStatus?: number | undefined;
 }
 
 const MAX_MESSAGE_LENGTH = 500;
@@ -80,7 +81,8 @@ export function requestBackupTask(state: State, entry: IndexBackups, volume: Vol
   const { token, agentId, index, set } = volume;
   const action = job.action === "backup" ? "backup" : "restore";
   const taskId = newBackupTaskId(state, definition.id);
-  const task: BackupTask = { taskId, action, token, agentId, lineage: set?.lineage, repository, version, startedAt: state.now };
+  const checks = job.action === "backup" && job.check?.read !== undefined;
+  const task: BackupTask = { taskId, action, token, agentId, lineage: set?.lineage, repository, version, startedAt: state.now, checks };
   const base = backupAppOf(definition, job, guestsOf(state, definition.id, service.record.owner.principal).length > 0);
   // A restore runs in the reservation of the instance, so it always has room.
   const { cpus = base.cpus, mem = base.mem } = action === "restore" ? volume.amounts : {};
@@ -144,7 +146,7 @@ export function applyBackupChange(state: State, change: TaskChange): boolean {
 function resultOf({ interruption }: IndexBackups, { outcome, status, error, task }: Extract<TaskChange, { type: "ended" }>): Result {
   const code = status && exitStatus(status);
   if (interruption !== undefined && outcome !== "finished") return { isSuccess: false, problem: `it was interrupted, because ${interruption}` };
-  if (outcome === "finished" || code === EXIT.otherData) return { isSuccess: true, foundOtherData: code === EXIT.otherData };
+  if (outcome === "finished" || code === EXIT.otherData) return { isSuccess: true, exitStatus: code ?? 0 };
   if (status === undefined) return { isSuccess: false, problem: error instanceof Error ? error.message : "its task could not be built" };
   if (status.reason === Reason.REASON_MAX_COMPLETION_TIME_REACHED)
     return { isSuccess: false, problem: "it timed out; durability.backup.timeoutSeconds sets the limit" };
@@ -152,12 +154,13 @@ function resultOf({ interruption }: IndexBackups, { outcome, status, error, task
     return { isSuccess: false, problem: "restic ran out of memory; durability.backup.mem sets the limit" };
   const message = (status.message || `its task ended as ${taskStateName(status.state)}`).slice(0, MAX_MESSAGE_LENGTH);
   const other = code === undefined ? (reportIn(status)?.problem?.message ?? message) : `${message}; see mesarch task logs ${task.key} --stderr`;
-  return { isSuccess: code === EXIT.retention, problem: backupProblemOf(code) ?? other };
+  return { isSuccess: isSaved(code), exitStatus: code, problem: backupProblemOf(code) ?? other };
 }
 
-export function endTask(state: State, entry: IndexBackups, { isSuccess, problem, foundOtherData }: Result): void {
+export function endTask(state: State, entry: IndexBackups, { isSuccess, problem, exitStatus: code }: Result): void {
   const { service, record, waiting, interruption } = entry;
-  const { taskId, action, token, lineage = "", repository, version, startedAt } = taskOf(entry)!;
+  const task = taskOf(entry)!;
+  const { taskId, action, token, lineage = "", repository, version, startedAt } = task;
   const { index, restore, requestedAt = Infinity } = record;
   forgetTask(state, entry);
   const volume = service.volumes.get(index);
@@ -170,10 +173,11 @@ export function endTask(state: State, entry: IndexBackups, { isSuccess, problem,
   if (problem !== undefined) note(isSuccess ? problem : `the ${action} failed: ${problem}`);
   if (action === "backup") {
     const isFirst = record.success?.lineage !== lineage && record.restored?.lineage !== lineage;
-    if (foundOtherData === true && isFirst)
+    if (code === EXIT.otherData && isFirst)
       note(`the repository also has backups of other data of this instance; see mesarch service backups ${service.record.id}`);
     const success = isSuccess ? { at: startedAt, lineage, repository } : record.success;
-    return updateBackups(state, entry, { task: undefined, attempt, success, requestedAt: requestedAt > startedAt ? record.requestedAt : undefined });
+    const pending = requestedAt > startedAt ? record.requestedAt : undefined;
+    return updateBackups(state, entry, { task: undefined, attempt, success, check: checkAfter(record, task, code), requestedAt: pending });
   }
   if (!isSuccess) return updateBackups(state, entry, { task: undefined, attempt });
   // The request is removed last, so a takeover in between only repeats the restore.

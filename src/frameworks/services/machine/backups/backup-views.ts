@@ -1,11 +1,13 @@
 /** The views of the backups of a service. */
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import type { IndexBackupsView } from "../../backup-views.ts";
+import { backupProblemOf, EXIT } from "../../launch/backup-script.ts";
 import type { Waiting } from "../../views.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import type { Service, State } from "../state.ts";
 import type { IndexBackups } from "./backup-state.ts";
 import { taskOf } from "./backup-tasks.ts";
+import { checkOf } from "./checks.ts";
 import { attemptOf, backupOf, dueAt, obstacleOf, retryAt, scheduledTimes, successOf } from "./due-times.ts";
 
 /** Most tasks get their offer before this. */
@@ -35,6 +37,8 @@ function indexView(state: State, entry: IndexBackups): IndexBackupsView {
   const obstacle = obstacleOf(state, entry);
   const next = restore !== undefined ? retryAt(entry) : obstacle === undefined ? dueAt(entry, backup!, false) : undefined;
   const isLongWait = entry.waiting !== undefined && state.now - entry.waiting.startedAt >= QUIET_WAIT_MS;
+  const check = checkOf(entry);
+  const damage = check?.isDamaged === true ? backupProblemOf(EXIT.damaged) : undefined;
   const { token: _token, version: _version, failures: _failures, ...lastAttempt } = attempt ?? {};
   return {
     index,
@@ -44,7 +48,9 @@ function indexView(state: State, entry: IndexBackups): IndexBackupsView {
     taskId: entry.record.task?.taskId,
     waitsFor: isLongWait ? briefReason(state.tracker, entry.waiting!.taskId)?.message : undefined,
     nextAt: task !== undefined || next === Infinity ? undefined : next,
-    problem: restore === undefined ? backupProblem(state, entry) : restoreProblem(state, entry),
+    problem: restore === undefined ? (backupProblem(state, entry) ?? damage) : restoreProblem(state, entry),
+    lastCheckAt: check?.at,
+    damage,
     lastAttempt: attempt && (lastAttempt as IndexBackupsView["lastAttempt"]),
   };
 }

@@ -5,6 +5,7 @@ import type { Service, State } from "../state.ts";
 import { saveVolume } from "../volumes/volumes.ts";
 import type { IndexBackups } from "./backup-state.ts";
 import { endTask, interruptTask, requestBackupTask, taskOf, updateBackups } from "./backup-tasks.ts";
+import { planCheck } from "./checks.ts";
 import { backupOf, dueAt, obstacleOf, readyIndexes } from "./due-times.ts";
 import { advanceRestore, resumeRestores } from "./restores.ts";
 
@@ -52,7 +53,8 @@ function startBackup(state: State, entry: IndexBackups): void {
   const { index, restored } = entry.record;
   const volume = entry.service.volumes.get(index)!;
   const { lineage } = volume.set!;
-  requestBackupTask(state, entry, volume, { action: "backup", index, lineage, isRestored: restored?.lineage === lineage });
+  const check = planCheck(entry, state.now);
+  requestBackupTask(state, entry, volume, { action: "backup", index, lineage, isRestored: restored?.lineage === lineage, check });
   state.dirty.add(entry.service);
 }
 
