@@ -51,7 +51,7 @@ function setUp(t, helpers: "busybox" | "host" = "busybox") {
     t.is(result.status, status, result.out + result.err);
     return result.out;
   };
-  const backUp = (status, lineage, { index = 0, isRestored = false, id = "/db", variables = {}, check = undefined } = {}) => {
+  const backUp = (status, lineage, { index = 0, isRestored = false, id = "/db", variables = {}, check } = {}) => {
     writeFileSync(join(data, "file"), `${id} ${index} ${lineage}`);
     return expect(status, { action: "backup", index, lineage, isRestored, check }, variables, id);
   };
@@ -226,7 +226,7 @@ test("a large repository is read in parts, and a check that does not finish is n
   const bytes = readFileSync(pack);
   rmSync(pack);
   writeFileSync(pack, bytes.fill(0, 1_000, 2_000));
-  // Of 1,000 MiB, four parts are below the limit. restic assigns a pack by the first byte of its id.
+  // 1,000 MiB are read in four parts. restic assigns a pack by the first byte of its id.
   wrap(`case "$*" in *stats*) echo '{"total_size":${1_000 << 20},"total_blob_count":1}'; exit;; esac`);
   const round = parseInt(basename(pack).slice(0, 2), 16);
   await backUp(0, "good", { check: checkPart(round + 1, 32) });

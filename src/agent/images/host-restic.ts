@@ -6,9 +6,8 @@ import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import { getCACertificates } from "node:tls";
 import { RESTIC_VERSION, RESTIC_HELPERS } from "../../core/model/restic.ts";
-import { trustHostAuthorities } from "../../util/net/host-trust.ts";
+import { trustedAuthorities } from "../../util/net/host-trust.ts";
 import { runProgram, TOOL_TIMEOUT_MS } from "../../util/programs/run-program.ts";
 import { type Descriptor, digestOf, hostPlatform } from "./manifest.ts";
 import type { Source } from "./source.ts";
@@ -97,11 +96,10 @@ async function listFiles(restic: string, path: string, signal: AbortSignal): Pro
   // Its status is 1 if a program is linked statically.
   const { stdout } = await runProgram("ldd", [...programs.values()], { timeoutMs: TOOL_TIMEOUT_MS, acceptsAnyStatus: true, signal });
   const libraries = Array.from(stdout.matchAll(/\s\/(\S+) \(0x/g), ([, name]) => [name!, `/${name}`] as const);
-  trustHostAuthorities();
   return new Map<string, string | Buffer>([
     ...programs,
     ...libraries,
-    ["etc/ssl/certs/ca-certificates.crt", Buffer.from(getCACertificates().join("\n"))],
+    ["etc/ssl/certs/ca-certificates.crt", Buffer.from(trustedAuthorities())],
     ["etc/passwd", Buffer.from("root:x:0:0::/:/bin/sh\nnobody:x:65534:65534::/:/bin/sh\n")],
     ["etc/group", Buffer.from("root:x:0:\nnogroup:x:65534:\n")],
   ]);

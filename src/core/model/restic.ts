@@ -1,4 +1,4 @@
-/** What the script of backups needs from its image. The services framework has the script, and an agent can assemble the image. */
+/** The requirements of the backup script for its image. The services framework has the script, and an agent can assemble the image. */
 
 /** A task label with any value. If the agent's host has restic, an image of that replaces the task's own. Releases up to 0.4.0 ignore it. */
 export const HOST_RESTIC_LABEL = "mesarch.host_restic";

@@ -15,3 +15,9 @@ export function trustHostAuthorities(): void {
   if (!("setDefaultCACertificates" in tls)) return;
   tls.setDefaultCACertificates([...new Set([...tls.getCACertificates("default"), ...tls.getCACertificates("system")])]);
 }
+
+/** Returns Node's CAs and the host's, in PEM. */
+export function trustedAuthorities(): string {
+  trustHostAuthorities();
+  return tls.getCACertificates().join("\n");
+}

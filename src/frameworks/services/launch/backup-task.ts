@@ -16,7 +16,7 @@ export type BackupJob =
   | { readonly action: "choose" | "restore"; readonly index: number; readonly from: BackupChoice }
   | { readonly action: "backup"; readonly index: number; readonly lineage: string; readonly isRestored: boolean; readonly check?: CheckPlan };
 
-/** What follows the backup. */
+/** The check of the repository that follows a backup. */
 export interface CheckPlan {
   /** Absent if no check is due. The check reads one part of the data: that with the number `round`, modulo the number of parts. */
   readonly read?: { readonly round: number; readonly maxParts: number } | undefined;

@@ -1,4 +1,4 @@
-/** What the channels receive when they do not accept a notification. */
+/** Tests the substitutes for a notification that a channel does not accept. */
 import test from "ava";
 import { ChannelWideError } from "../../../../src/frameworks/services/notifications/delivery-errors.ts";
 import { MesarchError } from "../../../../src/sdk/index.ts";
