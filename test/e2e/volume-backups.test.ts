@@ -40,8 +40,8 @@ async function startCluster(restic: "host" | "registry") {
   await outside.sh(`mkdir -p s3/backups; chmod +x rclone; setsid ./rclone serve s3 ${options} s3 >rclone.log 2>&1 &`);
   await pushDatabases(cluster);
   if (restic === "host") {
-    host.write("/usr/local/sbin/restic", readFileSync(pathOf("restic")));
-    await host.sh("chmod 755 /usr/local/sbin/restic");
+    host.write("/root/restic", readFileSync(pathOf("restic")));
+    await host.sh("install restic /usr/local/sbin");
   } else {
     // restic needs the dynamic loader, which comes with the other program.
     await cluster.pushImage("restic/restic:0.18.1", [programLayer(pathOf("restic"), "/bin/true")], { Entrypoint: ["/usr/bin/restic"] });

@@ -10,6 +10,7 @@ import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Client } from "../client.ts";
+import { Exit } from "../exit-codes.ts";
 import { timeOf } from "./recover.ts";
 import { call, pathOf } from "./requests.ts";
 import { awaitStart } from "./run.ts";
@@ -72,6 +73,8 @@ export async function checkRepositories(client: Client, report: ChangeReport, si
     client.note(`${id}: checking the repository of its backups`);
     const backups = await listBackups(client, id, signal).catch((cause: unknown) => {
       signal.throwIfAborted();
+      // The reason why the task did not start has been printed.
+      if (cause instanceof Exit) throw new MesarchError("conflict", `the change is applied, but ${id} cannot be backed up: restic did not start`);
       const { code, message, remedy } = toMesarchError(cause);
       throw new MesarchError(code, `the change is applied, but ${id} cannot be backed up: ${message}`, { remedy, cause });
     });
