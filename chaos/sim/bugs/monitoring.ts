@@ -19,7 +19,7 @@ export const monitoringBugs: readonly PlantedBug[] = [
     name: "alerts: a failed delivery is not repeated",
     file: `${ALERTS}/alerts.ts`,
     find: "if (!needsSubstitute(error, failures + 1)) throw error;",
-    replace: "return;",
+    replace: "substitutedId = notification.id;",
     breaks: ["I76"],
     ...SEEDS,
   },

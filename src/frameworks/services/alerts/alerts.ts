@@ -136,14 +136,25 @@ export class Alerts {
   async #deliverTo(channel: string): Promise<void> {
     const { channels, clock } = this.#deps;
     this.#busy.add(channel);
+    /** The id of the latest notification whose substitute the channel has accepted. */
+    let substitutedId: string | undefined;
     for (let failures = 0; !this.#signal.aborted;) {
       const notification = nextFor(this.#state.outbox, channel);
       if (notification === undefined || !this.#released.has(notification.id)) break;
       try {
-        await channels.deliver(channel, notification).catch(async (error: unknown) => {
+        try {
+          await channels.deliver(channel, notification);
+        } catch (error) {
+          this.#signal.throwIfAborted();
           if (!needsSubstitute(error, failures + 1)) throw error;
-          await this.#deliverSubstitute(channel, notification);
-        });
+          if (substitutedId !== notification.id) {
+            await this.#deliverSubstitute(channel, notification);
+            substitutedId = notification.id;
+            // The channel may have recovered just now, so the notification gets another attempt.
+            continue;
+          }
+          channels.noteRefusal(channel, notification, error);
+        }
         failures = 0;
         this.#state = { ...this.#state, outbox: delivered(this.#state.outbox, channel, notification.id) };
         // A takeover then repeats at most this notification, so the order is kept.
@@ -164,11 +175,6 @@ export class Alerts {
     await channels.deliver(channel, title).catch(async (error: unknown) => {
       if (error instanceof ChannelWideError) throw error;
       await channels.deliver(channel, notice);
-    });
-    // The channel may have recovered just now.
-    await channels.deliver(channel, notification).catch((error: unknown) => {
-      this.#signal.throwIfAborted();
-      channels.noteRefusal(channel, notification, error);
     });
   }
 }

@@ -49,6 +49,14 @@ test("27.5 a channel that recovers just before a substitute gets the whole notif
   t.deepEqual(rig.refused, []);
 });
 
+test("27.5 a rate limit after a substitute only delays the notification", async (t) => {
+  const [down, limit] = [new MesarchError("unavailable", "503"), new ChannelWideError("unavailable", "429", { remedy: "" })];
+  const errors = [...Array(6).fill(down), undefined, limit, limit];
+  const rig = await start(t, () => errors.shift());
+  t.deepEqual(await rig.titles(600), [TITLE_ONLY, WEB, "Host b is lost"]);
+  t.deepEqual(rig.refused, []);
+});
+
 test("27.5 a rate limit gets its pause, and no substitute", async (t) => {
   const times = [];
   const limit = new ChannelWideError("unavailable", "429", { remedy: "", retryAfterMs: 200_000 });
