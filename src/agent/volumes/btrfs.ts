@@ -50,8 +50,9 @@ const UNMOUNT = `
 while mountpoint -q "$point"; do umount --lazy "$point"; done
 rmdir "$point" 2> /dev/null || :`;
 
-/** The file is at least as large as the file system at every step. */
+/** The file is at least as large as the file system at every step. The lock waits for the script of an agent that has crashed. */
 const RESIZE = `
+exec 9< "$image"; flock 9
 device=$(losetup -n -O NAME -j "$image")
 truncate -s ">$bytes" "$image"
 sync "$image"
@@ -63,6 +64,7 @@ losetup --set-capacity "$device"`;
 
 /** A discard would return the blocks to the host's disk. */
 const ALLOCATE = `
+exec 9< "$image"; flock 9
 mount -o remount,nodiscard "$root"
 fallocate --length "$bytes" "$image"
 sync "$image"`;

@@ -13,8 +13,8 @@ export const MEBIBYTE = 1024 * 1024;
 const CHUNKS_BYTES = 1_280 * MEBIBYTE;
 /** Far below the largest file of ext4. */
 const MAX_SPARSE_BYTES = 1024 * 1024 * MEBIBYTE;
-/** An allocation leaves this share of the host's disk free. */
-const HOST_SHARE = 0.1;
+/** An allocation leaves this share of the host's disk free. At a tenth, the agent would warn, and delete logs and images. */
+const HOST_SHARE = 0.15;
 
 export interface ImageLimits {
   readonly reservedBytes: number;
@@ -61,19 +61,24 @@ export function nextSize(facts: ImageFacts, { reservedBytes, ceilingBytes }: Ima
 
 /** Returns the length of the part to allocate, or undefined if enough is allocated or the host has no room for more. */
 export function nextAllocation(facts: ImageFacts, limits: ImageLimits): number | undefined {
-  const { bytes, allocatedBytes, hostFreeBytes, hostBytes } = facts;
+  const { bytes, allocatedBytes } = facts;
   const needed = neededBytes(facts, limits);
   if (allocatedBytes >= Math.min(bytes, needed)) return undefined;
   const choices = [withMargin(needed, limits), limits.reservedBytes].map((each) => Math.min(bytes, each));
-  return choices.find((each) => each > allocatedBytes && each - allocatedBytes <= hostFreeBytes - HOST_SHARE * hostBytes);
+  return choices.find((each) => each > allocatedBytes && each - allocatedBytes <= spareBytes(facts));
 }
 
 /** Returns the length to which the image is cut after many files were deleted, so that the host gets their space back. */
 export function nextCut(facts: ImageFacts, limits: ImageLimits): number | undefined {
   const kept = withMargin(neededBytes(facts, limits), limits);
   // Snapshots make the use of a busy set swing by a factor of two, and a cut moves data.
-  const factor = facts.hostFreeBytes < HOST_SHARE * facts.hostBytes ? 1.25 : 3;
+  const factor = spareBytes(facts) < 0 ? 1.25 : 3;
   return facts.allocatedBytes > factor * kept ? kept : undefined;
+}
+
+/** What the host's disk has free beyond the share that allocations leave. */
+export function spareBytes({ hostFreeBytes, hostBytes }: ImageFacts): number {
+  return hostFreeBytes - HOST_SHARE * hostBytes;
 }
 
 function neededBytes({ usedBytes }: ImageFacts, { reservedBytes, ceilingBytes }: ImageLimits): number {

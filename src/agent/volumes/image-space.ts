@@ -3,7 +3,7 @@ import { stat, statfs } from "node:fs/promises";
 import type { Space } from "../../core/interfaces/snapshot-store.ts";
 import { usableBytes } from "../util/free-space.ts";
 import * as btrfs from "./btrfs.ts";
-import { type ImageFacts, type ImageLimits, nextAllocation, nextCut, nextSize } from "./image-size.ts";
+import { type ImageFacts, type ImageLimits, nextAllocation, nextCut, nextSize, spareBytes } from "./image-size.ts";
 
 /** A cut, or a step that has had no effect, is not repeated for this long. Some file systems cannot allocate. */
 const PAUSE_MS = 600_000;
@@ -20,6 +20,10 @@ export interface ImageSpaceOptions {
 export class ImageSpace {
   /** From the last measurement, with snapshots and metadata. */
   usedBytes = 0;
+  /** From the last measurement: the host's disk can spare no more space. */
+  isHostTight = false;
+  /** From the last measurement: the reservation is not allocated, and the host's disk has no room for it. */
+  lacksReservation = false;
   readonly #options: ImageSpaceOptions;
   readonly #pausedUntil = new Map<Step, number>();
 
@@ -71,7 +75,7 @@ export class ImageSpace {
     const { file, root } = this.#options;
     const [{ blocks, bfree, bavail, bsize }, host, own] = await Promise.all([statfs(root), statfs(file), stat(file)]);
     this.usedBytes = (blocks - bfree) * bsize;
-    return {
+    const facts = {
       bytes: blocks * bsize,
       usedBytes: this.usedBytes,
       availableBytes: bavail * bsize,
@@ -79,5 +83,8 @@ export class ImageSpace {
       hostFreeBytes: usableBytes(host),
       hostBytes: host.blocks * host.bsize,
     };
+    this.isHostTight = spareBytes(facts) < 0;
+    this.lacksReservation = this.#options.limits().reservedBytes - facts.allocatedBytes > Math.max(0, spareBytes(facts));
+    return facts;
   }
 }

@@ -134,7 +134,9 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
   usageOf(volume: VolumeSpec): VolumeUsage | undefined {
     const { disk, volumes } = this.#options;
     const usedBytes = this.usedBytes(volume);
-    return usedBytes === undefined ? undefined : { id: volume.id, usedBytes, isLimited: disk.isEnforced || volumes.isLimited(volume) };
+    if (usedBytes === undefined) return undefined;
+    const isUnreserved = volumes.snapshots.setOf(volume)?.image.space.lacksReservation === true;
+    return { id: volume.id, usedBytes, isLimited: disk.isEnforced || volumes.isLimited(volume), ...(isUnreserved && { isUnreserved }) };
   }
 
   [Symbol.dispose](): void {

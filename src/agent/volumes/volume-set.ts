@@ -233,9 +233,10 @@ export class VolumeSet {
     if (growsAtBytes !== this.#record.growsAtBytes) await this.#save({ growsAtBytes });
   }
 
-  /** A copy keeps as much history as the reservation of its source's files would hold. */
+  /** A set that grows keeps its history, which may hold deleted files. If its host needs the space, a copy keeps what its source's size allows. */
   space(): Promise<Space> {
-    const bytes = this.grows ? Math.max(this.#volumeBytes(), this.#sourceBytes ?? Infinity) : this.#volumeBytes();
+    const sourceBytes = this.image.space.isHostTight ? this.#sourceBytes : undefined;
+    const bytes = this.grows ? Math.max(this.#volumeBytes(), sourceBytes ?? Infinity) : this.#volumeBytes();
     return this.image.freeSpace(reservationFor(bytes));
   }
 

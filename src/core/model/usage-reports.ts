@@ -35,6 +35,8 @@ export interface VolumeUsage {
   readonly usedBytes: number;
   /** Whether anything but the host's disk limits its files. */
   readonly isLimited: boolean;
+  /** The host's disk has no room to allocate its image. */
+  readonly isUnreserved?: true;
 }
 
 export interface TrafficReport {

@@ -178,13 +178,25 @@ function volumeProblems(view: ServiceView, now: number): Problem[] {
     const title = `A volume of ${id} is almost full`;
     return advice === undefined ? [] : problemOf(view, { kind: "volume", title, ...advice, commands: [], index: usage.index });
   });
+  // The volumes of an instance share one image.
+  const unreserved = new Map(volumeUsage.flatMap(({ index, host, isUnreserved }) => (isUnreserved === true ? [[index, host] as const] : [])));
+  const lacking = Array.from(unreserved, ([index, host]) => {
+    const cause = `the disk of ${host} has no room to set aside the space of ${id} (instance ${index}), so its writes fail if other files fill that disk`;
+    const remedy = "Free up space on that host, or enlarge its disk. The space is then set aside within a minute.";
+    return problemOf(view, { kind: "volume", title: `The space of a volume of ${id} is not reserved`, cause, remedy, commands: [], index });
+  });
   const protection = protectionOf(view).flatMap((volumes, position) => {
     const [best] = copies[position]!.copies;
     // A first copy may take hours.
     const isOnItsWay = (best === undefined || best.state === "missing") && best?.problem === undefined;
     return protectionProblems(volumes).map((each): Problem => (each.kind === "copy" && isOnItsWay ? { ...each, isExpected: true } : each));
   });
-  return [...filling, ...protection, ...copies.flatMap((volumes) => [...imageProblem(view, volumes), ...recoveryNotice(view, volumes, now)])];
+  return [
+    ...filling,
+    ...lacking,
+    ...protection,
+    ...copies.flatMap((volumes) => [...imageProblem(view, volumes), ...recoveryNotice(view, volumes, now)]),
+  ];
 }
 
 function imageProblem(view: ServiceView, { index, copies: [best] }: IndexCopiesView): Problem[] {

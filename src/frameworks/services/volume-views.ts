@@ -16,6 +16,8 @@ export interface VolumeUsageView {
   readonly grows: boolean;
   /** Its host lets writes fail, or stops the instance, at some point beyond its size. */
   readonly isLimited: boolean;
+  /** Its host's disk has no room to allocate its image, so other files can take its space. */
+  readonly isUnreserved?: true;
 }
 
 export function shareUsed({ usedBytes, size }: Pick<VolumeUsageView, "usedBytes" | "size">): number {

@@ -21,9 +21,9 @@ test("a file system that has exceeded its ceiling is not shrunk below its files 
   t.is(nextSize(factsOf(92, 10, 13, 80), { ...GROWING, ceilingBytes: 4 * GIB }), undefined);
 });
 
-test("an allocation leaves a tenth of the disk free, and prefers the reservation to nothing (21.11)", (t) => {
-  t.is(nextAllocation(factsOf(20, 0, 0, 21), GROWING), undefined);
-  t.is(nextAllocation(factsOf(20, 1.5, 1.5, 21), GROWING), 2 * GIB);
+test("an allocation leaves 15 % of the disk free, and prefers the reservation to nothing (21.11)", (t) => {
+  t.is(nextAllocation(factsOf(20, 0, 0, 31), GROWING), undefined);
+  t.is(nextAllocation(factsOf(20, 1.5, 1.5, 31), GROWING), 2 * GIB);
   t.is(nextAllocation(factsOf(90, 16, 16, 80), GROWING), 22.5 * GIB);
   t.is(nextAllocation(factsOf(90, 17, 22.5, 70), GROWING), undefined);
 });

@@ -78,3 +78,10 @@ test("a crash loop names the full volume of its instance", (t) => {
   const view = { ...routedCluster().service(), health: { state: "failing", reason: "it exits" }, lastFailure: { index: 0 }, volumeUsage: [FILLING] };
   t.is(serviceProblems(view, 0)[0].cause, "it exits; its volume data on h1 is almost full");
 });
+
+test("an image that its host cannot allocate is one problem for all volumes of the instance", (t) => {
+  const volumeUsage = ["data", "log"].map((containerPath) => ({ ...FILLING, containerPath, usedBytes: 0, isUnreserved: true }));
+  const problems = serviceProblems({ ...routedCluster().service(), volumeUsage }, 0).filter(({ kind }) => kind === "volume");
+  t.is(problems.length, 1);
+  t.regex(problems[0].cause, /^the disk of h1 has no room to set aside the space of/);
+});

@@ -36,8 +36,8 @@ export function readTrafficReport(request: ApiRequest): TrafficReport {
   };
 }
 
-function readVolumeUsage({ id, usedBytes, isLimited }: Fields): VolumeUsage {
-  return { id: text(id), usedBytes: amount(usedBytes), isLimited: isLimited === true };
+function readVolumeUsage({ id, usedBytes, isLimited, isUnreserved }: Fields): VolumeUsage {
+  return { id: text(id), usedBytes: amount(usedBytes), isLimited: isLimited === true, ...(isUnreserved === true && { isUnreserved }) };
 }
 
 function readBody({ method, body }: ApiRequest): Fields {

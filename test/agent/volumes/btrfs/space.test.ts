@@ -45,7 +45,7 @@ async function overwrite(path: string, seed: number): Promise<void> {
 }
 
 test.serial.skipIf(Btrfs.missing)("a writer and its copy continue with their rounds while other files fill both disks", async (t) => {
-  const [writer, copy] = [await (await smallDisk(t, 380)).fill("writer"), await (await smallDisk(t, 380)).fill("copy")];
+  const [writer, copy] = [await (await smallDisk(t, 410)).fill("writer"), await (await smallDisk(t, 410)).fill("copy")];
   for (const host of [writer, copy]) await fillDisk(host);
   for (const [id, parent] of [["1-1"], ["1-2", "1-1"]]) {
     await writer.run("dd if=/dev/urandom of=pages bs=8k count=100 oflag=dsync conv=notrunc; head -c 20M /dev/zero >> grown; sync grown");
@@ -64,17 +64,18 @@ test.serial.skipIf(Btrfs.missing)("a writer and its copy continue with their rou
 });
 
 test.serial.skipIf(Btrfs.missing)("an image stays sparse while its host lacks the room, and is allocated when that returns", async (t) => {
-  const host = await smallDisk(t, 420);
+  const host = await smallDisk(t, 440);
   await shell("fallocate -l 150M ballast", host.disks.work);
   await host.fill("writer");
   const options = (): Promise<string> => shell(`findmnt -n -o OPTIONS ${host.root}`);
-  t.true(allocatedMebibytes(host) < 32);
+  const lacksReservation = () => host.volumes.snapshots.setOf(DATA).image.space.lacksReservation;
+  t.deepEqual([allocatedMebibytes(host) < 32, lacksReservation()], [true, true]);
   t.regex(await options(), /discard=async/);
   // The longest link that ext4 holds does not fit into a node of 4 KiB.
   await host.run(`ln -s ${"x".repeat(4_095)} link`);
   await rm(join(host.disks.work, "ballast"));
   await host.store.space(DATA);
-  t.is(allocatedMebibytes(host), RESERVED_MIB);
+  t.deepEqual([allocatedMebibytes(host), lacksReservation()], [RESERVED_MIB, false]);
   t.notRegex(await options(), /\bdiscard/);
   t.regex(await options(), /nosuid,nodev,noatime,.*nodatacow/);
   await host.reboot();
@@ -121,6 +122,9 @@ test.serial.skipIf(Btrfs.missing)("files that have outgrown their volume get a c
   await writer.store.space(DATA);
   await copy.store.matchSource(DATA, writer.store.growingBytes(DATA));
   await transfer(writer.store, copy.store, "1-1");
+  t.true((await copy.store.space(DATA)).budgetBytes > 2_048 * MEBIBYTE);
+  // The source has deleted its files, which only the copy's history still has.
+  await copy.store.matchSource(DATA, MEBIBYTE);
   t.true((await copy.store.space(DATA)).budgetBytes > 2_048 * MEBIBYTE);
   await copy.store.restore(DATA, "1-1");
   await copy.run("fallocate -l 1G after-the-move");

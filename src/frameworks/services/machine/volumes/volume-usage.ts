@@ -28,8 +28,8 @@ export function volumeUsageViews(state: State, service: Service): VolumeUsageVie
       return volume.disks.flatMap(({ containerPath, size }, position) => {
         const usage = byIndex.get(index)?.find(({ id }) => id === persistenceId(volume, position));
         if (usage === undefined) return [];
-        const { usedBytes, isLimited } = usage;
-        return [{ index, host: volume.host, containerPath, size, usedBytes, grows: !isLimited && defaultSized.has(containerPath), isLimited }];
+        const { id: _id, ...measured } = usage;
+        return [{ index, host: volume.host, containerPath, size, grows: !usage.isLimited && defaultSized.has(containerPath), ...measured }];
       });
     });
 }
