@@ -37,7 +37,7 @@ export interface MasterFacts {
   /** Answers from the folded tables; undefined when the request needs the leader. */
   answerStale(request: OperatorRequest, caller: Caller): Promise<OperatorResponse | undefined>;
   /** Adds what this process knows (peers, warnings, store size) to the leader's answer. */
-  complete(response: OperatorResponse): OperatorResponse;
+  complete(response: OperatorResponse, caller: Caller): OperatorResponse;
   /** Hands leadership over. */
   stepDown(traceparent: string | undefined): void;
   /** Undefined: nobody may crash or hang this master. */
@@ -189,8 +189,8 @@ export class OperatorCalls {
   /** One list after the other: long ones that come together would not leave each other's pauses to anybody else. */
   async #fitted(request: OperatorRequest, response: OperatorResponse, caller: Caller): Promise<OperatorResponse> {
     const tell = <T extends object>(message: T): T => redactFor(this.#policy, caller, message);
-    if (!lists.has(request.call!.$case)) return tell(this.#facts.complete(response));
-    const fits = this.#last.then(() => fitted(request, this.#facts.complete(response), this.#clock, tell));
+    if (!lists.has(request.call!.$case)) return tell(this.#facts.complete(response, caller));
+    const fits = this.#last.then(() => fitted(request, this.#facts.complete(response, caller), this.#clock, tell));
     this.#last = fits.catch(() => {});
     return fits;
   }

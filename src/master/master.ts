@@ -145,7 +145,7 @@ export class Master implements AsyncDisposable {
       clock,
       {
         answerStale: (request, caller) => this.#report.answerStale(request, caller, this.views.view.obstacle),
-        complete: (response) => this.#report.complete(response),
+        complete: (response, caller) => this.#report.complete(response, caller),
         stepDown: (traceparent) => void this.#roles.leadership?.handOver("operator", traceparent),
         drills: deps.drills,
       },

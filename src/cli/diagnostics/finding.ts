@@ -65,11 +65,12 @@ const OPTIONAL_CHECKS: readonly Check[] = [
   "private-ports",
   "backups",
   "etcd-upgrade",
-  "services",
-  "jobs",
 ];
+/** Scripts use the exit code to judge a host, so one tenant's failing workload must not change it. */
+const WORKLOAD_CHECKS: readonly Check[] = ["services", "jobs"];
 
 export function affectsExitCode({ check, status }: Finding): boolean {
+  if (WORKLOAD_CHECKS.includes(check)) return false;
   return status === "failure" || (status === "warning" && !OPTIONAL_CHECKS.includes(check));
 }
 

@@ -5,6 +5,8 @@ export type DiskSpace = Pick<DiskUse, "path" | "freeBytes" | "usedPercent" | "in
 
 const FILLING_PERCENT = 90;
 const FULL_PERCENT = 99;
+/** The last tenth of a large disk is still a lot of room. */
+const AMPLE_BYTES = { filling: 64 * 1024 ** 3, full: 1024 ** 3 };
 /** On a full disk, the agent releases its reserve so that up to 128 MiB stay free. */
 const FULL_BYTES = 160 * 1024 ** 2;
 const MAX_REPORTED = 8;
@@ -15,12 +17,16 @@ export function fullnessOf({ usedPercent, inodesPercent }: DiskSpace): number {
 }
 
 export function isFilling(disk: DiskSpace): boolean {
-  return fullnessOf(disk) >= FILLING_PERCENT;
+  return isUsed(disk, FILLING_PERCENT, AMPLE_BYTES.filling);
 }
 
 /** Writes fail now, or will very soon. */
 export function isFull(disk: DiskSpace): boolean {
-  return fullnessOf(disk) >= FULL_PERCENT || (isFilling(disk) && disk.freeBytes < FULL_BYTES);
+  return isUsed(disk, FULL_PERCENT, AMPLE_BYTES.full) || (isFilling(disk) && disk.freeBytes < FULL_BYTES);
+}
+
+function isUsed({ usedPercent, inodesPercent, freeBytes }: DiskSpace, percent: number, ampleBytes: number): boolean {
+  return inodesPercent >= percent || (usedPercent >= percent && freeBytes < ampleBytes);
 }
 
 /** Selects what a daemon reports to the leader. The size of the result is bounded, so the receiver applies it too. */

@@ -204,11 +204,15 @@ export class MasterReport {
     return outcome;
   }
 
-  complete(response: OperatorResponse): OperatorResponse {
+  complete(response: OperatorResponse, caller: Caller): OperatorResponse {
     const answer = response.answer;
     if (answer?.$case === "masters") return { ...response, answer: { $case: "masters", value: { masters: this.#masters() } } };
     if (answer?.$case !== "status") return response;
-    return { ...response, answer: { $case: "status", value: this.#completeStatus(answer.value) } };
+    const status = this.#completeStatus(answer.value);
+    // A deploy token may ask for the status, but may not view hosts and their disks.
+    const value =
+      caller.project === undefined ? status : { ...status, faults: undefined, warnings: status.faults!.warnings.map(({ message }) => message) };
+    return { ...response, answer: { $case: "status", value } };
   }
 
   /** The problems of the cluster. Empty unless this master leads. */

@@ -28,10 +28,12 @@ export class DiskWatch implements Disposable {
   readonly #measures = new Map<string, DiskMeasure & { readonly device: number }>();
   /** A network file system may not answer. It then blocks one thread, and delays no other directory. */
   readonly #pending = new Set<string>();
+  readonly #first: string;
   readonly #timer: NodeJS.Timeout;
 
   constructor(directories: readonly (string | undefined)[]) {
     const distinct = [...new Set(directories)].filter((each) => each !== undefined);
+    this.#first = distinct[0] ?? "";
     const measureAll = (): Promise<unknown> => Promise.all(distinct.map((directory) => this.#measure(directory)));
     this.ready = measureAll();
     this.#timer = setInterval(() => void measureAll(), INTERVAL_MS).unref();
@@ -42,16 +44,16 @@ export class DiskWatch implements Disposable {
     return [...new Map(this.#measures.values().map(({ device, ...measure }) => [device, measure])).values()];
   }
 
-  /** Measures again with blocking calls. Use it only for a rare event. */
+  /** Measures the first directory again with a blocking call, for a rare event. The others may be on a network file system that hangs. */
   measureNow(): DiskMeasure[] {
-    for (const [directory, { path, device }] of this.#measures) {
-      try {
-        if (!this.#pending.has(directory)) this.#measures.set(directory, { ...measureOf(path, statfsSync(directory)), device });
-      } catch {
-        this.#measures.delete(directory);
-      }
+    const first = this.#measures.get(this.#first);
+    if (first === undefined || this.#pending.has(this.#first)) return this.disks;
+    try {
+      const fresh = measureOf(first.path, statfsSync(this.#first));
+      return this.disks.map((disk) => (disk.path === first.path ? fresh : disk));
+    } catch {
+      return this.disks;
     }
-    return this.disks;
   }
 
   [Symbol.dispose](): void {

@@ -123,11 +123,11 @@ function memberProblem({ endpoint, error }: EtcdMember, isManaged: boolean): Pro
   };
 }
 
-function quotaProblem({ storeUsedBytes, storeQuotaBytes }: StatusFacts): Problem[] {
+function quotaProblem({ storeUsedBytes, storeQuotaBytes, missingMasters }: StatusFacts): Problem[] {
   if (storeQuotaBytes === 0 || storeUsedBytes <= storeQuotaBytes * ETCD_WARNING_SHARE) return [];
   const cause = `etcd uses ${Math.floor((100 * storeUsedBytes) / storeQuotaBytes)} % of its quota, and launches are refused at 80 %`;
   const remedy = "Raise etcd's --quota-backend-bytes, or free its unused space on a master's host.";
-  const commands = [command("host compact-etcd")];
+  const commands = missingMasters?.isComplete === true ? [command("host compact-etcd")] : [];
   return [{ kind: "etcd", subject: "quota", severity: "warning", title: "etcd is near its quota", cause, remedy, commands }];
 }
 
@@ -141,6 +141,7 @@ function diskProblem(disk: DiskUse): Problem {
     cause: describeDisk(disk, host),
     remedy: DISK_REMEDY,
     commands: [],
+    ...(isFull(disk) && { occurrence: "full" }),
   };
 }
 

@@ -89,7 +89,7 @@ export class Tracker {
       const cause = host !== undefined && isUsuallyBrief(problem, incidents.get(host)!) && !isDue(problem) ? undefined : host;
       // A consequence that has ended, and returns for another reason, is a problem of its own.
       if (known?.cause !== undefined && known.end !== undefined && cause === undefined) incidents.delete(key);
-      else if (known !== undefined && known.occurrence === problem.occurrence) {
+      else if (known !== undefined && isSameOccurrence(known, problem)) {
         if (known.end !== undefined) incidents.set(key, { ...known, end: undefined });
       } else if (cause !== undefined || isDue(problem) || (JOINING_KINDS.has(kind) && dueTopics.has(topicOf(problem)))) {
         const isOwn = known !== undefined && known.cause === undefined;
@@ -124,6 +124,11 @@ export class Tracker {
 function causeOf({ hosts = [] }: Problem, incidents: Incidents): string | undefined {
   const open = hosts.flatMap((host) => incidents.get(keyOf("host", host)) ?? []).filter(({ end }) => end === undefined);
   return (open.find(({ isAnnounced }) => !isAnnounced) ?? open[0])?.key;
+}
+
+/** A disk is reported again when it becomes full, but not each time it crosses that threshold. */
+function isSameOccurrence(known: Incident, { kind, occurrence }: Problem): boolean {
+  return known.occurrence === occurrence || (kind === "disk" && occurrence === undefined);
 }
 
 /** Most services are degraded only until their instances are replaced, and the etcd member of a returning host may follow its master. */

@@ -56,3 +56,17 @@ test("the status of an earlier release gives each of its warnings once, and coun
 test("a name in a command stays one argument of a shell", (t) => {
   t.is(command("service recover --host", "it's; on"), "mesarch service recover --host 'it'\\''s; on'");
 });
+
+test("a deploy token learns nothing about the disks of hosts", (t) => {
+  const { status } = leaderReport(undefined, { disks: () => [disk("/secret", 95)] });
+  t.regex(JSON.stringify(status(false)), /\/secret/);
+  t.notRegex(JSON.stringify(status(false, { principal: "ci", project: { id: "/shop", owner: "ann" } })), /\/secret/);
+});
+
+test("the last tenth of a large disk is no problem, and its last hundredth is not full", (t) => {
+  const titlesAt = (usedPercent, gibibytes) =>
+    leaderReport(undefined, { disks: () => [disk("/", usedPercent, { freeBytes: gibibytes * 2 ** 30 })] })
+      .report.problems()
+      .flatMap(({ kind, title }) => (kind === "disk" ? [title] : []));
+  t.deepEqual([titlesAt(91, 180), titlesAt(99, 40), titlesAt(99, 0.5)], [[], ["The disk / on h1 is almost full"], ["The disk / on h1 is full"]]);
+});

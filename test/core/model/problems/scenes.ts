@@ -32,8 +32,8 @@ export function leaderReport(s: Scenario = new Scenario(), { peers = [], members
   } as never);
   for (const peer of peers) report.peer({ foldedRevision: 1, ...peer });
   report.storeSize({ usedBytes, quotaBytes: 100 });
-  const status = (overview: boolean = true) =>
-    report.complete({ answer: { $case: "status", value: statusOf(s.tables, s.state, overview) } } as never).answer!.value as any;
+  const status = (overview: boolean = true, caller = { principal: "" }) =>
+    report.complete({ answer: { $case: "status", value: statusOf(s.tables, s.state, overview) } } as never, caller).answer!.value as any;
   return { report, status };
 }
 

@@ -291,3 +291,13 @@ for (const full of ["store", "etcd"]) {
     t.like(rig.warnings, { length: 1 });
   });
 }
+
+test("a filling disk is reported again when it is full, but not each time it crosses that threshold", async (t) => {
+  const rig = new Rig(t);
+  const counts = [];
+  for (const occurrence of [undefined, "full", undefined, "full"]) {
+    rig.problems = [problem("disk", "b:/", { occurrence })];
+    counts.push((await rig.run(120)).length);
+  }
+  t.deepEqual(counts, [1, 1, 0, 0]);
+});
