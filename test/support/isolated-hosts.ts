@@ -56,6 +56,7 @@ const BOOT = `
   [ ! -d $checkout/.tools/common ] || { mkdir $disk/run/tools; mount --bind -o ro $checkout/.tools/common $disk/run/tools; }
   [ "$7" != true ] || { mkdir $disk/run/tests; mount --bind -o ro $checkout $disk/run/tests; }
   [ "$7" = true ] || mount -t tmpfs -o ro tmpfs /sys/fs/cgroup
+  [ "$8" != true ] || { cat /proc/sys/kernel/random/uuid > $disk/run/boot_id; mount --bind $disk/run/boot_id /proc/sys/kernel/random/boot_id; }
   cd $disk
   for folder in etc root run var; do mount --no-mtab --no-canonicalize --rbind $folder /$folder; done
   exec 3<&0
@@ -101,6 +102,8 @@ export class IsolatedHost {
     await this.ownDisk?.mount();
     const program = [...mesarch.slice(0, -1), `/run/checkout/${mesarch.at(-1)}`].join(" ");
     const args = [this.disk, checkout, this.name, process.execPath, realpathSync((await findEtcd()).path), program, String(this.#runsContainers)];
+    // An agent expects to lose unsynced writes only together with its boot id.
+    args.push(String(this.ownDisk !== undefined));
     const [nsenter, ...rest] = [...this.#enter, "unshare", ...NAMESPACES, "sh", "-ec", `umask 022; ${BOOT}`, "sh", ...args];
     this.#init = spawn(nsenter!, rest, { stdio: ["pipe", "pipe", "inherit"] });
     const [line] = await Promise.race([once(this.#init.stdout!, "data"), once(this.#init, "exit")]);
