@@ -34,9 +34,14 @@ export function floorBytes({ total }: DiskSpace): number {
   return Math.min(GIB, Math.max(384 * MIB, total / 50));
 }
 
-/** The reserve grows only while this much stays available. */
-export function marginBytes(disk: DiskSpace): number {
-  return Math.max(2 * floorBytes(disk), Math.min(10 * GIB, disk.total / 10));
+/** The reserve grows only while this much stays available. At a tenth, the agent would warn, and delete logs and images. */
+function marginBytes(disk: DiskSpace): number {
+  return Math.max(2 * floorBytes(disk), 0.15 * disk.total);
+}
+
+/** Below this, the agent watches who fills the disk. */
+export function tightBytes(disk: DiskSpace): number {
+  return Math.min(10 * GIB, marginBytes(disk));
 }
 
 export interface ReserveFacts {

@@ -8,7 +8,7 @@ import type { Logger } from "../../telemetry/logs/logger.ts";
 import { delay } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { allocateEtcdDatabase, etcdDatabaseIn, resizeAllocated, sizeOf } from "./allocation.ts";
-import { type DiskSpace, diskSpaceOf, floorBytes, marginBytes, ReservePolicy, STEP_BYTES } from "./reserve-policy.ts";
+import { type DiskSpace, diskSpaceOf, floorBytes, ReservePolicy, STEP_BYTES, tightBytes } from "./reserve-policy.ts";
 import { deviceOf, type PromisedSpace } from "./volume-promises.ts";
 
 const RESERVE_FILE = "space-reserve";
@@ -89,7 +89,7 @@ export class SpaceGuard {
       const space = diskSpaceOf(await statfs(disk.directory));
       // Some network file systems report no size.
       if (space.total === 0) continue;
-      const isTight = space.available < marginBytes(space);
+      const isTight = space.available < tightBytes(space);
       const isShort = space.available < floorBytes(space);
       if (disk.directory === directories[0]) {
         onCheck(isShort);

@@ -64,7 +64,7 @@ test("a restarted agent keeps the reserve until it knows the promises", (t) => {
 
 test("the reserve does not fill a disk that has less room than was promised", (t) => {
   const disk = Object.assign(new Disk(), { promised: 40_000 }).run(1);
-  t.true(disk.available >= disk.total / 10 && disk.available < disk.total / 10 + 16);
+  t.true(disk.available >= 0.15 * disk.total && disk.available < 0.15 * disk.total + 16);
   t.is(disk.held + disk.missing, 40_000 + 1_632);
 });
 

@@ -14,6 +14,9 @@ export interface DiskBounds {
 
 export const defaultDiskBounds: DiskBounds = Object.freeze({ intervalMs: 15_000, isEnforced: false });
 
+/** Older growth is forgotten, so that a run which writes slowly survives a long shortage. */
+const GROWTH_PERIOD_MS = 300_000;
+
 export interface DiskUseOptions extends Pick<DiskBounds, "intervalMs"> {
   readonly clock: Clock;
   /** Contains each run's sandbox as `<run id>/sandbox`, its writable layer as `<run id>/written`, and its anonymous volumes. */
@@ -22,15 +25,15 @@ export interface DiskUseOptions extends Pick<DiskBounds, "intervalMs"> {
   readonly measured?: string;
   /** Called before every scan. */
   readonly runs: () => Iterable<string>;
-  /** `grownBytes` is what the run has added during the current shortage of disk space, if there is one. */
+  /** `grownBytes` is what the run has added in the last minutes of the current shortage of disk space, if there is one. */
   readonly onCount: (runId: string, bytes: number, grownBytes: number) => void;
   readonly onProblem: (problem: unknown) => void;
 }
 
 interface Count {
   readonly bytes: number;
-  /** The last count before the current shortage. */
-  readonly baseBytes: number;
+  /** The count from which growth is measured: the last before the current shortage, or a later one. */
+  readonly base: { readonly bytes: number; readonly at: number };
   readonly tookMs: number;
   readonly at: number;
 }
@@ -63,8 +66,6 @@ export class DiskUse implements Disposable {
   readonly #scans = new Map<"long" | "short", Scan>();
   #cancel: () => void = () => {};
   #isShort = false;
-  /** False if the shortage is older than this process, which then knows no earlier counts. */
-  #hadRoom = false;
 
   constructor(options: DiskUseOptions) {
     this.#options = options;
@@ -83,7 +84,6 @@ export class DiskUse implements Disposable {
 
   setShortage(isShort: boolean): void {
     this.#isShort = isShort;
-    this.#hadRoom ||= !isShort;
   }
 
   [Symbol.dispose](): void {
@@ -145,12 +145,14 @@ export class DiskUse implements Disposable {
     const bytes = kibibytes * 1024;
     const at = this.#options.clock.now();
     const tookMs = at - begunAt;
-    const earlier = this.#counts.get(runId)?.baseBytes ?? (this.#hadRoom ? 0 : bytes);
-    const baseBytes = this.#isShort ? Math.min(earlier, bytes) : bytes;
-    this.#counts.set(runId, { bytes, baseBytes, tookMs, at });
+    // What a run has at its first count, such as fetched files, is no growth.
+    const earlier = this.#isShort ? this.#counts.get(runId)?.base : undefined;
+    const grownBytes = earlier === undefined ? 0 : Math.max(0, bytes - earlier.bytes);
+    const keepsBase = earlier !== undefined && bytes >= earlier.bytes && at - earlier.at < GROWTH_PERIOD_MS;
+    this.#counts.set(runId, { bytes, base: keepsBase ? earlier : { bytes, at }, tookMs, at });
     if (tookMs > LONG_MS) this.#long.add(runId);
     else this.#long.delete(runId);
-    this.#options.onCount(runId, bytes, bytes - baseBytes);
+    this.#options.onCount(runId, bytes, grownBytes);
   }
 }
 

@@ -102,12 +102,20 @@ test("on a nearly full disk, only a run that keeps writing beyond its limit is k
   containers.diskUse.setShortage(false);
   await grow(idle);
   containers.diskUse.setShortage(true);
+  const fetcher = host.shell("exec sleep 1000");
+  await mkdir(fetcher.sandbox, { recursive: true });
+  await writeFile(join(fetcher.sandbox, "fetched"), Buffer.alloc(65 * MEBIBYTE, 1));
+  await containers.start(fetcher).then(() => runs.until(fetcher.runId, "running"));
+  await eventually(async () => {
+    containers.diskUse.measureNow();
+    return [entitled, filler, fetcher].every(({ runId }) => containers.diskUse.bytesOf(runId) !== undefined);
+  }, "all runs have been measured");
   await grow(entitled);
   await grow(filler);
   const end = await runs.until(filler.runId, "exited");
   t.like(end, { killed: true, diskLimit: 0, filledDisk: true });
   t.regex(excessOf(end).message, /^The host's disk is nearly full/);
-  for (const { runId } of [idle, entitled]) t.is((await containers.inspect(runId)).kind, "running");
+  for (const { runId } of [idle, entitled, fetcher]) t.is((await containers.inspect(runId)).kind, "running");
 });
 
 test("the next agent kills a run whose exceeded disk limit was recorded before a crash", async (t) => {
