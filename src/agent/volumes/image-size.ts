@@ -76,7 +76,7 @@ export function nextCut(facts: ImageFacts, limits: ImageLimits): number | undefi
   return facts.allocatedBytes > factor * kept ? kept : undefined;
 }
 
-/** What the host's disk has free beyond the share that allocations leave. */
+/** The free bytes of the host's disk, less the share that allocations leave. */
 export function spareBytes({ hostFreeBytes, hostBytes }: ImageFacts): number {
   return hostFreeBytes - HOST_SHARE * hostBytes;
 }

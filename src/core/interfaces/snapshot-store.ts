@@ -67,7 +67,7 @@ export interface SnapshotStore<State extends SetState = SetState> {
   space(set: SetKey): Promise<Space>;
   /** Lets the set grow with its files, until the size of its volumes changes. Never rejects. A store of fixed sizes lacks these four calls. */
   allowGrowth?(set: SetKey): Promise<void>;
-  /** What the set takes, if it grows. */
+  /** The used bytes of the set, if it grows. */
   growingBytes?(set: SetKey): number | undefined;
   /** Lets a copy grow if its source does, whose `growingBytes` this receives. Never rejects. */
   matchSource?(set: SetKey, growingBytes: number | undefined): Promise<void>;

@@ -46,7 +46,7 @@ test("I26: what its own framework kills may die, whoever else asked for it", (t)
   accepted(t, teardown.journals("t1", "TASK_KILLED").written("t1").forgets("t1").past("t1"), "I26");
 });
 
-test("I26: a task whose own lease has ended may be killed, whoever else asked for it", (t) => {
+test("I26: a task whose own lease has ended may be killed, even if another framework asked for that", (t) => {
   const killedAfterLeaseOf = (task) =>
     running().kill("t1", 1_000, "f2").ok().observe("leaseExpired", "agent/h-s1", { task, host: "h-s1" }).ordered("kill", "t1");
   accepted(t, killedAfterLeaseOf("t1"), "I26");

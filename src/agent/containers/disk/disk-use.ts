@@ -145,7 +145,7 @@ export class DiskUse implements Disposable {
     const bytes = kibibytes * 1024;
     const at = this.#options.clock.now();
     const tookMs = at - begunAt;
-    // What a run has at its first count, such as fetched files, is no growth.
+    // Files that exist at the first count, such as fetched ones, are not growth.
     const earlier = this.#isShort ? this.#counts.get(runId)?.base : undefined;
     const grownBytes = earlier === undefined ? 0 : Math.max(0, bytes - earlier.bytes);
     const keepsBase = earlier !== undefined && bytes >= earlier.bytes && at - earlier.at < GROWTH_PERIOD_MS;
