@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { stat } from "node:fs/promises";
+import { realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { RESTIC_VERSION, RESTIC_HELPERS } from "../../core/model/restic.ts";
 import { trustedAuthorities } from "../../util/net/host-trust.ts";
@@ -69,7 +69,9 @@ export class HostResticSource implements Source {
 }
 
 async function findRestic(path: string, signal: AbortSignal): Promise<string | undefined> {
-  for await (const program of programsNamed("restic", path)) {
+  for await (const found of programsNamed("restic", path)) {
+    // A snap's command is a link to its launcher, which acts as restic only under that name, and only on the host.
+    const program = await realpath(found);
     const { stdout } = await runProgram(program, ["version"], { timeoutMs: TOOL_TIMEOUT_MS, acceptsAnyStatus: true, signal });
     if (new RegExp(RESTIC_VERSION).test(stdout)) return program;
   }
@@ -95,7 +97,8 @@ async function listFiles(restic: string, path: string, signal: AbortSignal): Pro
   }
   // Its status is 1 if a program is linked statically.
   const { stdout } = await runProgram("ldd", [...programs.values()], { timeoutMs: TOOL_TIMEOUT_MS, acceptsAnyStatus: true, signal });
-  const libraries = Array.from(stdout.matchAll(/\s\/(\S+) \(0x/g), ([, name]) => [name!, `/${name}`] as const);
+  // The loader can have two paths, as in "/lib64/ld.so => /usr/lib64/ld.so (0x7f00)".
+  const libraries = Array.from(stdout.matchAll(/\s\/(\S+)(?= \(0x| =>)/g), ([, name]) => [name!, `/${name}`] as const);
   return new Map<string, string | Buffer>([
     ...programs,
     ...libraries,

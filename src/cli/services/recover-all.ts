@@ -142,7 +142,7 @@ function requireStatement(plan: readonly Planned[], { hosts, hostIsOff }: Recove
   });
 }
 
-async function start(client: Client, planned: Planned, scope: RecoveryScope): Promise<Recovery> {
+async function start(client: Client, planned: Planned, scope: RecoveryScope): Promise<Planned> {
   try {
     const transfer = await startTransfer(client, "recover", planned.id, requestOf(planned, scope));
     return { ...planned, state: "recovering", moment: transfer.lost?.from, transfer };
@@ -151,10 +151,10 @@ async function start(client: Client, planned: Planned, scope: RecoveryScope): Pr
   }
 }
 
-async function followAll(client: Client, recoveries: readonly Recovery[], waitMs: number): Promise<Recovery[]> {
+async function followAll(client: Client, recoveries: readonly Planned[], waitMs: number): Promise<Planned[]> {
   const pollMs = POLL_MS * Math.ceil(recoveries.filter(({ state }) => state === "recovering").length / CONCURRENCY);
   using stop = stopSignal(client.io);
-  const follow = async (recovery: Recovery): Promise<Recovery> => {
+  const follow = async (recovery: Planned): Promise<Planned> => {
     if (recovery.state !== "recovering") return recovery;
     try {
       const { transfer } = await awaitTransfer(client, { ...recovery, transfer: recovery.transfer! }, { waitMs, pollMs }, stop.signal);
@@ -191,7 +191,7 @@ function noteProblems({ note }: Client, recoveries: readonly Recovery[], warning
   for (const warning of warnings) note(printable(`warning: ${warning}`));
 }
 
-function throwIfIncomplete(recoveries: readonly Recovery[], from: string | undefined): void {
+function throwIfIncomplete(recoveries: readonly Planned[], from: string | undefined): void {
   const problems = recoveries.flatMap(({ problem }) => problem ?? []);
   if (problems.length === 0) return;
   const total = recoveries.filter(({ state }) => state !== "unaffected").length;
@@ -202,10 +202,11 @@ function throwIfIncomplete(recoveries: readonly Recovery[], from: string | undef
 }
 
 /** A later run of a command with `--from` would take the recovered instances back again. */
-function repeatAdvice(recoveries: readonly Recovery[], from: string | undefined): string {
+function repeatAdvice(recoveries: readonly Planned[], from: string | undefined): string {
   if (from === undefined) return "It is safe to repeat the command.";
-  const { id, index } = recoveries.find(({ problem }) => problem !== undefined)!;
-  return `Then continue with each instance alone, as in mesarch service recover ${id} ${index} --from ${from}`;
+  const { id, index, volumes } = recoveries.find(({ problem }) => problem !== undefined)!;
+  const statement = volumes.hostState === "silent" ? " --host-is-off" : "";
+  return `Then continue with each instance alone, as in mesarch service recover ${id} ${index} --from ${from}${statement}`;
 }
 
 /** Rethrows anything but the refusal or the failure of one request. */

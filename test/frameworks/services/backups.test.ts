@@ -171,6 +171,15 @@ test("one scheduled backup a day and each requested one check the next part of t
   t.is(next(), "2 of 32");
   cluster.skip(7 * 24 * 60 * MINUTE);
   t.is(next(), "3 of 4");
+  cluster.skip(7 * 24 * 60 * MINUTE);
+  t.deepEqual([next(EXIT.unchecked), next()], ["4 of 4", "4 of 32"], "a check that did not finish is followed by the smallest one");
+});
+
+test("damage that one instance has found stops the retention of the others", (t) => {
+  const cluster = new BackupCluster();
+  cluster.apply(definition({}, { instances: 2 }));
+  t.not(cluster.finish("backup", EXIT.damaged).env.BACKUP_KEEP, "");
+  t.like(cluster.finish("backup").env, { BACKUP_KEEP: "", BACKUP_CHECK_PARTS: "32" });
 });
 
 test("damage is a warning and stops the retention, until all data has been read again or the repository is another", (t) => {

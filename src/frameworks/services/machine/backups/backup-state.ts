@@ -30,6 +30,8 @@ export interface RepositoryCheck {
   /** The number of such checks of this repository. It chooses the part of the data that the next one reads. */
   readonly rounds: number;
   readonly isDamaged: boolean;
+  /** A later check has not finished. */
+  readonly hasFallenBehind?: true;
 }
 
 export interface RestoreRequest {

@@ -17,13 +17,13 @@ export function checkOf({ service, record: { check } }: IndexBackups): Repositor
 }
 
 export function planCheck(entry: IndexBackups, now: number): CheckPlan {
-  const { at = now, rounds = 0, isDamaged = false } = checkOf(entry) ?? {};
+  const { at = now, rounds = 0, isDamaged = false, hasFallenBehind = false } = checkOf(entry) ?? {};
   const isRequested = entry.record.requestedAt !== undefined;
   // Only all of the data can show that a repair has worked. That is too much to read on a schedule.
   if (isDamaged) return { isDamaged, read: isRequested ? { round: rounds, maxParts: 1 } : undefined };
   if (rounds > 0 && !isRequested && now - at < CHECK_INTERVAL_MS) return { isDamaged };
-  // Rarer checks read more, so that a cycle takes about a month.
-  const days = 2 ** Math.round(Math.log2(Math.max(1, (now - at) / DAY_MS)));
+  // Rarer checks read more, so that a cycle takes about a month. After a check that did not finish, reading more would fail again.
+  const days = hasFallenBehind ? 1 : 2 ** Math.round(Math.log2(Math.max(1, (now - at) / DAY_MS)));
   return { isDamaged, read: { round: rounds, maxParts: Math.max(1, MAX_PARTS / days) } };
 }
 
@@ -31,6 +31,7 @@ export function planCheck(entry: IndexBackups, now: number): CheckPlan {
 export function checkAfter({ check }: BackupRecord, task: BackupTask, exitStatus: number | undefined): RepositoryCheck | undefined {
   const { repository, startedAt: at, checks = false } = task;
   const isDamaged = exitStatus === EXIT.damaged;
+  if (checks && exitStatus === EXIT.unchecked) return check && { ...check, hasFallenBehind: true };
   if (!checks || exitStatus === undefined || !(isDamaged || PASSED.has(exitStatus))) return check;
   return { repository, at, rounds: (check?.repository === repository ? check.rounds : 0) + 1, isDamaged };
 }

@@ -5,7 +5,7 @@ import type { Service, State } from "../state.ts";
 import { saveVolume } from "../volumes/volumes.ts";
 import type { IndexBackups } from "./backup-state.ts";
 import { endTask, interruptTask, requestBackupTask, taskOf, updateBackups } from "./backup-tasks.ts";
-import { planCheck } from "./checks.ts";
+import { checkOf, planCheck } from "./checks.ts";
 import { backupOf, dueAt, obstacleOf, readyIndexes } from "./due-times.ts";
 import { advanceRestore, resumeRestores } from "./restores.ts";
 
@@ -53,7 +53,9 @@ function startBackup(state: State, entry: IndexBackups): void {
   const { index, restored } = entry.record;
   const volume = entry.service.volumes.get(index)!;
   const { lineage } = volume.set!;
-  const check = planCheck(entry, state.now);
+  // Another instance may have found damage in a part that this one has not read.
+  const siblings = state.backups.byService.get(entry.service.record.id)!.values();
+  const check = { ...planCheck(entry, state.now), isDamaged: siblings.some((each) => checkOf(each)?.isDamaged === true) };
   requestBackupTask(state, entry, volume, { action: "backup", index, lineage, isRestored: restored?.lineage === lineage, check });
   state.dirty.add(entry.service);
 }
