@@ -58,8 +58,8 @@ export const clientBugs: readonly PlantedBug[] = [
     find: "if (!mayRun(record) && isSettled(shownState(rowsBefore, before))) return;",
     replace: "",
     breaks: ["I32"],
-    seeds: 1,
-    firstSeed: 18312035,
+    seeds: 4,
+    plan: "restored-end",
   },
   {
     name: "who comes to follow events hears what was said before",
