@@ -129,10 +129,26 @@ test("the longest job that fits the cores starts next, and two cores run four jo
 test("every job runs once, also if none fits beside another", async (t) => {
   const jobs = [job(1, 4), job(3, 4), job(2, 4)];
   const events = [];
-  await runScheduled(jobs, 2, async ({ cost }) => {
+  const run = async ({ cost }) => {
     events.push(`start ${cost.seconds}`);
     await Promise.resolve();
     events.push(`end ${cost.seconds}`);
-  });
+  };
+  await runScheduled(jobs, 2, run, async () => 2);
   t.is(events.join(), "start 3,end 3,start 2,end 2,start 1,end 1");
+});
+
+test("beyond one job for each core, a job starts only while the machine has idle time", async (t) => {
+  const [events, samples, end] = [[], [0, 0.1, 1], Promise.withResolvers()];
+  const run = async ({ cost }) => {
+    events.push(`start ${cost.seconds}`);
+    if (cost.seconds === 1) end.resolve();
+    await end.promise;
+  };
+  const idleCores = async () => {
+    events.push(`idle ${samples[0]}`);
+    return samples.shift();
+  };
+  await runScheduled([job(1, 0.1), job(2, 0.1), job(3, 0.1)], 2, run, idleCores);
+  t.is(events.join(), "start 3,start 2,idle 0,idle 0.1,idle 1,start 1");
 });

@@ -5,6 +5,7 @@ import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../install/tools.ts";
 import { type Costs, formatCosts, parseCosts } from "./costs.ts";
+import { idleCores } from "./idle-cores.ts";
 import { type Job, jobOf, parseOptions, planRun } from "./plan.ts";
 import { type Results, summarize, titlePrefix, totals } from "./results.ts";
 import { OTHER_JOBS, runJob } from "./run-job.ts";
@@ -38,10 +39,11 @@ async function main(): Promise<number> {
   process.on("exit", () => rmSync(directory, { recursive: true }));
   const table = join(directory, "times");
   const results = new Map<Job, Results>();
-  await runScheduled(plan.jobs, availableParallelism(), async (job) => {
+  const run = async (job: Job): Promise<void> => {
     results.set(job, await runJob(job, table, allowedSkips));
     if (plan.jobs.length > 1) console.log(`# ${results.size} of ${plan.jobs.length} jobs have ended`);
-  });
+  };
+  await runScheduled(plan.jobs, availableParallelism(), run, idleCores);
   const measured: Costs = new Map([...parseCosts(readFileSync(table, "utf8"))].filter(([name]) => name !== OTHER_JOBS));
   if (options.timesFile !== undefined) writeFileSync(options.timesFile, formatCosts(measured));
 

@@ -5,6 +5,7 @@ import type { Job } from "./plan.ts";
 const OVERBOOKING = 1.25;
 /** Applications on several hosts take this much processor time. */
 const LARGE_BUSY_SECONDS = 130;
+const MIN_IDLE_CORES = 0.3;
 
 /**
  * Returns the longest waiting job that fits beside the running ones. The longest go first, so that none is left alone at the end.
@@ -31,8 +32,17 @@ function demandOf({ cost }: Job): number {
   return cost.busySeconds / Math.max(cost.seconds, 1);
 }
 
-/** Runs all jobs. `run` must not reject. */
-export async function runScheduled(jobs: readonly Job[], cores: number, run: (job: Job) => Promise<void>): Promise<void> {
+/**
+ * Runs all jobs. `run` must not reject.
+ *
+ * The recorded demands are too low on a slower machine. So beyond one job for each core, the next one also waits for idle time.
+ */
+export async function runScheduled(
+  jobs: readonly Job[],
+  cores: number,
+  run: (job: Job) => Promise<void>,
+  idleCores: () => Promise<number>,
+): Promise<void> {
   const waiting = new Set(jobs);
   const running = new Map<Job, Promise<unknown>>();
   while (waiting.size + running.size > 0) {
@@ -40,6 +50,10 @@ export async function runScheduled(jobs: readonly Job[], cores: number, run: (jo
     if (job === undefined) {
       await Promise.race(running.values());
       continue;
+    }
+    if (running.size >= cores) {
+      const oneHasEnded = Promise.race(running.values()).then(() => 0);
+      if ((await Promise.race([idleCores(), oneHasEnded])) < MIN_IDLE_CORES) continue;
     }
     waiting.delete(job);
     running.set(
