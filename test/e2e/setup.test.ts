@@ -1,5 +1,5 @@
 /** Follows the production guide and the pages on backups and hosts, on four isolated hosts. Each test continues from the previous one. */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
 import { tokenInfo } from "../../src/security/authority.ts";
@@ -92,7 +92,7 @@ function step(title: string, body: (t) => Promise<void>): void {
 function preconfigure(host: IsolatedHost): void {
   host.write("/etc/mesarch/master.yaml", "# for a busy machine\nwarm-up: false\npeer-heartbeat: 200ms\npeer-silence: 3s\n");
   host.write("/etc/mesarch/etcd.yaml", "heartbeat-interval: 200\nelection-timeout: 2000\n");
-  host.write("/etc/mesarch/agent.yaml", "cgroups: off\nresources: cpus:4;mem:1024\n");
+  host.write("/etc/mesarch/agent.yaml", "cgroups: off\nreserve-disk: off\nresources: cpus:4;mem:1024\n");
 }
 
 test.before(async () => {
@@ -100,6 +100,8 @@ test.before(async () => {
   const site = await isolatedHosts(4);
   [h1, h2, h3, h4] = site.hosts;
   end = site.end;
+  // The first tests need hosts without any configuration.
+  for (const host of site.hosts) rmSync(join(host.disk, "etc/mesarch"), { recursive: true });
 });
 
 test.after.always(() => end?.());
