@@ -19,7 +19,6 @@ const NEED_TOOLS: Readonly<Record<string, readonly string[]>> = {
     "api/http/agent-server",
     "api/http/silent-peers",
     "cli/completion/shells",
-    "core/model/problems/agreement",
     "e2e/",
     "examples/",
     "ingress/haproxy/",
