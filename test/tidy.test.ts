@@ -3,6 +3,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import test from "ava";
+import { orderFindings } from "../scripts/check/core-order.ts";
 import { runtimeCycles } from "../scripts/check/cycles.ts";
 import { layers } from "../scripts/check/layers.ts";
 import { anchorsIn, deadEnds, linksIn, pathsIn, unlinkedIn } from "../scripts/check/pages.ts";
@@ -79,6 +80,9 @@ const badImports: readonly (readonly [file: string, text: string, rule: string])
   ["src/agent/a.ts", 'import "./containers/b.ts";', "layer agent"],
   ["src/sdk/a.ts", 'import "../api/b.ts";', "layer sdk"],
   ["src/cli/config/a.ts", 'import "../../master/b.ts";', "layer cli/config, types only"],
+  ["src/frameworks/services/machine/a.ts", 'import type { X } from "../features/routes/a.ts"; export type Y = X;', "layer frameworks/services"],
+  ["src/frameworks/services/features/routes/a.ts", 'import "../../assembly/a.ts";', "layer frameworks/services/features/routes"],
+  ["src/frameworks/services/assembly/a.ts", 'import "../../../api/b.ts";', "layer frameworks/services/assembly"],
   ["src/somewhere/a.ts", 'import "../util/base/b.ts";', "known-layers"],
   ["src/master/stray.ts", 'import "../../test/a.ts";', "src-stands-alone"],
   ["src/master/client.ts", 'import "etcd3";', "only-in etcd-client"],
@@ -126,6 +130,24 @@ test("the lint allows what the layers may do", async (t) => {
   const { modules, summary } = await cruiseTree(tree);
   t.deepEqual(summary.violations, []);
   t.deepEqual(runtimeCycles(modules), []);
+});
+
+test("a folder of the services machine imports code only from lower folders, and an exception must be in use", async (t) => {
+  const machine = "src/frameworks/services/machine";
+  const tree = plant([
+    [`${machine}/low/wrong.ts`, 'import "../high/a.ts";'],
+    [`${machine}/low/listed.ts`, 'import "../high/a.ts";'],
+    [`${machine}/low/types.ts`, 'import type { X } from "../high/a.ts"; export type Y = X;'],
+    [`${machine}/high/a.ts`, 'import "../low/types.ts"; export type X = number;'],
+    [`${machine}/new/a.ts`, "export {};"],
+  ]);
+  t.teardown(() => rmSync(tree, { recursive: true }));
+  const findings = orderFindings((await cruiseTree(tree)).modules, ["low", "high"], { "low/listed.ts": ["high/a.ts", "high/gone.ts"] });
+  t.deepEqual(findings.toSorted(), [
+    "scripts/check/layers.ts: remove the exception that low/listed.ts imports high/gone.ts",
+    `${machine}/low/wrong.ts: imports high/a.ts, which comes later in servicesCoreOrder of scripts/check/layers.ts`,
+    `${machine}/new/a.ts: its folder is not in servicesCoreOrder of scripts/check/layers.ts`,
+  ]);
 });
 
 test("no-cycles finds a cycle at run time, even if each of its imports is also in a cycle through types", async (t) => {

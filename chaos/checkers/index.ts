@@ -1,5 +1,6 @@
 /** All checkers over one history, and what to make of their verdicts. */
 import type { HistoryEvent } from "../history/event.ts";
+import { addressReuse } from "./address-reuse.ts";
 import { alerts } from "./alerts.ts";
 import { assumptions } from "./assumptions.ts";
 import { autoscaling } from "./autoscaling.ts";
@@ -101,6 +102,7 @@ const CHECKERS: readonly Checker[] = [
   alerts,
   autoscaling,
   stableAddresses,
+  addressReuse,
   restartPolicy,
   cron,
   hostDetection,
@@ -166,6 +168,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I76",
   "I77",
   "I80",
+  "I81",
   ...Array.from({ length: 9 }, (_, index) => `I${index + 67}`),
 ]);
 

@@ -16,6 +16,8 @@ export interface RouteObservations {
     readonly ready: TasksByRoute;
     readonly stopping: readonly string[];
   };
+  /** A task has got a host port or a container's address that another task has had. */
+  readonly addressReused: { readonly task: string; readonly address: string; readonly earlierTask: string };
   /** The ingress no longer lists this task, and has finished its requests to it. */
   readonly ingressDrained: { readonly task: string };
   /** The services framework has decided to kill a task. The durations are on its own clock. */

@@ -108,6 +108,7 @@ const observations: Readonly<Record<ObservationName, true>> = {
   serviceDiscovery: true,
   servicePlacement: true,
   ingressTable: true,
+  addressReused: true,
   ingressDrained: true,
   serviceKill: true,
   stableAddresses: true,

@@ -27,7 +27,7 @@ const WANTS: { readonly [W in Workload]: Wants } = {
     forgetsAck: 0.1,
     containers: 0.7,
     images: 0.7,
-    storms: 0.2,
+    stormEvery: 5,
   },
   volumes: {
     services: 6,

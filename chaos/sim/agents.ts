@@ -5,6 +5,7 @@ import { type Epoch, epochText, NO_EPOCH } from "../../src/util/base/epoch.ts";
 import { defaultAgentTimings } from "../../src/core/agent/settings.ts";
 import { instructionOf } from "../../src/core/model/copy-labels.ts";
 import { guestInstructionOf } from "../../src/core/model/guest-label.ts";
+import { allocatedPortsOf, type PortRange } from "../../src/core/model/private-ports.ts";
 import { Resources } from "../../src/core/model/resources/resources.ts";
 import { stateName } from "../../src/core/model/task-state.ts";
 import type { TaskStateName } from "../../src/sdk/index.ts";
@@ -61,6 +62,10 @@ export class AgentHost {
   readonly #launches = new Map<string, string>();
   /** By the task id of a guest. */
   readonly #holders = new Map<string, string>();
+  /** By task id. */
+  readonly #ports = new Map<string, readonly PortRange[]>();
+  /** By port: the last task that has started with it. */
+  readonly #portUsers = new Map<number, string>();
   readonly #volumes: SimVolumes;
   readonly #leases: SimLeases;
   /** The uuids of the operations that its journal has held. */
@@ -99,6 +104,7 @@ export class AgentHost {
       onTaskStarted: (runId, task, environment) => {
         this.#volumes.taskStarted(runId, task, environment);
         this.#leases.runStarted(runId);
+        this.#takePorts(task);
         if (this.#holders.has(task)) this.#say("guestStart", { task, holder: this.#holders.get(task), host: name });
       },
       onTaskEnded: (task) => {
@@ -258,6 +264,8 @@ export class AgentHost {
     this.#say("agentSetUp", { agent: this.id });
     this.disk.clear();
     this.#volumes.clear();
+    // The holds were in the journal (28.5).
+    this.#portUsers.clear();
     this.#knownMasters = [];
     // The one that it was told of before may be gone for good.
     this.#told = this.#world.masters;
@@ -303,8 +311,19 @@ export class AgentHost {
       this.#holders.set(id, holder);
       this.#say("guestTask", { task: id, holder });
     }
+    this.#ports.set(id, allocatedPortsOf([task!]));
     this.#tasks.set(launchId, id);
     this.#launches.set(id, launchId);
+  }
+
+  #takePorts(task: string): void {
+    for (const { begin, end } of this.#ports.get(task) ?? []) {
+      for (let port = begin; port <= end; port++) {
+        const earlierTask = this.#portUsers.get(port);
+        if (earlierTask !== undefined) this.#say("addressReused", { task, address: `${this.name}:${port}`, earlierTask });
+        this.#portUsers.set(port, task);
+      }
+    }
   }
 
   #say(op: string, value: object, epoch?: string): void {

@@ -43,9 +43,14 @@ export class VolumeWorkload {
   /** By agent. */
   readonly #repeats = new Map<string, readonly Offer_Operation[]>();
   #serial = 0;
+  #mustRepeat: boolean;
 
-  /** `prefix` makes the ids of operations and the labels of reservations unique in the run. */
-  constructor(role: string, prefix: string, chance: Chance) {
+  /**
+   * @param prefix makes the ids of operations and the labels of reservations unique in the run.
+   * @param repeatsFirst for real runs, which on a slow machine have too few steps to leave a repeated reservation to chance.
+   */
+  constructor(role: string, prefix: string, chance: Chance, repeatsFirst: boolean = false) {
+    this.#mustRepeat = repeatsFirst;
     this.#role = role;
     this.#prefix = prefix;
     this.#chance = chance;
@@ -63,6 +68,11 @@ export class VolumeWorkload {
     this.#repeats.delete(agent);
     if (repeated !== undefined) return { operations: repeated };
     const step = this.#choose(offer);
+    if (this.#mustRepeat && step !== undefined && step.operations.length > 0) {
+      this.#mustRepeat = false;
+      this.#repeats.set(agent, step.operations);
+      return { operations: step.operations };
+    }
     if (step !== undefined && step.volume === undefined && this.#chance.happens(REPEATS)) this.#repeats.set(agent, step.operations);
     return step;
   }

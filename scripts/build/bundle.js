@@ -45,7 +45,7 @@ await build({
 // A worker thread or process needs a file of its own, beside the chunk that starts it.
 await build({
   entryPoints: [
-    join(root, "src/frameworks/services/acme/order-worker.ts"),
+    join(root, "src/frameworks/services/features/routes/acme/order-worker.ts"),
     join(root, "src/ingress/passwords/hash-worker.ts"),
     join(root, "src/agent/containers/channels/copy-worker.ts"),
   ],

@@ -23,6 +23,6 @@ export function runtimeCycles(modules: readonly IModule[]): string[][] {
 }
 
 /** Whether Node evaluates the imported module before the importing one. */
-function isLoadedFirst({ dependencyTypes }: IDependency): boolean {
+export function isLoadedFirst({ dependencyTypes }: IDependency): boolean {
   return !dependencyTypes.some((type) => type === "type-only" || type === "type-import" || type === "dynamic-import");
 }

@@ -50,13 +50,27 @@ const AGENT_ADAPTERS = [
   "fetcher",
   "images",
   "networks",
-  "dns",
+  "names",
   "health-checks",
   "volumes",
   "space",
   "daemon-ports",
   "services-api",
 ].map((name) => `agent/${name}`);
+/** The features of the services framework, each with the others that it uses. The core imports none of them. */
+const SERVICE_FEATURES: Readonly<Record<string, readonly string[]>> = {
+  backups: [],
+  isolation: ["backups"],
+  routes: [],
+  names: [],
+  usage: ["routes"],
+  autoscale: ["usage"],
+  images: [],
+  notifications: ["routes"],
+};
+const featurePath = (name: string): string => `frameworks/services/features/${name}`;
+const SERVICES_CORE = [...FRAMEWORK, "util/net", "util/files", "frameworks/common", "frameworks/routing", "frameworks/cron/schedules"];
+const SERVICES = ["frameworks/services", ...Object.keys(SERVICE_FEATURES).map(featurePath)];
 const SERVERS = ["security", "api", "api/host", "api/grpc", "api/http"];
 
 export const layers: readonly Layer[] = [
@@ -76,10 +90,10 @@ export const layers: readonly Layer[] = [
   { path: "core/authorization", imports: PURE },
   { path: "core/registry", imports: PURE },
   { path: "core/validation", imports: PURE, types: ["core/interfaces"] },
-  { path: "core/views", imports: [...PURE, "core/authorization", "core/registry"] },
+  { path: "core/copies", imports: PURE, types: ["core/interfaces"] },
+  { path: "core/views", imports: [...PURE, "core/authorization", "core/registry", "core/copies"] },
   ...MASTER_FOLDERS.map((path, index) => ({ path, imports: [...MASTER_MACHINE, ...MASTER_FOLDERS.slice(0, index)], types: ["core/interfaces"] })),
   { path: "core/master", imports: [...MASTER_MACHINE, ...MASTER_FOLDERS], types: ["core/interfaces"] },
-  { path: "core/copies", imports: PURE, types: ["core/interfaces"] },
   { path: "core/agent", imports: MACHINE, types: ["core/interfaces"] },
 
   { path: "util/net", imports: ["util/base", "util/async", "core/model"] },
@@ -121,14 +135,14 @@ export const layers: readonly Layer[] = [
   // It limits and measures volumes as `containers` does sandboxes, and mounts them into its containers.
   { path: "agent/volumes", imports: [...AGENT_ADAPTER, "agent/containers"] },
   { path: "agent/space", imports: AGENT_ADAPTER },
-  { path: "agent/images", imports: AGENT_ADAPTER },
-  // Its firewall rules match the user ids of tenants.
-  { path: "agent/networks", imports: [...AGENT_ADAPTER, "agent/containers"] },
-  // It reads resolv.conf as `networks` does.
-  { path: "agent/dns", imports: [...AGENT_ADAPTER, "agent/networks"] },
+  { path: "agent/images", imports: [...AGENT_ADAPTER, "agent/space"] },
+  { path: "agent/services-api", imports: [...AGENT_ADAPTER, "security"] },
+  // Its firewall rules match the user ids of tenants, and it follows the tables and policies of the services framework.
+  { path: "agent/networks", imports: [...AGENT_ADAPTER, "agent/containers", "agent/services-api"] },
+  // It connects the tables of stable addresses to the networks of containers.
+  { path: "agent/names", imports: [...AGENT_ADAPTER, "agent/networks"], types: ["agent/services-api"] },
   { path: "agent/health-checks", imports: AGENT_ADAPTER },
   { path: "agent/daemon-ports", imports: [...AGENT_ADAPTER, "agent/containers", "agent/health-checks"] },
-  { path: "agent/services-api", imports: [...AGENT_ADAPTER, "security"] },
   { path: "agent", imports: [...SHELL, ...MACHINE, "core/agent", "core/copies", "api", "agent/util"] },
   {
     path: "agent/assembly",
@@ -144,10 +158,12 @@ export const layers: readonly Layer[] = [
   { path: "frameworks/common", imports: FRAMEWORK },
   { path: "frameworks/routing", imports: [...FRAMEWORK, "frameworks/common"] },
   { path: "frameworks/cron/schedules", imports: FRAMEWORK },
-  {
-    path: "frameworks/services",
-    imports: [...FRAMEWORK, "util/net", "util/files", "frameworks/common", "frameworks/routing", "frameworks/cron/schedules"],
-  },
+  { path: "frameworks/services", imports: SERVICES_CORE },
+  ...Object.entries(SERVICE_FEATURES).map(([name, others]) => ({
+    path: featurePath(name),
+    imports: [...SERVICES_CORE, "frameworks/services", ...others.map(featurePath)],
+  })),
+  { path: "frameworks/services/assembly", imports: [...SERVICES_CORE, ...SERVICES] },
   { path: "frameworks/cron", imports: [...FRAMEWORK, "frameworks/common", "frameworks/cron/schedules"] },
   {
     path: "ingress",
@@ -164,17 +180,84 @@ export const layers: readonly Layer[] = [
     imports: [
       ...[...ADAPTER, ...SERVERS, "core/authorization", "core/election", "core/registry", "core/master/step", "core/agent", "core/validation"],
       ...["master", "master/etcd", "master/zookeeper", "master/assembly", "agent", "agent/util", "agent/assembly", ...AGENT_ADAPTERS],
-      ...["sdk", "frameworks/common", "frameworks/routing", "frameworks/services", "frameworks/cron", "ingress", "cli/config", "cli/dev"],
+      ...[
+        "sdk",
+        "frameworks/common",
+        "frameworks/routing",
+        ...SERVICES,
+        "frameworks/services/assembly",
+        "frameworks/cron",
+        "ingress",
+        "cli/config",
+        "cli/dev",
+      ],
     ],
   },
   // It runs in the browser, and reaches the cluster only over HTTP.
   {
     path: "ui",
     imports: ["util/base", "core/model"],
-    types: ["util/async", "wire/gen", "core/authorization", "frameworks/common", "frameworks/services", "frameworks/cron"],
+    types: ["util/async", "wire/gen", "core/authorization", "frameworks/common", ...SERVICES, "frameworks/cron"],
   },
   { path: "testing", imports: ["util/base", "util/programs", "util/files", "security", "sdk", "cli/dev", "cli"], types: ["core/model"] },
 ];
+
+/** The folders of `frameworks/services/machine`, lowest first. Each may import types from any other, but code only from those before it. */
+export const servicesCoreOrder: readonly string[] = [
+  "history",
+  "secrets",
+  "instances",
+  "placement",
+  "volumes",
+  "tasks",
+  "rollout",
+  "every-host",
+  "views",
+  "changes",
+  "commands",
+];
+
+/** The imports that still go against that order, by the importing file. Add none. The check names an entry that is no longer needed. */
+export const upwardImports: Readonly<Record<string, readonly string[]>> = {
+  "instances/ended.ts": ["volumes/guests/holders.ts"],
+  "instances/instances.ts": [
+    "placement/placement.ts",
+    "rollout/rollout-rules.ts",
+    "views/instance-view.ts",
+    "volumes/copies/sets.ts",
+    "volumes/guests/guest-instances.ts",
+    "volumes/lifecycle.ts",
+    "volumes/losses.ts",
+    "volumes/volumes.ts",
+  ],
+  "instances/listing.ts": ["rollout/rollout-rules.ts"],
+  "placement/demands.ts": ["rollout/rollout.ts", "volumes/guests/holders.ts", "volumes/volume-resources.ts"],
+  "placement/drain-capacity.ts": ["rollout/rollout.ts"],
+  "placement/drain-impact.ts": ["volumes/copies/drains.ts"],
+  "placement/draining.ts": ["volumes/copies/drains.ts", "volumes/copies/sets.ts"],
+  "placement/held-port-rule.ts": ["volumes/peers.ts"],
+  "placement/moves.ts": ["rollout/awaited-ports.ts", "rollout/rollout-rules.ts", "tasks/launches.ts"],
+  "placement/rebalance-rules.ts": ["rollout/rollout-rules.ts"],
+  "placement/rules.ts": ["volumes/disks.ts", "volumes/guests/guest-rules.ts"],
+  "rollout/converge.ts": ["changes/catalog.ts", "every-host/converge.ts", "every-host/selection.ts"],
+  "rollout/release-steps.ts": ["changes/stored-versions.ts"],
+  "rollout/rollout-attempts.ts": ["changes/scaling.ts"],
+  "rollout/rollout-deadline.ts": [
+    "changes/commit.ts",
+    "changes/project-protections.ts",
+    "changes/scaling.ts",
+    "views/notices.ts",
+    "views/orphan-views.ts",
+  ],
+  "tasks/images.ts": ["changes/catalog.ts", "changes/image-digests.ts", "changes/stored-versions.ts"],
+  "tasks/one-offs.ts": ["rollout/rollout-view.ts"],
+  "tasks/task-changes.ts": ["rollout/release-steps.ts", "views/failure-remedy.ts", "views/instance-view.ts"],
+  "volumes/copies/copy-images.ts": ["rollout/rollout-rules.ts"],
+  "volumes/copies/copy-launches.ts": ["tasks/task-requests.ts"],
+  "volumes/guests/guest-dependencies.ts": ["rollout/rollout-rules.ts"],
+  "volumes/removals.ts": ["changes/stored-routes.ts"],
+  "volumes/volume-waits.ts": ["tasks/launches.ts"],
+};
 
 export interface ModuleRestriction {
   readonly name: string;
@@ -197,8 +280,8 @@ export const restrictions: readonly ModuleRestriction[] = [
   { name: "telemetry-sdk", modules: ["@opentelemetry", "pino"], paths: ["telemetry", "sdk/tracing"] },
   // containerd's hosts.toml has the same syntax as our configuration files.
   { name: "option-syntax", modules: ["smol-toml"], paths: ["cli/config", "agent/images"] },
-  { name: "acme", modules: ["acme-client"], paths: ["frameworks/services/acme/order-worker"] },
-  { name: "mail", modules: ["nodemailer"], paths: ["frameworks/services/notifications/send-mail"] },
+  { name: "acme", modules: ["acme-client"], paths: ["frameworks/services/features/routes/acme/order-worker"] },
+  { name: "mail", modules: ["nodemailer"], paths: ["frameworks/services/features/notifications/channels/send-mail"] },
   { name: "password-hashes", modules: ["bcryptjs", "apache-md5"], paths: ["ingress/passwords/hash-worker"] },
   { name: "command-line", modules: ["commander", "picocolors"], paths: ["cli"] },
   { name: "browser", modules: ["preact", "preact-iso", "@preact", "uplot", "@xterm"], paths: ["ui"] },
@@ -218,8 +301,8 @@ export const restrictions: readonly ModuleRestriction[] = [
       "api/transport",
       "api/http/dead-peers",
       "sdk/discovery/remembered-masters",
-      "frameworks/services/images",
-      "frameworks/services/usage/history-file",
+      "frameworks/services/features/images",
+      "frameworks/services/features/usage/history-file",
       "ingress",
       "cli",
       "testing",
@@ -240,7 +323,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "agent/containers/io/log-copier",
       "agent/containers/systemd",
       "agent/images/containerd-host",
-      "agent/dns/unbound-process",
+      "agent/names/unbound-process",
       "agent/networks/isolation/watcher",
       "ingress/haproxy/process",
       "api/host/own-process",
@@ -274,11 +357,13 @@ export const restrictions: readonly ModuleRestriction[] = [
       "api/host/tcp-host-prober",
       "agent/checkpoint",
       "agent/containers",
-      "agent/dns",
+      "agent/names",
       "agent/health-checks",
       "agent/networks/cluster/paths",
+      "agent/networks/isolation/tenant-sockets",
+      "api/grpc/outside-containers",
       "master/zookeeper",
-      "frameworks/services/dns",
+      "frameworks/services/features/names/dns",
       "ingress",
       "sdk",
       "cli/dev",
@@ -297,11 +382,11 @@ export const restrictions: readonly ModuleRestriction[] = [
       "sdk",
       "master/etcd",
       "telemetry",
-      "frameworks/services/acme",
+      "frameworks/services/features/routes/acme",
     ],
   },
   // A heartbeat from a worker thread would hide a stalled main loop (2.9). ACME orders send none.
-  { name: "threads", modules: ["worker_threads", "cluster", "vm"], paths: ["frameworks/services/acme", "ingress/passwords"] },
+  { name: "threads", modules: ["worker_threads", "cluster", "vm"], paths: ["frameworks/services/features/routes/acme", "ingress/passwords"] },
 ];
 
 /** These use no npm package, no Node module and no clock. */

@@ -2,9 +2,11 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { cruise, type ICruiseResult } from "dependency-cruiser";
+import { connectionFindings } from "./connections.ts";
+import { orderFindings } from "./core-order.ts";
 import { runtimeCycles } from "./cycles.ts";
 import { lintConfiguration } from "./layer-rules.ts";
-import { layerOf, layers, pureLayers } from "./layers.ts";
+import { layerOf, layers, pureLayers, servicesCoreOrder, upwardImports } from "./layers.ts";
 import { codecImports, disabledTests, enumsIn, impurities, unseededProperties } from "./tidy.ts";
 import { root } from "../install/tools.ts";
 
@@ -37,8 +39,10 @@ export async function sourceFindings(): Promise<string[]> {
       .map(({ path }) => `scripts/check/layers.ts: there is no src/${path}`),
     ...summary.violations.map(({ rule, from, to }) => `${from}: imports ${to} (${rule.name}, see scripts/check/layers.ts)`),
     ...runtimeCycles(modules).map((cycle) => `${cycle[0]}: is in a cycle at run time (no-cycles): ${cycle.join(" -> ")}`),
+    ...orderFindings(modules, servicesCoreOrder, upwardImports),
     ...sources.filter((file) => !reached.has(file)).map((file) => `${file}: imported by nothing in src`),
     ...[...ENTRY_POINTS, ...FOR_TESTS].filter((file) => !sources.includes(file)).map((file) => `scripts/check/source.ts: there is no ${file}`),
+    ...connectionFindings(new Map(sources.map((file) => [file, read(file)]))),
     ...findings(pure, impurities),
     ...findings(pure, (file, text) => codecImports(file, text, enumsOf)),
     ...findings(filesIn("test"), disabledTests),

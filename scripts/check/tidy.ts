@@ -150,16 +150,16 @@ export function testTitles(file: string, text: string): string[] {
   return titles;
 }
 
-function parse(file: string, text: string): ts.SourceFile {
+export function parse(file: string, text: string): ts.SourceFile {
   return ts.createSourceFile(file, text, ts.ScriptTarget.ESNext, true);
 }
 
-function walk(node: ts.Node, visit: (node: ts.Node) => void): void {
+export function walk(node: ts.Node, visit: (node: ts.Node) => void): void {
   visit(node);
   ts.forEachChild(node, (child) => walk(child, visit));
 }
 
-function lineOf(source: ts.SourceFile, node: ts.Node, at = node.getStart(source)): number {
+export function lineOf(source: ts.SourceFile, node: ts.Node, at = node.getStart(source)): number {
   return source.getLineAndCharacterOfPosition(at).line + 1;
 }
 
@@ -172,7 +172,7 @@ function isNumber(node: ts.Expression): boolean {
 }
 
 /** `clock.process`, `{ process: … }`, `interface X { process: … }`: a name of ours that only looks like a global. */
-function isNameOfSomethingOwn(node: ts.Identifier): boolean {
+export function isNameOfSomethingOwn(node: ts.Identifier): boolean {
   const { parent } = node;
   if (ts.isPropertyAccessExpression(parent)) return parent.name === node;
   if (ts.isQualifiedName(parent)) return parent.right === node;

@@ -17,6 +17,7 @@ import { KINDS } from "../../src/core/model/caller.ts";
 import { agentMetrics, daemonMetrics, type Declaration, frameworkMetrics, ingressMetrics, masterMetrics, taskStates } from "../../src/telemetry/metrics/instruments.ts";
 import { prometheusName } from "../../src/telemetry/metrics/prometheus.ts";
 import { spanKinds } from "../../src/telemetry/traces/spans.ts";
+import { COMPOSE_DIFFERENCES } from "./compose-differences.ts";
 import { attributeMeanings, spanMeanings } from "./meanings.ts";
 
 /** Options whose default is the name of the host that the page is written on. */
@@ -34,6 +35,7 @@ const tables: Readonly<Record<string, () => string>> = {
   "ingress metrics": () => metricTable(ingressMetrics),
   "agent metrics": () => metricTable(agentMetrics),
   "daemon metrics": () => metricTable(daemonMetrics),
+  "compose differences": () => table(["key", "here"], COMPOSE_DIFFERENCES.map(({ keys, here }) => [keys, here])),
   "who may do what": ruleTable,
   spans: () => table(["span", "kind", "meaning"], Object.entries(spanKinds).map(([name, kind]) => [code(name), kind, spanMeanings[name as keyof typeof spanKinds]])),
   attributes: () => table(["attribute", "meaning"], Object.entries(attributeMeanings).map(([name, meaning]) => [code(name), meaning])),

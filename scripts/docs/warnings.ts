@@ -15,7 +15,7 @@ export const speakers: Readonly<Record<string, readonly string[]>> = {
   "src/core/master/state/newcomers.ts": ["whyNoRoom"],
   "src/core/master/state/set-back.ts": ["isShown"],
   "src/core/views/records.ts": ["agentJwtWarning"],
-  "src/frameworks/services/notifications/stored-channels.ts": ["warnings"],
+  "src/frameworks/services/features/notifications/channels/stored-channels.ts": ["warnings"],
   "src/master/etcd/expiry.ts": ["expiryWarnings"],
   "src/master/etcd/membership.ts": ["doubtsOf"],
   "src/master/reporting/master-report.ts": ["#outage"],

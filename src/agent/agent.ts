@@ -12,6 +12,7 @@ import { Timer } from "../util/async/timer.ts";
 import { epochText } from "../util/base/epoch.ts";
 import { MesarchError } from "../util/base/errors.ts";
 import type { Random } from "../util/base/random.ts";
+import { heldAddresses, isHolding } from "../core/agent/address-holds.ts";
 import { needsScanBefore } from "../core/agent/checks.ts";
 import { needsOtherPorts } from "../core/agent/diagnosis.ts";
 import type { DaemonPortTaken, Input } from "../core/agent/input.ts";
@@ -21,7 +22,7 @@ import type { Output } from "../core/agent/output.ts";
 import type { AgentSettings } from "../core/agent/settings.ts";
 import { type AgentState, executorKey, hasProcess, isExecutor, livingIn, latestUpdate, type Run, runIdOf } from "../core/agent/state.ts";
 import { containerInGroup, sharesGroupIpc } from "../core/model/group-container.ts";
-import { STABLE_ADDRESSES_LABEL } from "../core/model/group-table.ts";
+import { NAMES_OF_LABEL, STABLE_ADDRESSES_LABEL } from "../core/model/group-table.ts";
 import { IMAGE_LABEL, labelOf } from "../core/model/labels.ts";
 import { instanceOf, isServiceInstance } from "../core/model/task-name.ts";
 import { limits } from "../core/model/limits.ts";
@@ -48,6 +49,7 @@ import { executorEnvironment } from "./runs/executor-environment.ts";
 import { LaunchVolumes, needsContainerForVolumes, runVolumesOf } from "./runs/launch-volumes.ts";
 import type { StepDependencies } from "./runs/preparation/steps.ts";
 import { networkRunIdOf, probeOf } from "./runs/probe.ts";
+import { memoryClaimOf } from "./runs/memory-claim.ts";
 import { commandBehind, containerBehind, diskLimitOf, limitsOfAll, noGpuVariables, ownerBehind, runSpecOf } from "./runs/run-spec.ts";
 import { type PortWatchSettings, watchPorts } from "./runs/port-watch.ts";
 import { type ContainerRequest, Provisioner } from "./runs/provisioner.ts";
@@ -223,6 +225,11 @@ export class Agent implements Component {
     return this.#machine.state;
   }
 
+  /** The host:port of each master to which it has a link. */
+  get linkedMasters(): string[] {
+    return this.#links.addresses;
+  }
+
   /** Answers the requests of other agents for snapshots. */
   get copies(): CopySource | undefined {
     return this.#copies?.source;
@@ -238,9 +245,10 @@ export class Agent implements Component {
     return this.#left;
   }
 
-  /** Whether any task of this run is held, ended or not. */
-  holds(runId: string): boolean {
-    return this.state.runs.has(runId);
+  /** Whether the agent has a task of this run, ended or not. An address hold does not count (28.1). */
+  needsSandbox(runId: string): boolean {
+    const run = this.state.runs.get(runId);
+    return run !== undefined && !isHolding(run);
   }
 
   /** The container in which a run keeps its tasks; undefined for one that is not held. */
@@ -297,6 +305,7 @@ export class Agent implements Component {
     void this.#findImages();
     this.#runner.watch();
     this.#ports.containers.limitDisk?.((runId) => diskLimitOf(this.state.runs.get(runId)));
+    this.#ports.containers.guardMemory?.((runId) => memoryClaimOf(this.state, runId));
     this.launchVolumes?.begin();
     this.#scope.run(() => this.#serve());
     this.#watchPorts();
@@ -480,7 +489,8 @@ export class Agent implements Component {
     const sharedGroup = sharedGroupOf(this.state.tasks.get(task.launchId));
     const spec = { ...runSpecOf(task, sandbox, agentId, context, more), ...(sharedGroup !== undefined && { sharedGroup }) };
     this.#copies?.starting(runId);
-    this.#runner.start(runId, spec, this.#wishOf(task), isOfExecutor && introduceTo ? () => introduceTo(sandbox) : undefined);
+    const request = { ...this.#wishOf(task), heldAddresses: () => heldAddresses(this.state, task) };
+    this.#runner.start(runId, spec, request, isOfExecutor && introduceTo ? () => introduceTo(sandbox) : undefined);
   }
 
   /** With which an executor shows who it is. */
@@ -498,7 +508,8 @@ export class Agent implements Component {
     const group = host !== undefined && host !== run && { runId: host.id, sandbox: this.#ports.sandboxes.path(host.id), container: accepted.task?.executor?.container };
     const [command, own] = [commandBehind(accepted)!, containerBehind(accepted)];
     const ownNames = labelOf(accepted.task, STABLE_ADDRESSES_LABEL)?.split(",");
-    if (!group) return { command, container: own, ownNames, ...volumes, ...(instanceOf(accepted.task) !== undefined && { instance: accepted.task }) };
+    const namesOf = labelOf(accepted.task, NAMES_OF_LABEL);
+    if (!group) return { command, container: own, ownNames, namesOf, ...volumes, ...(instanceOf(accepted.task) !== undefined && { instance: accepted.task }) };
     return { command, container: containerInGroup(own, group.container), sharesGroupIpc: sharesGroupIpc(own, group.container), group, ...volumes };
   }
 

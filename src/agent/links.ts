@@ -78,6 +78,11 @@ export class MasterLinks {
     return this.#links.get(link)?.address;
   }
 
+  /** Those of the open links. */
+  get addresses(): string[] {
+    return Array.from(this.#links.values(), ({ address }) => address);
+  }
+
   #begin(address: string): void {
     const ending = new AbortController();
     this.#kept.set(address, ending);

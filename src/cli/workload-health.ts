@@ -8,6 +8,7 @@ import { toMesarchError } from "../util/base/errors.ts";
 import { printable } from "../util/base/printable.ts";
 import type { Client } from "./client.ts";
 import { frameworkApi } from "./framework-api.ts";
+import { explainMissing } from "./framework-features.ts";
 import type { Colors } from "./output/color.ts";
 import { type Line, problemLines } from "./output/problems.ts";
 import { describeVolumes, summarizeProtection } from "./output/protection.ts";
@@ -39,12 +40,12 @@ async function read(client: Client, name: "services" | "cron", all: boolean): Pr
     if (!isConnected) return { error: `the framework ${name} is not connected` };
     exists = true;
     const api = frameworkApi({ ...client, config: { ...client.config, timeout } }, name);
-    return (await api.call({ path: `/mesarch/v1/health?all=${all}` })).body as HealthReport;
+    return (await api.call({ path: `/mesarch/v1/health?all=${all}` }).catch(explainMissing(api, "health", name))).body as HealthReport;
   } catch (error) {
     const { code, message } = toMesarchError(error);
     // Masters from before the built-in frameworks reject the lookup as invalid.
     if (!exists && (code === "not_found" || code === "invalid")) return undefined;
-    return { error: code === "not_found" ? `the framework ${name} is of an earlier release` : message };
+    return { error: message };
   }
 }
 

@@ -4,7 +4,7 @@ import { openFileLimit } from "../util/files/open-files.ts";
 
 export const MAX_DESCRIPTORS = 100_000;
 /** The rest is for idle connections, which belong to no owner. */
-const USABLE_DESCRIPTORS = 0.9;
+export const USABLE_DESCRIPTORS = 0.9;
 const USABLE_MEMORY = 0.5;
 
 export interface HostLimits {

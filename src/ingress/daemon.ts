@@ -1,7 +1,7 @@
 /** The loops of the ingress daemon. */
 import { type FollowerOptions, followRoutingTable } from "../frameworks/routing/follower.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
-import { delay } from "../util/async/abort.ts";
+import { repeat } from "../util/async/abort.ts";
 import { systemClock } from "../util/async/clock.ts";
 import { ownAddresses } from "../util/net/own-address.ts";
 import type { HostWatcher } from "./host-facts.ts";
@@ -44,20 +44,25 @@ export async function serveIngress(
     followRoutingTable({
       client,
       signal,
-      apply: (table) => ingress.apply(table),
-      status: () => ingress.status(),
+      apply: (table, position) => ingress.apply(table, position),
+      status: () => ({ ...ingress.status(), saved: ingress.savedPosition }),
       onCurrent: () => void (confirmedAt = performance.now()),
       onError: onUpdateError,
     }),
-    repeat(MAINTAIN_MS, signal, async () => {
+    repeat(signal, systemClock, async () => {
       do await ingress.maintain().catch(onMaintainError);
       while (ingress.hasMoreTurns && !signal.aborted);
+      return MAINTAIN_MS;
     }),
-    repeat(SAVE_MS, signal, () => ingress.save().catch(onSaveError)),
-    repeat(HOST_CHECK_MS, signal, async () => {
+    repeat(signal, systemClock, async () => {
+      await ingress.save().catch(onSaveError);
+      return SAVE_MS;
+    }),
+    repeat(signal, systemClock, async () => {
       // On a full disk, the socket cannot be created.
       passwords ??= servers.use((await listen()) ?? undefined);
       await host.refresh(signal).catch(onHostError);
+      return HOST_CHECK_MS;
     }),
     updateReadiness(ingress, host, signal, onMaintainError),
     reportTraffic({ ingress, client, clock: systemClock, onError: onReportError }, signal),
@@ -69,7 +74,7 @@ async function updateReadiness(ingress: Ingress, host: HostWatcher, signal: Abor
   const readiness = new Readiness(probe);
   const check = () =>
     readiness.check({ table: ingress.table, host: host.facts, ownAddresses: ownAddresses(), mastersRespond: host.mastersRespond }, signal);
-  while (!signal.aborted) {
+  await repeat(signal, systemClock, async () => {
     try {
       let reason = await check();
       // The table may have changed during the probes.
@@ -79,15 +84,8 @@ async function updateReadiness(ingress: Ingress, host: HostWatcher, signal: Abor
     } catch (error) {
       if (!signal.aborted) onError(error);
     }
-    await delay(ingress.isReady ? READY_CHECK_MS : NOT_READY_CHECK_MS, signal).catch(() => {});
-  }
-}
-
-async function repeat(pauseMs: number, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
-  while (!signal.aborted) {
-    await work();
-    await delay(pauseMs, signal).catch(() => {});
-  }
+    return ingress.isReady ? READY_CHECK_MS : NOT_READY_CHECK_MS;
+  });
 }
 
 function throttled(warn: (error: unknown) => void): (error: unknown) => void {

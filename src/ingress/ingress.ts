@@ -1,8 +1,9 @@
 /** Keeps one HAProxy running with the latest routing table. */
 import { join } from "node:path";
 import type { ReceivedTable } from "../frameworks/routing/feed-copy.ts";
+import { type FeedPosition, UNKNOWN_POSITION } from "../frameworks/routing/feed.ts";
 import { keptBackendsOf, type ServedTable, summaryOf, tableToServe } from "../frameworks/routing/kept-routes.ts";
-import type { IngressStatus, KeptSummary, RoutingTable, WaitingOwner } from "../frameworks/routing/table.ts";
+import { type IngressStatus, type KeptSummary, passesTls, type RoutingTable, type WaitingOwner } from "../frameworks/routing/table.ts";
 import { boundedWaiting, waitingOwner } from "../frameworks/routing/waiting.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { Semaphore } from "../util/async/semaphore.ts";
@@ -73,7 +74,9 @@ export class Ingress {
   readonly #traffic = new Traffic();
   readonly #mutex = new Semaphore(1);
   #table: ServedTable | undefined;
+  #position: FeedPosition = UNKNOWN_POSITION;
   #savedTable: RoutingTable | undefined;
+  #savedPosition: FeedPosition = UNKNOWN_POSITION;
   /** Undefined if the worker's state is unknown. The next change then reloads. */
   #worker: Worker | undefined;
   /** An earlier daemon's HAProxy may be ahead of the saved table, so it is left alone until the framework sends one. */
@@ -85,6 +88,8 @@ export class Ingress {
   /** The services that the worker has. They are behind the table during a large change. */
   #turn: Turn = { services: new Map(), lingering: [], isLast: true };
   #hasMoreTurns = false;
+  /** The last owner that had a route with TLS passthrough. */
+  #passthroughOwner = "";
   #waiting: readonly WaitingOwner[] = [];
   #failedPorts: readonly number[] = [];
   #draining: readonly string[] = [];
@@ -134,6 +139,11 @@ export class Ingress {
     return this.#table && withoutInvalid(this.#table);
   }
 
+  /** The position of the table from which the next start would serve. */
+  get savedPosition(): FeedPosition {
+    return this.#savedPosition;
+  }
+
   get directory(): string {
     return this.#options.directory;
   }
@@ -176,6 +186,7 @@ export class Ingress {
       host,
       httpPort: ifOpen(httpPort),
       httpsPort: ifOpen(httpsPort),
+      knowsPassthrough: true,
       failedPorts: this.#failedPorts,
       draining: this.#draining,
       ...(this.#waiting.length > 0 && { waiting: this.#waiting }),
@@ -184,12 +195,13 @@ export class Ingress {
   }
 
   /** Resolves after the first turn, in which every owner has its part. Backends that leave in later turns count as draining. */
-  apply(table: ReceivedTable): Promise<void> {
+  apply(table: ReceivedTable, position: FeedPosition = UNKNOWN_POSITION): Promise<void> {
     return this.#exclusively(async () => {
       // Readiness is part of the configuration file.
       if (this.#table === undefined) this.#worker = undefined;
       const before = this.status().kept;
       this.#table = tableToServe(this.#table, table);
+      this.#position = position;
       this.#logKept(before);
       await this.#reconcile();
     });
@@ -211,10 +223,11 @@ export class Ingress {
 
   /** Saves the table if it has changed. It is apart from `apply`, so that a slow or full disk delays no change. Calls must not overlap. */
   async save(): Promise<void> {
-    const table = this.#table;
+    const [table, position] = [this.#table, this.#position];
     if (table === undefined || table === this.#savedTable) return;
     await saveTable(this.#options.directory, table);
     this.#savedTable = table;
+    this.#savedPosition = position;
   }
 
   async traffic(): Promise<Traffic["services"]> {
@@ -355,9 +368,20 @@ export class Ingress {
     const need = (owner: string, name: string | number): unknown => needs.set(owner, (needs.get(owner) ?? new Set()).add(name));
     for (const [owner, host] of [...refused, ...this.#certificates.awaitingReload()]) need(owner, host);
     for (const [port, owner] of this.#wantedPorts(table.services)) if (!this.#ports.configured.has(port)) need(owner, port);
+    for (const [owner, host] of this.#passthroughNeeds(table, worker.plan)) need(owner, host);
     // Their routes work meanwhile, so none is named.
     for (const id of worker.servicesWithoutRoom()) need(turn.services.get(id)!.owner ?? "", "");
     return needs;
+  }
+
+  /** The first route with TLS passthrough needs a reload. So does the removal of the last one, after which HTTPS is faster again. */
+  #passthroughNeeds({ services }: RoutingTable, { hasPassthrough }: Plan): [owner: string, host: string][] {
+    const hosts = [...services.values()].flatMap(({ owner = "", pools }) =>
+      pools.filter(passesTls).flatMap(({ httpRoutes }) => httpRoutes.map(({ host }): [string, string] => [owner, host])),
+    );
+    this.#passthroughOwner = hosts[0]?.[0] ?? this.#passthroughOwner;
+    if (!hasPassthrough) return hosts;
+    return hosts.length === 0 ? [[this.#passthroughOwner, ""]] : [];
   }
 
   /** Reloads if one of the owners has the budget for it. The changes of the others then take effect too. */
@@ -395,10 +419,13 @@ export class Ingress {
     const wantedIpv6 = this.#options.ip === ALL_ADDRESSES ? ports : new Set<number>();
     const ipv4OnlyPorts = await takenIpv6Ports(wantedIpv6.difference(this.#ipv6Ports.intersection(this.#ports.open)));
     for (const port of ipv4OnlyPorts) log.warn("another program has the IPv6 side of a port, so the ingress serves only IPv4 there", { port });
-    const config = configFiles(plan, keepAlive, { ...this.#options, ipv4OnlyPorts }, this.#table !== undefined, this.#readiness);
+    const previous = this.#worker;
+    const settings = { ...this.#options, ipv4OnlyPorts, followsPassthrough: previous?.plan.hasPassthrough };
+    const config = configFiles(plan, keepAlive, settings, this.#table !== undefined, this.#readiness);
     const files = [certificates.files(), config].values().flatMap((each) => each);
     const { worker, oldWorkers } = await this.#updates.recordStart(program, () => this.#haproxy.load(program, files));
     this.#worker = new Worker(this.#haproxy.control, worker!, plan, keepAlive);
+    if (previous !== undefined) this.#oldWorkers.add(previous.pid, previous.plan.primaries);
     this.#workerReadiness = this.#readiness;
     this.#ports = new WorkerPorts(plan.ports);
     this.#ipv6Ports = wantedIpv6.difference(ipv4OnlyPorts);

@@ -7,9 +7,10 @@
  *     pool of /shop/web    routes.map: shop.example/      → slot-0 → its servers
  *     pool of /shop/api    routes.map: shop.example/api/  → slot-1 → its servers
  *     public port 5432     frontend port-5432             → tcp-5432 → its servers
+ *     pool of /blog/proxy  passthrough.map: blog.example  → tls-2 → its servers
  */
 import { hostPort } from "../core/model/host-port.ts";
-import { type Backend, type HttpRoute, isProtected, type Pool, type RoutingTable } from "../frameworks/routing/table.ts";
+import { type Backend, type HttpRoute, isProtected, passesTls, type Pool, type RoutingTable } from "../frameworks/routing/table.ts";
 import { memoized } from "../util/base/memoized.ts";
 import { ownerMap } from "./owner-map.ts";
 import { allowValue, type PlacedRoute, routeMaps } from "./route-maps.ts";
@@ -17,13 +18,27 @@ import { allowValue, type PlacedRoute, routeMaps } from "./route-maps.ts";
 export const MIN_SPARE_SLOTS = 64;
 const LAST_RESORT = "_last";
 /** Entries are added in this order and deleted in reverse, so that a known host always has its routes. */
-export const MAPS = ["protected", "reserved", "instances", "routes", "hosts", "challenges", "services", "ports", "owners"] as const;
+export const MAPS = [
+  "protected",
+  "reserved",
+  "prefixes",
+  "instances",
+  "routes",
+  "passthrough",
+  "hosts",
+  "challenges",
+  "services",
+  "ports",
+  "owners",
+] as const;
 
 export interface Layout {
   /** All ports that the worker listens on. */
   readonly ports: ReadonlySet<number>;
   /** Those of `ports` that belong to TCP routes. */
   readonly tcpPorts: ReadonlySet<number>;
+  /** The HTTPS port can pass connections through, and a slot can be a TCP backend; see haproxy/passthrough-config.ts. */
+  readonly hasPassthrough: boolean;
   readonly slotCount: number;
   /** By service id and pool name. */
   readonly slots: ReadonlyMap<string, number>;
@@ -47,10 +62,12 @@ export interface Plan extends Layout {
   readonly maps: Readonly<Record<(typeof MAPS)[number], ReadonlyMap<string, string>>>;
 }
 
-export const slotKey = (serviceId: string, pool: Pool): string => `${serviceId} ${pool.name}`;
+export const slotKey = (serviceId: string, pool: Pool): string => `${serviceId} ${pool.name}${passesTls(pool) ? " tls" : ""}`;
 export const needsSlot = ({ httpRoutes }: Pool): boolean => httpRoutes.some(({ redirect }) => redirect === undefined);
 export const slotBackend = (slot: number): string => `slot-${slot}`;
 export const tcpBackend = (port: number): string => `tcp-${port}`;
+export const TLS_PREFIX = "tls-";
+export const tlsBackend = (slot: number): string => `${TLS_PREFIX}${slot}`;
 export const instanceOf = (server: string): string => server.split("_", 1)[0]!;
 export const isLastResort = (server: string): boolean => server.endsWith(LAST_RESORT);
 
@@ -66,15 +83,16 @@ export function poolsOf({ services }: RoutingTable): Pool[] {
 }
 
 export function newLayout(table: RoutingTable, ports: ReadonlySet<number>, ownPorts: readonly number[]): Layout {
-  const needed = poolsOf(table).length;
+  const pools = poolsOf(table);
+  const needed = pools.length;
   const slotCount = needed + Math.max(MIN_SPARE_SLOTS, Math.ceil(needed / 4));
-  return { ports, tcpPorts: ports.difference(new Set(ownPorts)), slotCount, slots: new Map() };
+  return { ports, tcpPorts: ports.difference(new Set(ownPorts)), hasPassthrough: pools.some(passesTls), slotCount, slots: new Map() };
 }
 
 /** The table must be a result of `validTable`. `hasSlot` decides by `slotKey` which pools get a slot; see spare-slots.ts. */
 export function planFor(
   table: RoutingTable,
-  { ports, tcpPorts, slotCount, slots: taken }: Layout,
+  { ports, tcpPorts, hasPassthrough, slotCount, slots: taken }: Layout,
   hasSlot: (key: string) => boolean = () => true,
 ): Plan {
   const slots = new Map(taken);
@@ -98,12 +116,18 @@ export function planFor(
         continue;
       }
       const slot = slots.get(key) ?? slots.size;
-      if (!hasSlot(key)) {
+      if (!hasSlot(key) || (passesTls(pool) && !hasPassthrough)) {
         // Their requests must not fall back to another route.
-        place(pool.httpRoutes.filter(isProtected));
+        place(pool.httpRoutes.filter((route) => isProtected(route) || route.passthrough === "tls"));
         continue;
       }
       slots.set(key, slot);
+      if (passesTls(pool)) {
+        backends.set(tlsBackend(slot), backend);
+        if (pool.isPrimary === true) primaries.add(tlsBackend(slot));
+        place(pool.httpRoutes, tlsBackend(slot));
+        continue;
+      }
       const isH2c = pool.httpRoutes.some(({ h2c }) => h2c);
       const isSticky = pool.httpRoutes.some(({ sticky }) => sticky);
       backends.set(slotBackend(slot), { ...backend, isH2c, poolKey: key, reusesConnections: !isH2c && !isSticky });
@@ -114,5 +138,5 @@ export function planFor(
   const challenges = new Map(table.challenges.entries().map(([token, body]) => [`/.well-known/acme-challenge/${token}`, body]));
   const services = new Map(backends.entries().map(([name, { serviceId }]) => [name, serviceId.replaceAll(/[^\w./-]/g, "_")]));
   const maps = { ...routeMaps(placed), instances, challenges, services, ports: allowed, owners: ownerMap(table, backends) };
-  return { ports, tcpPorts, slotCount, slots, backends, primaries, maps };
+  return { ports, tcpPorts, hasPassthrough, slotCount, slots, backends, primaries, maps };
 }

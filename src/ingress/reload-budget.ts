@@ -3,6 +3,7 @@
  * connections. Both are charged to the owner who needed it. As in util/base/shares.ts, an owner may hold only as much as it leaves free.
  */
 import type { WaitReason } from "../frameworks/routing/table.ts";
+import { takeTokens } from "../util/base/token-bucket.ts";
 
 /** An owner's reloads may take a tenth of the time, and each counts as at least a second. */
 const COST_FACTOR = 10;
@@ -33,6 +34,6 @@ export class ReloadBudget {
     for (const pid of this.#causes.keys()) if (!oldWorkers.includes(pid)) this.#causes.delete(pid);
     for (const [each, paidAt] of this.#paidAt) if (paidAt <= now) this.#paidAt.delete(each);
     this.#causes.set(replaced, owner);
-    this.#paidAt.set(owner, (this.#paidAt.get(owner) ?? now) + Math.max(MIN_COST_MS, COST_FACTOR * (now - startedAt)));
+    this.#paidAt.set(owner, takeTokens(this.#paidAt.get(owner) ?? now, Math.max(MIN_COST_MS, COST_FACTOR * (now - startedAt)), now));
   }
 }

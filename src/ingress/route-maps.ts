@@ -5,6 +5,12 @@
  *
  *     shop.example/         |slot-0|13
  *     shop.example/admin/   |slot-0||,4-0A:0123456789ABCDEF|KEY|DIGEST,DIGEST
+ *
+ * The map `passthrough` has the hosts whose TLS connections go to a backend unchanged, with the allowed addresses if there is a list:
+ *
+ *     blog.example          tls-1|,4-0A:0123456789ABCDEF
+ *
+ * A key of `prefixes` such as `/app|/app/` matches the start of `PREFIX|PATH/` if the path has that prefix.
  */
 import { hash } from "node:crypto";
 import { parseRange } from "../frameworks/routing/address-ranges.ts";
@@ -12,7 +18,20 @@ import { type HttpRoute, isProtected } from "../frameworks/routing/table.ts";
 import { memoized } from "../util/base/memoized.ts";
 
 /** The fields of a value, in order. Each follows a `|`, and is empty if it does not apply. */
-export const ROUTE_FIELDS = ["backend", "length", "allow", "key", "digests", "hashes", "redirect", "prefix", "cookie", "h2c", "except"] as const;
+export const ROUTE_FIELDS = [
+  "backend",
+  "length",
+  "allow",
+  "key",
+  "digests",
+  "hashes",
+  "redirect",
+  "prefix",
+  "cookie",
+  "h2c",
+  "except",
+  "rewrites",
+] as const;
 /** As `allow`, it closes a route. No backend has this name. */
 export const CLOSED = "closed";
 
@@ -24,7 +43,7 @@ export interface PlacedRoute {
   readonly poolKey: string;
 }
 
-type RouteMaps = Record<"routes" | "hosts" | "protected" | "reserved", Map<string, string>>;
+type RouteMaps = Record<"routes" | "passthrough" | "hosts" | "protected" | "reserved" | "prefixes", Map<string, string>>;
 
 const keyOf = ({ host, path }: HttpRoute): string => (path === "/" ? `${host}/` : `${host}${path}/`);
 const digestsOf = memoized((digests: readonly string[]): string => digests.join(","));
@@ -43,7 +62,14 @@ export const allowValue = memoized((ranges: readonly string[]): string => {
 });
 
 export function routeMaps(placed: readonly PlacedRoute[]): RouteMaps {
-  const maps: RouteMaps = { routes: new Map(), hosts: new Map(), protected: new Map(), reserved: new Map() };
+  const maps: RouteMaps = {
+    routes: new Map(),
+    passthrough: new Map(),
+    hosts: new Map(),
+    protected: new Map(),
+    reserved: new Map(),
+    prefixes: new Map(),
+  };
   const longestProtected = new Map<string, number>();
   for (const { route } of placed) {
     if (!isProtected(route)) continue;
@@ -52,10 +78,16 @@ export function routeMaps(placed: readonly PlacedRoute[]): RouteMaps {
     longestProtected.set(route.host, Math.max(key.length, longestProtected.get(route.host) ?? 0));
   }
   for (const each of placed) {
-    const { host, tls, except = [] } = each.route;
+    const { host, path, tls, passthrough, allow, rewritesResponses, except = [] } = each.route;
     const key = keyOf(each.route);
-    maps.routes.set(key, valueOf(each, key.length < (longestProtected.get(host) ?? 0) ? key.length : undefined));
-    maps.hosts.set(host, tls ? "https" : "http");
+    if (passthrough === "tls") {
+      maps.passthrough.set(host, `${each.backend ?? CLOSED}|${allow === undefined ? "" : allowValue(allow)}`);
+      if (!maps.routes.has(key)) maps.hosts.set(host, "https");
+    } else {
+      maps.routes.set(key, valueOf(each, key.length < (longestProtected.get(host) ?? 0) ? key.length : undefined));
+      maps.hosts.set(host, tls ? "https" : "http");
+    }
+    if (rewritesResponses) maps.prefixes.set(`${path}|${path}/`, "1");
     for (const name of except) {
       if (host === "*") maps.reserved.set(`.${name}`, "1");
       else if (!maps.hosts.has(name)) maps.hosts.set(name, "http");
@@ -81,6 +113,7 @@ function valueOf({ route, backend = CLOSED, poolKey }: PlacedRoute, length: numb
     cookie: sticky && `mesarch-${hash("sha256", poolKey).slice(0, 8)}`,
     h2c: h2c && 1,
     except: hasExceptions ? 1 : undefined,
+    rewrites: stripPrefix && route.rewritesResponses && 1,
   };
   return ROUTE_FIELDS.map((name) => `|${fields[name] ?? ""}`).join("");
 }

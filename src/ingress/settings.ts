@@ -5,6 +5,8 @@ export interface IngressSettings {
   readonly ip: string;
   /** With all addresses: the ports whose IPv6 side another program has. */
   readonly ipv4OnlyPorts?: ReadonlySet<number> | undefined;
+  /** The previous worker had TLS passthrough, so it may still hand over connections that it has accepted. */
+  readonly followsPassthrough?: boolean | undefined;
   /** 0 disables a port. */
   readonly httpPort: number;
   readonly httpsPort: number;

@@ -11,7 +11,7 @@ import {
 } from "../core/model/usage-reports.ts";
 import type { RoutingTable } from "../frameworks/routing/table.ts";
 import type { ApiClient } from "../sdk/index.ts";
-import { delay } from "../util/async/abort.ts";
+import { repeat } from "../util/async/abort.ts";
 import type { Clock } from "../util/async/clock.ts";
 import type { Ingress } from "./ingress.ts";
 import type { Column, Traffic } from "./traffic.ts";
@@ -32,16 +32,16 @@ interface TrafficReading extends Reading {
 export async function reportTraffic({ ingress, client, clock, onError }: TrafficReporterOptions, signal: AbortSignal): Promise<void> {
   let readings: TrafficReading[] = [];
   let pauseMs = MIN_REPORT_INTERVAL_MS;
-  for (; !signal.aborted; await delay(pauseMs, signal, clock).catch(() => {})) {
+  await repeat(signal, clock, async () => {
     try {
       const routed: RoutingTable["services"] = ingress.table?.services ?? new Map();
       // It reads also without routes. Otherwise the old totals of a service that returns would count as new requests.
       const totals = await ingress.currentTraffic();
-      if (totals === undefined) continue;
+      if (totals === undefined) return pauseMs;
       const latest: TrafficReading = { at: clock.now(), routed, totals };
       const earlier = recentReadings(readings, latest.at);
       readings = [...earlier, latest];
-      if (routed.size === 0 || earlier.length === 0) continue;
+      if (routed.size === 0 || earlier.length === 0) return pauseMs;
       const { host, httpPort, httpsPort } = ingress.status();
       const services = Array.from(routed.keys(), (id) => ratesOf(id, earlier, latest));
       const body: TrafficReport = {
@@ -55,7 +55,8 @@ export async function reportTraffic({ ingress, client, clock, onError }: Traffic
       if (!signal.aborted) onError(error);
       pauseMs = pauseAfterError(error, pauseMs);
     }
-  }
+    return pauseMs;
+  });
 }
 
 function ratesOf(id: string, earlier: readonly TrafficReading[], latest: TrafficReading): ServiceRates {

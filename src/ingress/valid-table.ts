@@ -43,7 +43,8 @@ function hasValidFeatures({ allow = [], users, redirect, except = [] }: HttpRout
 
 /** Leaving the route out would pass its requests to a shorter path or a wildcard. */
 function closedIfInvalid(route: HttpRoute): HttpRoute {
-  return hasValidFeatures(route) ? route : { host: route.host, path: route.path, tls: route.tls, h2c: route.h2c, allow: [] };
+  const { host, path, tls, passthrough, h2c } = route;
+  return hasValidFeatures(route) ? route : { host, path, tls, passthrough, h2c, allow: [] };
 }
 
 /** For a server whose address is all zeros, HAProxy would connect to its own address. */

@@ -11,6 +11,8 @@ import { LeaderViews } from "../api/leader-views.ts";
 import { MesosOperator } from "../api/mesos-operator.ts";
 import { BrowserService } from "../api/browser-service.ts";
 import { bundledFrameworkUrls } from "../core/views/framework-address.ts";
+import { type CheckAssignment, checkAssignment } from "../api/assignments.ts";
+import { assignmentsIn } from "../core/views/assignments.ts";
 import { Delegation } from "../api/delegation.ts";
 import { OperatorCalls } from "../api/operator-calls.ts";
 import { SchedulerSessions } from "../api/scheduler-sessions.ts";
@@ -68,6 +70,7 @@ export class Master implements AsyncDisposable {
   readonly agents: AgentSessions;
   readonly operators: OperatorCalls;
   readonly delegation: Delegation;
+  readonly checkAssignment: CheckAssignment;
   readonly browsers: BrowserService;
   readonly taskSites: TaskSites;
   readonly mesosOperator: MesosOperator;
@@ -165,6 +168,7 @@ export class Master implements AsyncDisposable {
     });
     const recordOf = (owner: string) => this.#follower.tables.owners.get(owner);
     this.delegation = new Delegation(policy, this.operators, () => this.#follower.tables.meta, recordOf);
+    this.checkAssignment = (request, caller) => checkAssignment(policy, assignmentsIn(this.#follower.tables), request, caller);
     const report = new MesosReport({
       clock,
       telemetry,

@@ -1,8 +1,9 @@
 /** Sends an HTTP request to the API of a framework, after verifying that the server is that framework. */
 import { type IncomingMessage, type OutgoingHttpHeaders, request as plainRequest } from "node:http";
 import { request as secureRequest } from "node:https";
-import type { PeerCertificate } from "node:tls";
+import { createSecureContext, type PeerCertificate, type SecureContext } from "node:tls";
 import { type ErrorCode, errorTable, MesarchError } from "../util/base/errors.ts";
+import { RecentResults } from "../util/base/recent-results.ts";
 import { readBody } from "../util/net/read-body.ts";
 import type { TlsMaterial } from "../core/interfaces/server-security.ts";
 import { grantOf } from "./certificate-grants.ts";
@@ -25,6 +26,9 @@ export interface OutgoingRequest {
   readonly isReplaced?: () => boolean;
 }
 
+/** The names of what the responding framework supports, separated by commas. */
+export const FEATURES_HEADER = "mesarch-features";
+
 export interface ApiReply {
   readonly status: number;
   readonly headers: IncomingMessage["headers"];
@@ -33,6 +37,9 @@ export interface ApiReply {
 }
 
 const TAKEOVER_POLL_MS = 250;
+
+/** Each request has its own connection. Creating a context for it would cost more than the handshake. */
+const secureContexts = new RecentResults<SecureContext>(4);
 
 /** The request was not sent, so it is safe to repeat. */
 export class NotConnected extends MesarchError {}
@@ -50,7 +57,8 @@ export async function sendRequest(outgoing: OutgoingRequest): Promise<IncomingMe
   const options = { method, path: target, headers, agent: false, signal };
   const checkServerIdentity = (_host: string, certificate: PeerCertificate): Error | undefined =>
     isFramework(certificate, principal) ? undefined : new Error(`it does not have a certificate of framework '${principal}'`);
-  const request = isSecure ? secureRequest(url, { ...options, ...material, checkServerIdentity }) : plainRequest(url, options);
+  const tls = isSecure && { secureContext: secureContextOf(material!), checkServerIdentity };
+  const request = tls === false ? plainRequest(url, options) : secureRequest(url, { ...options, ...tls });
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
   let isConnected = false;
   request.once("socket", (socket) => {
@@ -69,6 +77,10 @@ export async function sendRequest(outgoing: OutgoingRequest): Promise<IncomingMe
     if (!isConnected && isReplaced?.()) request.destroy(new Error("the connection attempt was cancelled"));
   }, TAKEOVER_POLL_MS);
   return promise.finally(() => clearInterval(poll));
+}
+
+function secureContextOf({ key, cert, ca }: TlsMaterial): SecureContext {
+  return secureContexts.get([key, cert, ca].join("\0"), () => createSecureContext({ key, cert, ca }));
 }
 
 export function isFramework(certificate: PeerCertificate, principal: string): boolean {

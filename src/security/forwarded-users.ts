@@ -1,6 +1,7 @@
 /** Identifies a user from the credentials that a trusted framework received and passed on (6.11). */
-import { X509Certificate } from "node:crypto";
+import { hash, X509Certificate } from "node:crypto";
 import { MesarchError } from "../util/base/errors.ts";
+import { RecentResults } from "../util/base/recent-results.ts";
 import type { EdgeCaller } from "../core/model/caller.ts";
 import type { PeerCertificate, ServerSecurity } from "../core/interfaces/server-security.ts";
 import type { AuthorizeRequest } from "../wire/gen/mesarch/v1/delegation.ts";
@@ -8,6 +9,9 @@ import { trustAnchor } from "./trust-anchor.ts";
 
 /** Parsing is synchronous. A chain of our CA takes about 2 KiB. */
 const MAX_CHAIN_BYTES = 16 * 1024;
+
+/** A framework asks about each of its callers every few seconds. Dates and revocations are not part of the result, and are checked each time. */
+const verifiedChains = new RecentResults<PeerCertificate | undefined>(256);
 
 type Forwarded = Pick<AuthorizeRequest, "authorization" | "certificates">;
 
@@ -33,6 +37,11 @@ async function identify(security: ServerSecurity, { authorization, certificates 
 
 function verified(chain: readonly Uint8Array[], ca: string): PeerCertificate | undefined {
   if (chain.reduce((sum, { length }) => sum + length, 0) > MAX_CHAIN_BYTES) return undefined;
+  const digests = [ca, ...chain].map((part) => hash("sha256", part, "base64"));
+  return verifiedChains.get(hash("sha256", digests.join(), "base64"), () => verify(chain, ca));
+}
+
+function verify(chain: readonly Uint8Array[], ca: string): PeerCertificate | undefined {
   try {
     return trustAnchor(chain, ca) === undefined ? undefined : new X509Certificate(chain[0]!).toLegacyObject();
   } catch {

@@ -5,13 +5,14 @@
 import type { Clock } from "../util/async/clock.ts";
 import type { IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
 import { startTimeout } from "../util/async/timeout.ts";
+import { nextTokenAt, takeTokens } from "../util/base/token-bucket.ts";
 
 /** Issuing waits this long for the report, so that a new credential is usually listed when its holder gets it. */
 const WAIT_MS = 1_000;
 const RETRY_MS = 5_000;
 /** Each report may rewrite the whole list in etcd, so after a burst there is one report in this time. */
 const PAUSE_MS = 2_000;
-const BURST = 20;
+const BURST = 21;
 /** An empty report makes the leader remove expired entries. */
 const PRUNE_MS = 3_600_000;
 const MAX_PENDING = 1_000;
@@ -28,8 +29,8 @@ export class IssuedRecorder implements Disposable {
   /** Resolves when the next report has succeeded or failed. */
   #next: PromiseWithResolvers<void> = Promise.withResolvers();
   #state: "idle" | "busy" | "failing" | "disposed" = "idle";
-  /** The rate limit: it advances by PAUSE_MS with each report, and may be BURST reports ahead of the clock. */
-  #paidUntil = 0;
+  /** The time at which the token bucket for reports is full again. */
+  #fullAt = 0;
   #cancelTimer: () => void;
 
   constructor(report: (entries: IssuedCredential[]) => Promise<void>, clock: Clock) {
@@ -54,9 +55,9 @@ export class IssuedRecorder implements Disposable {
   async #flush(): Promise<void> {
     this.#cancelTimer();
     if (this.#state === "idle") this.#state = "busy";
-    const delayMs = this.#paidUntil - BURST * PAUSE_MS - this.#clock.now();
+    const delayMs = nextTokenAt(this.#fullAt, BURST, PAUSE_MS) - this.#clock.now();
     if (delayMs > 0) return this.#flushAfter(delayMs);
-    this.#paidUntil = Math.max(this.#paidUntil, this.#clock.now()) + PAUSE_MS;
+    this.#fullAt = takeTokens(this.#fullAt, PAUSE_MS, this.#clock.now());
     let bytes = 0;
     const batch = [...this.#pending.values()].filter(
       ({ grant, createdBy }) => (bytes += 100 + grant.length + Buffer.byteLength(createdBy)) <= MAX_REPORT_BYTES,

@@ -1,5 +1,6 @@
 /** Finds the CA that a client certificate depends on, so that open connections can be closed when that CA is removed. */
 import { X509Certificate } from "node:crypto";
+import { RecentResults } from "../util/base/recent-results.ts";
 import { certificatesOf } from "./authority.ts";
 
 /** Longer chains are not followed. */
@@ -10,17 +11,11 @@ const MAX_CACHED = 8;
 /** By SHA-256 fingerprint. */
 type TrustStore = ReadonlyMap<string, X509Certificate>;
 
-const parsed = new Map<string, TrustStore>();
+const parsed = new RecentResults<TrustStore>(MAX_CACHED);
 
 /** `ca`: certificates in PEM. */
 export function trustStore(ca: string): TrustStore {
-  let store = parsed.get(ca);
-  if (store === undefined) {
-    if (parsed.size >= MAX_CACHED) parsed.delete(parsed.keys().next().value!);
-    store = new Map(certificatesOf(ca).map((each) => [each.fingerprint256, each]));
-    parsed.set(ca, store);
-  }
-  return store;
+  return parsed.get(ca, () => new Map(certificatesOf(ca).map((each) => [each.fingerprint256, each])));
 }
 
 /**

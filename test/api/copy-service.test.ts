@@ -81,7 +81,7 @@ for (const certificate of [agentCertificate, undefined]) {
     t.like(answer, ANSWER);
     t.is(digest, createHash("sha256").update(bytes).digest("hex"));
     t.like(await transport.renew(renew, NEVER), { token: "after t", againMs: 5 });
-    t.like(received, [{ ...fetch, snapshots, leaseSerial: undefined }, renew]);
+    t.like(received, [{ ...fetch, snapshots, leaseSerial: undefined, caller: certificate && "agent" }, renew]);
   });
 }
 

@@ -24,6 +24,7 @@ async function openServer(resolve) {
         yield Buffer.from("blob");
       },
     }),
+    isServices: (principal) => principal === "services",
     authorizeResolve: (caller) => access.authorizeResolve(caller),
     authorizeRead: (caller) => access.authorizeImageRead(caller),
   };
@@ -54,8 +55,23 @@ test("only agents read blobs, and only frameworks and admins resolve tags", asyn
   t.deepEqual(allowed, { read: ["agent"], resolve: ["framework", "admin"] });
 });
 
+test("25.7 a tag is resolved with the caller's identity, and only the services framework may name another", async (t) => {
+  await using server = await openServer(async ({ tenant }) => JSON.stringify(tenant ?? "host"));
+  const identityOf = async (kind, principal, request) => {
+    const material = await issueCertificate({ kind, principal });
+    using channels = new Channels(identityCredentials({ material: () => material, server: "agent" }));
+    const client = channels.client(ImageServiceClient, `127.0.0.1:${server.port}`);
+    return JSON.parse((await promisify(client.resolveImage.bind(client))({ reference: "web", ...request })).digest);
+  };
+  const named = { owner: "ads", project: "/shop" };
+  t.deepEqual(await identityOf("framework", "services", named), { owner: "ads", groups: ["/shop"] });
+  t.deepEqual(await identityOf("framework", "services", {}), { owner: "services", groups: [] });
+  t.deepEqual(await identityOf("framework", "bob", named), { owner: "bob", groups: [] });
+  t.is(await identityOf("admin", "root", {}), "host");
+});
+
 test("tenants whose registries hang leave room for the services framework", async (t) => {
-  const registry = Promise.withResolvers<string>();
+  let registry = Promise.withResolvers<string>();
   let handled = 0;
   await using server = await openServer(async ({ reference }) => {
     handled += 1;
@@ -73,8 +89,18 @@ test("tenants whose registries hang leave room for the services framework", asyn
     for (let count = 0; count < 32; count += 1) calls.push(resolve({ reference: "slow" }).catch(() => (handled += 1)));
   }
   await eventually("all calls to be admitted or refused", () => handled === calls.length);
-  const answer = await (await resolverOf("services"))({ reference: "web" }).catch(String);
+  const services = await resolverOf("services");
+  const answer = await services({ reference: "web" }).catch(String);
   registry.resolve("late");
   await Promise.all(calls);
   t.like(answer, { digest: "digest" });
+
+  registry = Promise.withResolvers<string>();
+  handled = 0;
+  const ofTenants = Array.from({ length: 48 }, () => services({ reference: "slow" }).catch(() => (handled += 1)));
+  await eventually("the calls for three tenants", () => handled === ofTenants.length);
+  const ofFourth = await services({ reference: "web" }).catch(String);
+  registry.resolve("late");
+  await Promise.all(ofTenants);
+  t.like(ofFourth, { digest: "digest" }, "they do not shut out another tenant of that framework");
 });

@@ -35,6 +35,8 @@ async function start(t, views: readonly object[], respond: (url: URL) => unknown
   const server = createServer((request, response) => {
     const url = new URL(request.url, "http://localhost");
     if (request.method !== "GET" && url.searchParams.get("dryRun") !== "true") changes.push(url);
+    // Release 0.3.0 lacks this endpoint.
+    if (url.pathname === "/mesarch/v1/network-access") return void response.writeHead(404, { connection: "close" }).end();
     const body =
       url.pathname === "/mesarch/v1/services/db" ? views[Math.min(position++, views.length - 1)] : url.searchParams.has("group") ? [] : respond(url);
     response.writeHead(body?.code === "unavailable" ? 503 : body?.code ? 409 : 200, { connection: "close" }).end(JSON.stringify(body));
@@ -47,7 +49,7 @@ async function start(t, views: readonly object[], respond: (url: URL) => unknown
   const address = FrameworkAddress.fromPartial({ url: `http://127.0.0.1:${server.address().port}`, isConnected: true });
   master.onOperator = () =>
     master.operatorRequests.at(-1).call.$case === "getStatus"
-      ? { $case: "status", value: Status.fromPartial({ leader: "m1", leaderAddress: master.address }) }
+      ? { $case: "status", value: Status.fromPartial({ leader: "m1", leaderAddress: master.address, requiresMemoryLimit: false }) }
       : { $case: "frameworkAddress", value: address };
   return {
     changes,
@@ -166,6 +168,13 @@ test("a framework of release 0.3.0 that refuses a shared volume is named as the 
   const { run } = await start(t, [], () => ({ code: "invalid", message: "a volume needs exactly one of hostPath, persistent and secret" }));
   const compose = { name: "shop", services: { web: { image: "a", volumes: ["a:/a"], scale: 2 } }, volumes: { a: {} } };
   t.regex((await run("apply", fileWith(t, "compose.yaml", compose))).err, /earlier release, in which services cannot share volumes/);
+});
+
+test("a framework of release 0.3.0 that cannot start from a backup is named as the cause", async (t) => {
+  const { run } = await start(t, [], () => ({ code: "not_found", message: "there is no endpoint /mesarch/v1/services-from-backup" }));
+  const { code, err } = await run("apply", fileWith(t, "db.json", { ...DEFINITION, durability: undefined }), "--from-backup");
+  t.is(code, 4);
+  t.regex(err, /earlier release, which has no backups/);
 });
 
 test("the generated fields that a framework of release 0.3.0 ignores are explained once", async (t) => {

@@ -4,11 +4,11 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import test from "ava";
 import { momentWarnings, planRecoveries } from "../../src/cli/services/recovery-plan.ts";
-import { recover } from "../../src/frameworks/services/machine/copies/copy-commands.ts";
+import { recover } from "../../src/frameworks/services/machine/commands/copy-commands.ts";
 import { errorTable } from "../../src/util/base/errors.ts";
 import { FrameworkAddress, Status } from "../../src/wire/gen/mesarch/v1/operator.ts";
-import { SECOND } from "../frameworks/services/copies/copy-cluster.ts";
-import { GuestCluster, guestInstructionOf, holder } from "../frameworks/services/copies/guest-cluster.ts";
+import { SECOND } from "../frameworks/services/machine/volumes/copies/copy-cluster.ts";
+import { GuestCluster, guestInstructionOf, holder } from "../frameworks/services/machine/volumes/copies/guest-cluster.ts";
 import { runCliInProcess, runCliOnTerminal } from "../support/cli-in-process.ts";
 import { FakeMaster } from "../support/fake-master.ts";
 import { translate } from "./compose/project.ts";
@@ -119,6 +119,16 @@ test("--project with --from returns every service to that time, and only once", 
     ["--project", "blog", "--from", "7-100000"],
   ];
   for (const args of wrong) t.is((await run(...args)).code, 64, args.join(" "));
+});
+
+test("after a partly failed recovery with --from, the advice does not take the recovered services back again", async (t) => {
+  const { cluster, run, startedAt } = await start(t, [...BLOG, holder({ id: "blog/cache", durability: undefined })]);
+  cluster.powerOff(cluster.agents[0]);
+  const from = new Date(startedAt - 8 * SECOND).toISOString();
+  const { code, err } = await run("--project", "blog", "--from", from, "--host-is-off", "--yes");
+  t.is(code, 1, err);
+  t.true(err.includes(`mesarch service recover /blog/cache 0 --from ${from} --host-is-off`), err);
+  t.notRegex(err, /safe to repeat/);
 });
 
 test("a service of the project whose host is up counts as another moment, and a backup is the next step without a copy", (t) => {

@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import { PassThrough } from "node:stream";
 import test from "ava";
 import { currentSources } from "../../src/cli/services/log-sources.ts";
-import { printServiceLogs } from "../../src/cli/services/logs.ts";
+import { chooseStreams, printServiceLogs } from "../../src/cli/services/logs.ts";
 import { followRollout } from "../../src/cli/services/rollout.ts";
 import { parseTail } from "../../src/cli/task/tail.ts";
 import { SimulatedCluster } from "../frameworks/services/driver.ts";
@@ -73,4 +73,10 @@ test("the logs of a step of a group are those of its last run", async (t) => {
   const options = { streams: ["stdout"], tail: parseTail("all"), follow: false, signal: new AbortController().signal };
   await printServiceLogs({ operator: masters, config: { timeout: 60_000 }, io: { stdout, env: {} }, note: t.fail }, "/web", options);
   t.is(String(stdout.read()), "step | stdout of the step\n");
+
+  const notes = [];
+  const client = { operator: masters, config: { timeout: 60_000 }, io: { stdout, env: {} }, note: (line) => notes.push(line) };
+  await printServiceLogs(client, "/web", { ...options, ...chooseStreams({}, client.io) });
+  t.is(String(stdout.read()), "step | stdout of the step\n");
+  t.regex(notes.join("\n"), /^standard error is left out[^\n]*$/);
 });

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import test from "ava";
 import { followRoutingTable } from "../../src/frameworks/routing/follower.ts";
 import { INGRESS_PRINCIPAL } from "../../src/frameworks/routing/table.ts";
-import { startIssuer } from "../../src/frameworks/services/acme/issuer.ts";
+import { startIssuer } from "../../src/frameworks/services/features/routes/acme/issuer.ts";
 import { systemClock } from "../../src/sdk/index.ts";
 import { idle, startApi } from "../frameworks/services/api/in-process.ts";
 import { eventually } from "../support/eventually.ts";
@@ -32,7 +32,7 @@ test.skipIf(Pebble.missing)("a failed order is explained and repeated, and the c
   using folder = mkdtempDisposableSync(join(tmpdir(), "mesarch-acme-"));
   const resolvable = new Set<string>();
   await using pebble = await startPebble((name) => join(folder.path, name), httpPort, resolvable);
-  startIssuer(services.routing, { info: () => {}, warn: (_message, fields) => t.log(fields) }, signal);
+  startIssuer(services.machine, { info: () => {}, warn: (_message, fields) => t.log(fields) }, signal);
   skippedMs += 10_000;
   const route = () => queries.routes("/web")[0];
   const failure = () => eventually("a failure", () => route().problem?.code === "certificate_failed" && route().problem.message);

@@ -73,7 +73,7 @@ test.before(async () => {
   });
   await sh("mkdir -p /root/shop/init /root/shop/site/css");
   for (const [path, text] of Object.entries(FILES)) cluster.hosts[0].write(`/root/shop/${path}`, text);
-  await sh("chmod 700 /root/shop/init/1.sh");
+  await sh("chmod 700 /root/shop/init/1.sh; chown 65534 /root/shop/init/1.sh");
 });
 
 test.after.always(() => cluster?.[Symbol.asyncDispose]());
@@ -99,6 +99,7 @@ step("a Compose project runs with its names, files and users, and answers at the
 step("a restarted database gets its image's stop signal, and keeps its data and their owner", async (t) => {
   await sh("mesarch service restart shop/my-db");
   t.is(await inside("shop/my-db", "stat -c %a:%U /var/lib/db; cat /var/lib/db/log"), "750:nobody\nimage\nstart\nclean stop\nstart");
+  t.is(await inside("shop/my-db", "echo $(hostname) $HOSTNAME $(grep -c shop-my-db-1 /etc/hosts)"), "shop-my-db-1 shop-my-db-1 1");
 });
 
 step("a tenant is told to name a role, and then owns the image's files in its volume", async (t) => {
@@ -122,9 +123,12 @@ step("services share named volumes and local directories, whose data outlasts an
   await apply("one");
   await inside("media/app", "echo written >> /site/css/a; echo state > /state.json");
   await sh("echo changed > /root/shop/site/css/a");
-  t.regex(await apply("two"), /site has changed here/);
+  const output = await apply("two");
+  t.regex(output, /site has changed here.*left out: \.\/site\/css\/a/);
   t.is(await inside("media/app", "echo $LEVEL; cat /state.json"), "two\nstate");
   t.regex(await inside("media/cdn", "cat /uploads/log /css/a; wc -c < /large"), /^seeded\nlocal\s*written\n7000\d$/);
+  await sh(/run: (mesarch .*)$/.exec(output)[1]);
+  t.regex(await inside("media/cdn", "cat /css/a /css/a.*"), /^changed\nlocal\s*written$/);
 });
 
 step("a tenant's services share volumes, and find their data again after a removal", async (t) => {

@@ -115,6 +115,7 @@ test.serial("a standby serves Chronos' API, with and without /v1", async (t) => 
   t.is((await api("DELETE", "/scheduler/job/report")).status, 204);
   const missing = await api("GET", "/scheduler/job/report");
   t.is(missing.status, 400);
+  t.is(missing.headers.get("mesarch-features"), "health");
   t.regex(await missing.text(), /not found/);
 });
 

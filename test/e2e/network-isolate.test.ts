@@ -1,7 +1,7 @@
 /** `mesarch network isolate` on a real cluster with one host. */
 import test from "ava";
-import type * as Host from "../agent/dns/cluster-host.ts";
-import { onPrivateHost, PrivateHost } from "../agent/dns/private-host.ts";
+import type * as Host from "../agent/names/cluster-host.ts";
+import { onPrivateHost, PrivateHost } from "../agent/names/private-host.ts";
 import { missingPrerequisite } from "../agent/images/image-world.ts";
 import { eventually } from "../support/eventually.ts";
 import { missingProgram, Runc } from "../support/host-programs.ts";
@@ -17,7 +17,7 @@ const app = (id: string, more: object) => ({ id, cpus: 0.1, mem: 128, networks: 
 const client = (NAME: string, DB: string, more: object = {}) => app(`/${NAME}/web`, { args: ["bash", "-c", CLIENT], env: { NAME, DB }, ...more });
 
 onHost("network isolate lists the clients that it then blocks, with the entry that permits them", async (t) => {
-  await using running = onPrivateHost<typeof Host>(import.meta.resolve("../agent/dns/cluster-host.ts"));
+  await using running = onPrivateHost<typeof Host>(import.meta.resolve("../agent/names/cluster-host.ts"));
   const { host } = running;
   await using cleanUp = new AsyncDisposableStack();
   cleanUp.defer(() => host.stop());

@@ -10,7 +10,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { Haproxy } from "../../src/ingress/haproxy/process.ts";
-import { selfSigned } from "../frameworks/services/routing/self-signed.ts";
+import { selfSigned } from "../frameworks/services/features/routes/self-signed.ts";
 import { loseData, restoreData, saveData } from "../support/etcd-backup.ts";
 import { eventually } from "../support/eventually.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";

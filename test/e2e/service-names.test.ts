@@ -3,8 +3,8 @@ import { existsSync } from "node:fs";
 import { machine } from "node:os";
 import { join } from "node:path";
 import test from "ava";
-import type * as Host from "../agent/dns/cluster-host.ts";
-import { onPrivateHost, PrivateHost } from "../agent/dns/private-host.ts";
+import type * as Host from "../agent/names/cluster-host.ts";
+import { onPrivateHost, PrivateHost } from "../agent/names/private-host.ts";
 import { missingPrerequisite } from "../agent/images/image-world.ts";
 import { eventually } from "../support/eventually.ts";
 import { missingProgram, Runc } from "../support/host-programs.ts";
@@ -22,7 +22,7 @@ const CLIENT = `cd "$MESOS_SANDBOX"; while sleep 0.3; do [ -e found ] && continu
 const app = (id: string, more: object = {}) => ({ id, cmd: "sleep 3600", cpus: 0.1, mem: 64, ...more });
 
 onHost("containers with glibc and musl find services and the host's names, after a takeover and without any daemon", async (t) => {
-  await using running = onPrivateHost<typeof Host>(import.meta.resolve("../agent/dns/cluster-host.ts"));
+  await using running = onPrivateHost<typeof Host>(import.meta.resolve("../agent/names/cluster-host.ts"));
   const { host } = running;
   await using cleanUp = new AsyncDisposableStack();
   cleanUp.defer(() => host.stop());

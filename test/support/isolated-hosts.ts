@@ -21,7 +21,11 @@ import { ControlGroups } from "../../src/agent/containers/cgroups/control-groups
 
 const checkout = join(import.meta.dirname, "../..");
 const NAMESPACES = ["--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"];
-const ENVIRONMENT = { PATH: "/run/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", HOME: "/root" };
+/** All hosts share Node's compile cache. Their users can write to it, but its parent directory keeps out those of this machine. */
+const NODE_COMPILE_CACHE = "/run/compiled";
+/** As in scripts/runner/run-job.ts, these save processor time and change no behaviour. */
+const CPU_SAVING_ENV = { NODE_COMPILE_CACHE, GLIBC_TUNABLES: "glibc.malloc.hugetlb=1" };
+const ENVIRONMENT = { PATH: "/run/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", HOME: "/root", ...CPU_SAVING_ENV };
 
 /** For `test.skipIf`. */
 export const Isolation = {
@@ -49,6 +53,9 @@ const BOOT = `
   for folder in src dist proto node_modules; do
     [ ! -e $checkout/$folder ] || { mkdir $disk/run/checkout/$folder; mount --bind -o ro $checkout/$folder $disk/run/checkout/$folder; }
   done
+  cache=$checkout/node_modules/.cache/hosts
+  (umask 077; mkdir -p $cache/compiled); chmod 1777 $cache/compiled
+  mkdir $disk${NODE_COMPILE_CACHE}; mount --bind $cache/compiled $disk${NODE_COMPILE_CACHE}
   : > $disk/run/bin/node; mount --bind "$4" $disk/run/bin/node
   : > $disk/run/bin/etcd; mount --bind "$5" $disk/run/bin/etcd
   printf '#!/bin/sh\\nexec node %s "$@"\\n' "$6" > $disk/run/bin/mesarch
@@ -94,7 +101,8 @@ export class IsolatedHost {
     mkdirSync(this.disk, { recursive: true });
     this.ownDisk = diskMebibytes === undefined ? undefined : new JournaledDisk(this.disk, diskMebibytes);
     // Otherwise each agent would allocate gigabytes of this machine's disk.
-    if (this.ownDisk === undefined) this.write("/etc/mesarch/environment", "MESARCH_RESERVE_DISK=off\n");
+    const variables = Object.entries({ MESARCH_RESERVE_DISK: "off", ...CPU_SAVING_ENV }).map(([key, value]) => `${key}=${value}\n`);
+    if (this.ownDisk === undefined) this.write("/etc/mesarch/environment", variables.join(""));
   }
 
   async boot(): Promise<void> {

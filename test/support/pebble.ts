@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import dns from "dns-packet";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { selfSigned } from "../frameworks/services/routing/self-signed.ts";
+import { selfSigned } from "../frameworks/services/features/routes/self-signed.ts";
 import { eventually } from "./eventually.ts";
 import { missingProgram } from "./host-programs.ts";
 

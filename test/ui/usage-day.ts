@@ -1,5 +1,5 @@
 /** A day of usage of a web service, as the services framework would report it. */
-import type { RolloutMark, UsageView } from "../../src/frameworks/services/usage/usage-view.ts";
+import type { RolloutMark, UsageView } from "../../src/frameworks/services/features/usage/usage-view.ts";
 
 const STEP_MS = 300_000;
 const STEPS = 288;

@@ -32,8 +32,8 @@ export interface Wants {
   readonly containers?: number;
   /** How often such a one has an image. */
   readonly images?: number;
-  /** How often a job in a container ends by taking all memory or processes that it can get. */
-  readonly storms?: number;
+  /** One in this many jobs in containers ends by taking all memory or all processes that it can get. */
+  readonly stormEvery?: number;
   /** The share of jobs that operate on reservations and volumes instead. The framework then needs a role. */
   readonly volumes?: number;
   /** An operator sets quota, drains agents and takes machines down. */
@@ -86,6 +86,7 @@ export class Player {
   #unacknowledged: TaskStatus | undefined;
   #serial = 0;
   #launched = 0;
+  #containedJobs = 0;
   #working = true;
   /** A recovery lasts until the next launch (I28), so a new leader gets a job even if the framework has enough of them. */
   #needsProbeJob = false;
@@ -94,7 +95,7 @@ export class Player {
   constructor(options: PlayerOptions) {
     this.#options = options;
     this.#tasks = new Map(options.known.map((task) => [task.id, task]));
-    this.#volumes = new VolumeWorkload(options.framework.roles?.[0] ?? "*", options.prefix, options.chance);
+    this.#volumes = new VolumeWorkload(options.framework.roles?.[0] ?? "*", options.prefix, options.chance, true);
   }
 
   get id(): string {
@@ -264,11 +265,20 @@ export class Player {
     // Some services have to be ended with KILL.
     if (service && id !== "" && chance.happens(0.2)) env["STUBBORN"] = "1";
     const isContained = id !== "" && chance.happens(wants.containers ?? 0);
-    if (isContained && !service && chance.happens(wants.storms ?? 0)) env["STORM"] = chance.pick(STORMS);
+    const storm = isContained && !service ? this.#nextStorm() : undefined;
+    if (storm !== undefined) env["STORM"] = storm;
     const task = commandTask({ name: service ? "service" : "job", id, command: ["bash", script, id], env, cpus: WITNESS_CPUS, mem: 16 });
     if (!isContained) return task;
     const image = chance.happens(wants.images ?? 0) ? chance.pick(imageFiles(witnesses)) : undefined;
     return { ...task, container: containerFor(this.#options, image) };
+  }
+
+  /** Storms follow a fixed order, so that even a short run tests the memory limit. */
+  #nextStorm(): (typeof STORMS)[number] | undefined {
+    const { stormEvery } = this.#options.wants;
+    const position = this.#containedJobs;
+    this.#containedJobs += 1;
+    return stormEvery !== undefined && position % stormEvery === 0 ? STORMS[(position / stormEvery) % STORMS.length] : undefined;
   }
 
   #open(): KnownTask[] {

@@ -77,6 +77,7 @@ export const meanings: Readonly<Record<string, string>> = {
   I74: "Each instance has a current copy in the end",
   I75: "A guest runs only beside its holder",
   I80: "A move stops nothing until the target has the images",
+  I81: "No table leads to a port or an address that another service has got",
   I76: "A lasting problem is reported once, and so is its end",
   I77: "Autoscaling follows the measured load, within its range",
   I60: "A claim has one set of victims",

@@ -58,14 +58,14 @@ const bugs: readonly SourceBug[] = [
   {
     name: "built-in: the routing table misses a change of readiness",
     file: "src/frameworks/services/machine/instances/instances.ts",
-    find: "backendsChanged(state, instance.service);",
+    find: "backendsChanged(state, instance.record.serviceId);",
     replace: "",
     breaks: ["I29"],
   },
   {
     name: "built-in: the routing table is empty after a takeover",
     file: "src/frameworks/services/machine/load.ts",
-    find: "indexRoutes(state, service);",
+    find: "for (const feature of state.features) feature.serviceChanged?.(state, service);",
     replace: "",
     breaks: ["I29"],
   },

@@ -1,14 +1,13 @@
 /** Bugs that only seeds with standby copies show. */
 import type { PlantedBug } from "./planted-bug.ts";
 
-const MACHINE = "src/frameworks/services/machine/copies";
 const AGENT = "src/agent/copies";
 const RULES = "src/core/copies";
 
 const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   {
     name: "an automatic recovery does not wait for the end of the lease",
-    file: `${MACHINE}/leases.ts`,
+    file: "src/frameworks/services/machine/volumes/copies/leases.ts",
     find: "launch!.leaseSeconds! * 1_000;",
     replace: "-2_000;",
     breaks: ["I67"],
@@ -16,7 +15,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   },
   {
     name: "a move keeps its generation",
-    file: `${MACHINE}/promotion.ts`,
+    file: "src/frameworks/services/machine/volumes/copies/promotion.ts",
     find: "generation: numberAfter(state, set.generation)",
     replace: "generation: set.generation",
     also: [{ file: `${RULES}/admission.ts`, find: "state.generation === generation || from === undefined", replace: "from === undefined" }],
@@ -25,7 +24,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   },
   {
     name: "a move starts from the last round instead of the handover",
-    file: `${MACHINE}/promotion.ts`,
+    file: "src/frameworks/services/machine/volumes/copies/promotion.ts",
     find: '?? last ?? "latest"',
     replace: '?? target.snapshots[0] ?? "latest"',
     breaks: ["I69"],
@@ -33,7 +32,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   },
   {
     name: "a recovery states no loss after the host fell silent",
-    file: `${MACHINE}/promotion.ts`,
+    file: "src/frameworks/services/machine/volumes/copies/promotion.ts",
     find: "until: now }",
     replace: "until: timeOf(snapshot, set) + 3_000 }",
     breaks: ["I70"],
@@ -41,7 +40,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   },
   {
     name: "a restored backup is trusted to name the writer",
-    file: `${MACHINE}/sets.ts`,
+    file: "src/frameworks/services/machine/volumes/copies/sets.ts",
     find: "set.verifiedIn === currentLineage(state)",
     replace: "true",
     breaks: ["I71"],
@@ -49,7 +48,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   },
   {
     name: "diverged data expires",
-    file: `${MACHINE}/promotion.ts`,
+    file: "src/frameworks/services/machine/volumes/copies/promotion.ts",
     find: "awaitsHost: true, untilPurged: true",
     replace: "awaitsHost: true",
     breaks: ["I72"],
@@ -89,7 +88,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   },
   {
     name: "a move does not wait for the images on its target",
-    file: `${MACHINE}/transfers.ts`,
+    file: "src/frameworks/services/machine/volumes/copies/transfers.ts",
     find: 'if (image?.state === "fetching")',
     replace: "if (false)",
     breaks: ["I80"],
@@ -97,7 +96,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   },
   {
     name: "a stop-first guest starts beside its predecessor",
-    file: "src/frameworks/services/machine/guests/holders.ts",
+    file: "src/frameworks/services/machine/volumes/guests/holders.ts",
     find: "(maxSurge ?? maximumOverCapacity) === 0",
     replace: "(maxSurge ?? maximumOverCapacity) < 0",
     breaks: ["I44"],

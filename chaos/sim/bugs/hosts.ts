@@ -1,8 +1,6 @@
 /** Bugs in the detection of silent hosts, in the reaction of services, and in their spread. */
 import type { PlantedBug } from "./planted-bug.ts";
 
-const MACHINE = "src/frameworks/services/machine";
-
 const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   {
     name: "a host that died with the leader is not probed",
@@ -61,28 +59,28 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   },
   {
     name: "silent instances stay in discovery",
-    file: `${MACHINE}/instances/listing.ts`,
+    file: "src/frameworks/services/machine/instances/listing.ts",
     find: "service.readyCount === 0",
     replace: "true",
     breaks: ["I52"],
   },
   {
     name: "silence empties discovery",
-    file: `${MACHINE}/instances/listing.ts`,
+    file: "src/frameworks/services/machine/instances/listing.ts",
     find: "service.readyCount === 0",
     replace: "false",
     breaks: ["I52"],
   },
   {
     name: "an instance does not return to discovery with its host",
-    file: `${MACHINE}/instances/instances.ts`,
+    file: "src/frameworks/services/machine/instances/instances.ts",
     find: "if (silence === instance.silence) return;",
     replace: "if (silence === instance.silence || silence === undefined) return;",
     breaks: ["I52"],
   },
   {
     name: "no timer is set for a replacement",
-    file: `${MACHINE}/instances/replacements.ts`,
+    file: "src/frameworks/services/machine/instances/replacements.ts",
     find: "else state.deadlines.setEarlier(",
     replace: "else void (",
     breaks: ["I53"],
@@ -90,7 +88,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   },
   {
     name: "a replacement does not wait for 10 s of silence",
-    file: `${MACHINE}/instances/replacements.ts`,
+    file: "src/frameworks/services/machine/instances/replacements.ts",
     find: " + settings.silenceMs",
     replace: "",
     breaks: ["I54"],
@@ -104,7 +102,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   },
   {
     name: "each outage of a flapping link causes a new replacement",
-    file: `${MACHINE}/settings.ts`,
+    file: "src/frameworks/services/machine/settings.ts",
     find: "hostStableMs: 30_000",
     replace: "hostStableMs: 0",
     breaks: ["I54"],
@@ -112,7 +110,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   },
   {
     name: "an instance is stopped as soon as its replacement is due",
-    file: `${MACHINE}/instances/surplus.ts`,
+    file: "src/frameworks/services/machine/instances/surplus.ts",
     find: "!indexes.has(record.index)",
     replace: "true",
     breaks: ["I55"],
@@ -127,21 +125,21 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   },
   {
     name: "a move stops the old instance before the new one is ready",
-    file: `${MACHINE}/placement/moves.ts`,
+    file: "src/frameworks/services/machine/placement/moves.ts",
     find: "else if (to.isAvailable &&",
     replace: "else if (to.record.launch !== undefined &&",
     breaks: ["I55"],
   },
   {
     name: "instances do not move to a host that has returned",
-    file: `${MACHINE}/placement/destinations.ts`,
+    file: "src/frameworks/services/machine/placement/destinations.ts",
     find: 'if (availability === "available")',
     replace: 'if (availability === "available" && !this.#outages.has(agentId))',
     breaks: ["I56"],
   },
   {
     name: "scaling down ignores the spread",
-    file: `${MACHINE}/changes/scaling.ts`,
+    file: "src/frameworks/services/machine/changes/scaling.ts",
     find: "app.spread === false",
     replace: "true",
     breaks: ["I56"],

@@ -3,36 +3,34 @@ import type { PlantedBug } from "./planted-bug.ts";
 
 type Bug = Omit<PlantedBug, "seeds" | "breaks">;
 
-const MACHINE = "src/frameworks/services/machine";
-
 const bugs: readonly Bug[] = [
   {
     name: "a takeover forgets the step that was launched",
-    file: `${MACHINE}/load.ts`,
+    file: "src/frameworks/services/machine/load.ts",
     find: "adoptStep(state, service);",
     replace: "service.record = { ...service.record, step: undefined };",
   },
   {
     name: "a step with an unknown outcome is launched again",
-    file: `${MACHINE}/rollout/release-steps.ts`,
+    file: "src/frameworks/services/machine/rollout/release-steps.ts",
     find: "if (step?.attemptId === attemptOf(service))",
     replace: 'if (step?.attemptId === attemptOf(service) && step.state !== "unknown")',
   },
   {
     name: "a step that was waiting in a restored backup is repeated",
-    file: `${MACHINE}/rollout/release-steps.ts`,
+    file: "src/frameworks/services/machine/rollout/release-steps.ts",
     find: "if (predatesRestore(state, attemptOf(service)))",
     replace: "if (false)",
   },
   {
     name: "the success of an earlier step counts for the current version",
-    file: `${MACHINE}/rollout/release-steps.ts`,
+    file: "src/frameworks/services/machine/rollout/release-steps.ts",
     find: "pendingSteps?.filter((each) => each !== runVersion)",
     replace: "[]",
   },
   {
     name: "a repeated request begins another attempt",
-    file: `${MACHINE}/changes/apply.ts`,
+    file: "src/frameworks/services/machine/commands/apply.ts",
     find: "repeatedEdit(state, app.id, options)",
     replace: "undefined",
   },

@@ -4,8 +4,8 @@ import type { FeedPosition } from "../../../src/frameworks/routing/feed.ts";
 import { keptBackendsOf, type ServedTable, tableToServe } from "../../../src/frameworks/routing/kept-routes.ts";
 import { routeKey } from "../../../src/frameworks/services/definitions/routes.ts";
 import { isListed } from "../../../src/frameworks/services/machine/instances/listing.ts";
-import { feedPage } from "../../../src/frameworks/services/machine/routing/feed-pages.ts";
-import { backendId, reportIngress } from "../../../src/frameworks/services/machine/routing/ingresses.ts";
+import { feedPage } from "../../../src/frameworks/services/features/routes/machine/feed-pages.ts";
+import { backendId, reportIngress } from "../../../src/frameworks/services/features/routes/machine/ingresses.ts";
 import { contactTime, currentVersion, isRemoving, type State } from "../../../src/frameworks/services/machine/state.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
@@ -60,8 +60,8 @@ export class SimIngress {
   }
 
   /** Records each decision to kill a task, with the facts on which the bounds of I64 depend. Call it when a term begins to serve. */
-  watchKills({ routing }: Services): void {
-    routing.machine.read((state) => {
+  watchKills({ machine }: Services): void {
+    machine.read((state) => {
       const { tracker, now: servingSince } = state;
       for (const method of ["kill", "remove"] as const) {
         const original = tracker[method].bind(tracker);
@@ -107,7 +107,7 @@ export class SimIngress {
     const { active, process, term } = newest;
     if (active === undefined || process?.runs !== true || active.isCutOff) return this.start();
     const before = this.#received;
-    const facts = active.routing.machine.read((state) => this.#fetch(state, term.generation));
+    const facts = active.machine.read((state) => this.#fetch(state, term.generation));
     const isChanged = before?.feed !== this.#received!.feed || before.revision !== this.#received!.revision;
     this.#after(isChanged ? this.#chance.pick(LAGS_MS) : 0, () => {
       this.#apply(facts);
@@ -126,7 +126,7 @@ export class SimIngress {
       draining: [...this.#draining.keys()].map(backendId),
       keptBackends: this.#table && keptBackendsOf(this.#table),
     });
-    if (isNew) this.#framework.newest.request(({ routing }) => routing.machine.command(() => {}));
+    if (isNew) this.#framework.newest.request(({ machine }) => machine.command(() => {}));
     for (let isComplete = false; !isComplete;) {
       const page = feedPage(state, this.#received);
       this.#copy.add(page);
@@ -135,7 +135,7 @@ export class SimIngress {
     const records = [...state.instances.byTaskId.values(), ...state.orphans.byTaskId.values()].map(({ record }) => record);
     for (const { taskId } of records) this.#tasks.set(backendId(taskId), taskId);
     const stopping = records.filter((record) => ("serviceId" in record ? record.stopReason : record.isStopping) !== undefined);
-    const isAccepted = state.routing.restore?.isAccepted === true;
+    const isAccepted = state.orphans.restore?.isAccepted === true;
     return {
       fetchedAt: this.#framework.world.time.now,
       generation,

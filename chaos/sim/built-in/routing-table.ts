@@ -1,7 +1,7 @@
 /** A copy of the routing table that is kept up to date by the feed's changes, as in an ingress. It never delays a kill. */
 import type { FeedPosition } from "../../../src/frameworks/routing/feed.ts";
 import type { RoutedService } from "../../../src/frameworks/routing/table.ts";
-import { feedPage } from "../../../src/frameworks/services/machine/routing/feed-pages.ts";
+import { feedPage } from "../../../src/frameworks/services/features/routes/machine/feed-pages.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 
 export class RoutingTableCopy {
@@ -31,9 +31,9 @@ export class RoutingTableCopy {
     if (actual?.join() !== expected?.join()) this.#differences.add(`${id} was routed to the ports ${actual?.join()} instead of ${expected?.join()}`);
   }
 
-  #update({ routing }: Services): void {
+  #update({ machine }: Services): void {
     for (;;) {
-      const page = routing.machine.read((state) => feedPage(state, this.#position));
+      const page = machine.read((state) => feedPage(state, this.#position));
       if (page.startsSnapshot) this.#services.clear();
       for (const { kind, key, value } of page.entries) if (kind === "services") this.#services.set(key, value);
       this.#position = page.position;

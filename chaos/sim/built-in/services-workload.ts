@@ -1,5 +1,7 @@
 /** Runs the services framework, and compares it with the hosts once the cluster is healed. */
-import { acceptRestore, restoreView } from "../../../src/frameworks/services/machine/routing/restores.ts";
+import { features } from "../../../src/frameworks/services/assembly/features.ts";
+import { acceptRestore } from "../../../src/frameworks/services/machine/tasks/restores.ts";
+import { restoreView } from "../../../src/frameworks/services/features/routes/machine/leftovers.ts";
 import type { Queries } from "../../../src/frameworks/services/machine/views/queries.ts";
 import { Services, servicesInfo } from "../../../src/frameworks/services/services.ts";
 import { MesarchError, type PipelineChange } from "../../../src/sdk/index.ts";
@@ -46,6 +48,7 @@ export class ServicesWorkload implements BuiltInWorkload {
     this.framework = new Instances(world, servicesInfo, async (term, { log, clock, random }) => {
       const newUuid = (): string => [4, 2, 2, 2, 6].map((bytes) => random.hex(bytes)).join("-");
       const services = await Services.start(term, {
+        features,
         log,
         clock,
         newUuid,
@@ -171,7 +174,7 @@ export class ServicesWorkload implements BuiltInWorkload {
     if (view.app.instances > service.instances) return this.commands.scale(services, service.id, service.instances);
     // A backup can have agents and volumes that no longer exist.
     if (this.#restoredAt === Infinity) return;
-    const { machine } = services.routing;
+    const { machine } = services;
     if (machine.read(restoreView).services.some(({ id }) => id === service.id)) return machine.command(acceptRestore);
     const stuck = view.waiting.flatMap(({ code, indexes }) => (code === "volume" ? indexes : []));
     const missing = queries
@@ -183,11 +186,11 @@ export class ServicesWorkload implements BuiltInWorkload {
   }
 
   /** Only a restore may leave volumes that the framework has no record of. */
-  #leakedVolumes({ queries, routing }: Services): string[] {
+  #leakedVolumes({ queries, machine }: Services): string[] {
     if (this.#restoredAt !== Infinity) return [];
     const kept = queries.removals().flatMap(({ app, version }) => queries.removal(app.id, version)!.volumes);
     const known = new Set([...kept, ...this.#services.flatMap(({ id }) => queries.volumes(id))].map(({ persistenceId }) => persistenceId));
-    const isCopy = (persistenceId: string): boolean => routing.machine.read(({ copies }) => copies.writers.has(tokenOf({ persistenceId })));
+    const isCopy = (persistenceId: string): boolean => machine.read(({ copies }) => copies.writers.has(tokenOf({ persistenceId })));
     return this.#storedVolumes().flatMap((id) => (known.has(id) || isCopy(id) ? [] : [`volume ${id} belongs to no service`]));
   }
 

@@ -1,7 +1,8 @@
 /** Runs a service with `restartPolicy: on-failure`, whose instances succeed or fail after a while, and records the evidence for I79. */
 import { type InstanceRecord, keys, type ServiceRecord } from "../../../src/frameworks/services/machine/records.ts";
 import { isHalted } from "../../../src/frameworks/services/machine/rollout/rollout-rules.ts";
-import { acceptRestore, restoreView } from "../../../src/frameworks/services/machine/routing/restores.ts";
+import { acceptRestore } from "../../../src/frameworks/services/machine/tasks/restores.ts";
+import { restoreView } from "../../../src/frameworks/services/features/routes/machine/leftovers.ts";
 import type { Queries } from "../../../src/frameworks/services/machine/views/queries.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import type { PipelineChange } from "../../../src/sdk/index.ts";
@@ -41,7 +42,7 @@ export class WorkWorkload implements BuiltInWorkload {
   poll(isHealed: boolean): void {
     if (!isHealed) return;
     this.framework.newest.request(async (services) => {
-      const { machine } = services.routing;
+      const { machine } = services;
       if (needsUpdate(services)) await this.#update(services);
       else if (machine.read(restoreView).services.some(({ id }) => id === SERVICE.id)) await machine.command(acceptRestore);
     });
@@ -61,7 +62,7 @@ export class WorkWorkload implements BuiltInWorkload {
     const { active } = this.framework.newest;
     const view = active?.queries.service(SERVICE.id);
     if (view === undefined) return;
-    const indexes = active!.routing.machine.read(({ services }) => services.get(SERVICE.id)!.record.indexes);
+    const indexes = active!.machine.read(({ services }) => services.get(SERVICE.id)!.record.indexes);
     this.framework.observe("workWanted", { indexes, runVersion: view.runVersion });
   }
 
@@ -90,8 +91,8 @@ export class WorkWorkload implements BuiltInWorkload {
 }
 
 /** After a user has ended a rollout, the ended instances keep their earlier versions. No notice shows that. */
-function needsUpdate({ routing }: Services): boolean {
-  return routing.machine.read(({ services }) => !services.has(SERVICE.id) || isHalted(services.get(SERVICE.id)!));
+function needsUpdate({ machine }: Services): boolean {
+  return machine.read(({ services }) => !services.has(SERVICE.id) || isHalted(services.get(SERVICE.id)!));
 }
 
 function parse<T>(value: Uint8Array): T {

@@ -129,12 +129,12 @@ export class CopiesWorkload implements BuiltInWorkload {
   }
 
   /** Whether a restored backup predates the volume's set, which is no longer the writer (21.7). */
-  #isForgottenCopy({ routing }: Services, volume: VolumeView): boolean {
+  #isForgottenCopy({ machine }: Services, volume: VolumeView): boolean {
     const { history } = this.#cluster;
     const token = tokenOf(volume);
     const state = history.flatMap((event) => (event.op === "setChanged" && event.value.volume === token ? event.value : [])).at(-1)?.state;
     if (state === undefined || state.role === "writer" || !history.some(({ op }) => op === "restored")) return false;
-    return routing.machine.read(({ copies }) => copies.writers.get(token)?.set.lineage) !== state.lineage;
+    return machine.read(({ copies }) => copies.writers.get(token)?.set.lineage) !== state.lineage;
   }
 
   #copiedIndexes(queries: Queries): Index[] {

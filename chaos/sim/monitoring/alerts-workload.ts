@@ -1,9 +1,9 @@
 /** Runs the framework's notifications with two simulated channels. It breaks services, and repairs each one when its user is notified. */
-import type { Incident } from "../../../src/frameworks/services/alerts/incident.ts";
-import type { Outbox } from "../../../src/frameworks/services/alerts/outbox.ts";
-import { keyOf } from "../../../src/frameworks/services/alerts/problem.ts";
-import { startAlerts } from "../../../src/frameworks/services/alerts/start.ts";
-import type { Notification } from "../../../src/frameworks/services/notifications/notification.ts";
+import type { Incident } from "../../../src/frameworks/services/features/notifications/alerts/incident.ts";
+import type { Outbox } from "../../../src/frameworks/services/features/notifications/alerts/outbox.ts";
+import { keyOf } from "../../../src/frameworks/services/features/notifications/alerts/problem.ts";
+import { startAlerts } from "../../../src/frameworks/services/features/notifications/alerts/start.ts";
+import type { Notification } from "../../../src/frameworks/services/features/notifications/channels/notification.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import { type FrameworkStore, MesarchError } from "../../../src/sdk/index.ts";
 import { delay } from "../../../src/util/async/abort.ts";

@@ -1,13 +1,13 @@
 /** Runs the autoscaler and the framework's meter. It stands in for the reports of agents and ingresses, with the load of the plan. */
 import { MIN_REPORT_INTERVAL_MS } from "../../../src/core/model/usage-reports.ts";
 import { SnapshotCache } from "../../../src/frameworks/common/waiting/snapshot.ts";
-import { runAutoscaler } from "../../../src/frameworks/services/autoscaler.ts";
-import { liveIngresses } from "../../../src/frameworks/services/machine/routing/ingresses.ts";
+import { runAutoscaler } from "../../../src/frameworks/services/features/autoscale/autoscaler.ts";
+import type { MachineAccess } from "../../../src/frameworks/services/machine-access.ts";
+import { liveIngresses } from "../../../src/frameworks/services/features/routes/machine/ingresses.ts";
 import type { State } from "../../../src/frameworks/services/machine/state.ts";
-import type { MachineAccess } from "../../../src/frameworks/services/routing.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
-import type { ServiceLoad } from "../../../src/frameworks/services/usage/load.ts";
-import { Recorder } from "../../../src/frameworks/services/usage/recorder.ts";
+import type { ServiceLoad } from "../../../src/frameworks/services/features/usage/load.ts";
+import { Recorder } from "../../../src/frameworks/services/features/usage/recorder.ts";
 import { fitsDemand } from "../../checkers/autoscaling.ts";
 import type { ActiveTerm, Instances } from "../built-in/instances.ts";
 import type { TaskProcess } from "../built-in/processes.ts";
@@ -103,7 +103,7 @@ export class AutoscaleWorkload implements BuiltInWorkload {
     const isCurrent = name === termName(this.framework.newest.term);
     if (count !== undefined && isCurrent) this.framework.observe("autoscaleTerm", { term: name, count });
     const loadOf = (id: string): ServiceLoad => {
-      this.framework.observe("autoscaleReview", { term: name, ...services.routing.machine.read((state) => this.#knownLoad(state, services, meter)) });
+      this.framework.observe("autoscaleReview", { term: name, ...services.machine.read((state) => this.#knownLoad(state, services, meter)) });
       return meter.usage.loadOf(id);
     };
     const operator = new SimOperator(this.#cluster.network, process, term.session);
@@ -118,7 +118,7 @@ export class AutoscaleWorkload implements BuiltInWorkload {
 
   /** Records each command that changes the count. */
   #recordedMachine(services: Services, term: string): MachineAccess {
-    const { machine } = services.routing;
+    const { machine } = services;
     const command = async <T>(run: (state: State) => T, needsSpace?: boolean): Promise<T> => {
       let resize: number | undefined;
       const result = await machine.command((state) => {
@@ -158,7 +158,7 @@ export class AutoscaleWorkload implements BuiltInWorkload {
     if (active === undefined || process?.runs !== true || losses.some(({ agent }) => agent === undefined)) return;
     const { usage, sent } = this.#meters.get(active)!;
     const demand = this.#demand;
-    const ingresses = active.routing.machine.read(liveIngresses);
+    const ingresses = active.machine.read(liveIngresses);
     if (ingresses.length > 0) sent.set(INGRESS, { at: time.now, load: demand });
     for (const { host, httpPort, httpsPort } of ingresses) {
       usage.recordTraffic({ host, httpPort, httpsPort, services: [{ id: ID, requestsPerSecond: demand * TARGET, errorsPerSecond: 0 }] });

@@ -1,6 +1,7 @@
 /** Functions for the workloads of both notifications and autoscaling. */
 import type { Log } from "../../../src/frameworks/common/framework.ts";
-import { acceptRestore, restoreView } from "../../../src/frameworks/services/machine/routing/restores.ts";
+import { acceptRestore } from "../../../src/frameworks/services/machine/tasks/restores.ts";
+import { restoreView } from "../../../src/frameworks/services/features/routes/machine/leftovers.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import { MesarchError, type Term } from "../../../src/sdk/index.ts";
 import type { Instances } from "../built-in/instances.ts";
@@ -37,7 +38,7 @@ export function unmetOf({ queries }: Services, { running }: SimCluster, id: stri
 /** Does what the manual leaves to the user after a restore, whose backup can have agents that no longer exist. */
 export async function repairAfterRestore(services: Services, { plan }: SimCluster, id: string): Promise<void> {
   if (!plan.faults.some(({ name }) => name === "restoreBackup")) return;
-  const { machine } = services.routing;
+  const { machine } = services;
   if (machine.read(restoreView).services.some((service) => service.id === id)) await machine.command(acceptRestore);
   const unreachable = services.queries.instances(id).find(({ phase }) => phase === "unreachable");
   if (unreachable !== undefined) await services.kill([unreachable.taskId]);

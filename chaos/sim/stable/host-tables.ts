@@ -1,6 +1,7 @@
 /** The networks of one host's containers, and the table in them. Both outlive the agent. The agent's own feed follows the table. */
-import { TableFeed, type TableFeedOptions } from "../../../src/agent/networks/stable/table-feed.ts";
-import type { ReceivedTable } from "../../../src/agent/networks/stable/tables.ts";
+import { TableFeed } from "../../../src/agent/networks/names/table-feed.ts";
+import type { FollowerOptions } from "../../../src/agent/services-api/follower.ts";
+import type { ReceivedTable } from "../../../src/agent/networks/names/tables.ts";
 import type { ProvisionerOptions } from "../../../src/agent/runs/provisioner.ts";
 import type { GroupTables } from "../../../src/core/interfaces/group-tables.ts";
 import type { JoinedNetworks, Networks } from "../../../src/core/interfaces/networks.ts";
@@ -9,9 +10,9 @@ import type { SimProcess } from "../virtual-time.ts";
 
 /** Connects a host to the rest of the cluster. */
 export interface TableEnvironment {
-  readonly call: (process: SimProcess, ...request: Parameters<TableFeedOptions["api"]["call"]>) => Promise<unknown>;
-  /** No address is given out twice. */
-  readonly allocate: (runId: string) => string;
+  readonly call: (process: SimProcess, ...request: Parameters<FollowerOptions["api"]["call"]>) => Promise<unknown>;
+  /** Returns one of the free addresses, which other containers of this host have had, or a new one. */
+  readonly allocate: (runId: string, free: readonly string[]) => string;
   /** Draws the time that an update of the containers takes. */
   readonly updateMs: () => number;
   /** There is no table after the last container has left. */
@@ -24,6 +25,7 @@ export class HostTables {
   readonly #joined = new Map<string, JoinedNetworks>();
   /** The domain of each run that follows the table. */
   readonly #members = new Map<string, string>();
+  readonly #usedAddresses = new Set<string>();
   #applied: ReceivedTable | undefined;
 
   constructor(environment: TableEnvironment) {
@@ -45,13 +47,21 @@ export class HostTables {
     return {
       join: (runId, requests) =>
         act(process, () => {
-          const networks = joined.get(runId)?.networks ?? requests.map(({ name }) => ({ name, addresses: [this.#environment.allocate(runId)] }));
+          const networks =
+            joined.get(runId)?.networks ?? requests.map(({ name, excluded }) => ({ name, addresses: [this.#allocate(runId, excluded)] }));
           return joined.set(runId, { namespace: runId, networks }).get(runId)!;
         }),
       joined: (runId) => act(process, () => joined.get(runId)),
       leave: (runId) => act(process, () => void joined.delete(runId)),
       list: () => act(process, () => [...joined.keys()]),
     };
+  }
+
+  #allocate(runId: string, excluded: readonly string[] = []): string {
+    const taken = this.#joined.values().flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses));
+    const address = this.#environment.allocate(runId, [...this.#usedAddresses.difference(new Set([...taken, ...excluded]))]);
+    this.#usedAddresses.add(address);
+    return address;
   }
 
   #groupTables(process: SimProcess, agentId: () => string): GroupTables {

@@ -1,7 +1,7 @@
 /** Carries the agents' polls to the services framework's own endpoint, in place of HTTP. Until the healing, it delays them. */
 import type { ServicesRequest } from "../../../src/core/interfaces/services-api.ts";
 import type { TablesResponse } from "../../../src/core/model/group-table.ts";
-import { groupTables } from "../../../src/frameworks/services/api/group-tables.ts";
+import { groupTables } from "../../../src/frameworks/services/features/names/agent-endpoint.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import { type ApiRequest, MesarchError } from "../../../src/sdk/index.ts";
 import { abortable, anySignal, delay, onAbort } from "../../../src/util/async/abort.ts";
@@ -149,8 +149,8 @@ export class TableLink {
 }
 
 /** A term can launch instances before it serves. Those do not show that their host has a table. */
-function storedInstancesOn({ queries, routing }: Services, host: string): string[] {
-  const idPrefix = routing.machine.read(({ settings }) => settings.idPrefix);
+function storedInstancesOn({ queries, machine }: Services, host: string): string[] {
+  const idPrefix = machine.read(({ settings }) => settings.idPrefix);
   const instances = STABLE_SERVICES.flatMap(({ id }) => queries.instances(id));
   return instances.filter((instance) => instance.host === host && !instance.taskId.includes(idPrefix)).map(({ taskId }) => taskId);
 }

@@ -23,8 +23,8 @@ const NAMES = STABLE_SERVICES.map(({ id }) => id.slice(1));
 export class StableWorkload implements BuiltInWorkload {
   readonly framework: Instances<Services>;
   readonly #cluster: SimCluster;
-  /** The task of each address that a container has had. */
-  readonly #tasks = new Map<string, string>();
+  /** By address: the tasks that have had it. */
+  readonly #tasks = new Map<string, string[]>();
   /** By host. */
   readonly #applied = new Map<string, BackendsByName>();
   #addresses: StableObservations["stableAddresses"] | undefined;
@@ -55,16 +55,26 @@ export class StableWorkload implements BuiltInWorkload {
     const chance = new Chance(plan.seed, `stable/updates/${agent.name}`);
     agent.tables = new HostTables({
       call: (process, request) => link.call(process, request),
-      allocate: (runId) => {
-        const number = this.#tasks.size;
-        const address = `10.1.${Math.floor(number / 250)}.${1 + (number % 250)}`;
-        this.#tasks.set(address, agent.taskOf(runId));
-        return address;
-      },
+      allocate: (runId, free) => this.#allocate(agent.taskOf(runId), free),
       updateMs: () => (time.now < healAt(plan) && chance.happens(SLOW_UPDATE_SHARE) ? chance.pick(SLOW_UPDATES_MS) : UPDATE_MS),
       onApplied: (table) => this.#recordTable(agent.name, table),
     });
     return link;
+  }
+
+  /** It prefers the address of another service. No service gets an address twice, so a table's entry names one task. */
+  #allocate(task: string, free: readonly string[]): string {
+    const number = this.#tasks.size;
+    const name = task.slice(0, task.lastIndexOf("."));
+    const address = free.findLast((each) => this.#taskAt(each, name) === undefined) ?? `10.1.${Math.floor(number / 250)}.${1 + (number % 250)}`;
+    const earlier = this.#tasks.get(address) ?? [];
+    for (const earlierTask of earlier) this.framework.observe("addressReused", { task, address, earlierTask });
+    this.#tasks.set(address, [...earlier, task]);
+    return address;
+  }
+
+  #taskAt(address: string, name: string): string | undefined {
+    return this.#tasks.get(address)?.find((task) => task.startsWith(`${name}.`));
   }
 
   #recordAddresses({ queries }: Services, { tables }: TablesResponse): void {
@@ -81,7 +91,7 @@ export class StableWorkload implements BuiltInWorkload {
     const backends: Record<string, string[]> = {};
     for (const name of NAMES) {
       const target = table?.targets.find(({ address }) => address === addressOf(table, name));
-      if (target !== undefined) backends[name] = target.backends.map((address) => this.#tasks.get(address) ?? address).sort();
+      if (target !== undefined) backends[name] = target.backends.map((address) => this.#taskAt(address, name) ?? address).sort();
     }
     if (!isDeepStrictEqual(backends, this.#applied.get(host) ?? {})) this.framework.observe("stableTable", { host, backends });
     this.#applied.set(host, backends);

@@ -3,12 +3,13 @@ import type { Agent } from "../../agent/agent.ts";
 import type { NestedContainers } from "../../agent/nested/nested-containers.ts";
 import type { ExecutorSessions } from "../../api/executor-sessions.ts";
 import { hasProcess } from "../../core/agent/state.ts";
-import type { Forwarder } from "../dns/forwarder.ts";
+import type { Forwarder } from "../names/forwarder.ts";
 import type { NetworkProbe } from "../networks/cluster/probe.ts";
 import type { MesosReport } from "../reporting/mesos-report.ts";
 import type { TaskContainer } from "../nested/nested-containers.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
 import { agentReadiness } from "../reporting/readiness.ts";
+import type { SpaceGuard } from "../space/space-guard.ts";
 import type { Images } from "../../core/interfaces/images.ts";
 
 /** Until the agent has recovered its state, every run counts as alive, so that nothing is removed or reported as complete. */
@@ -19,6 +20,8 @@ export class AgentReference {
   /** Undefined if this host cannot run containers. */
   networkProbe: NetworkProbe | undefined;
   images: Images | undefined;
+  /** Undefined if the agent reserves no disk space. */
+  spaceGuard: SpaceGuard | undefined;
   /** The host:port of the agent's gRPC server. */
   address: string | undefined;
 
@@ -29,7 +32,7 @@ export class AgentReference {
   readonly executors = (): ExecutorSessions | undefined => this.agent?.executors;
   readonly runOf = (launchId: string): string => this.agent?.runOf(launchId) ?? launchId;
   readonly mayStillWrite = (launchId: string): boolean => this.agent?.holdsLive(launchId) ?? true;
-  readonly needsSandbox = (runId: string): boolean => (this.agent?.holds(runId) ?? true) || this.nested?.holds(runId) === true;
+  readonly needsSandbox = (runId: string): boolean => (this.agent?.needsSandbox(runId) ?? true) || this.nested?.holds(runId) === true;
   readonly hasAddress = (address: string): boolean => this.agent?.hasAddress(address) === true;
   readonly containerOf = (runId: string): TaskContainer | undefined => this.agent?.containerOf(runId);
 

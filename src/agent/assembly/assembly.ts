@@ -17,5 +17,5 @@ export interface Assembly {
   readonly random: Random;
   readonly log: Logger;
   readonly agent: AgentReference;
-  readonly services: ServicesApi;
+  readonly services: ServicesApi & { hasPrincipal(principal: string): boolean };
 }

@@ -1,8 +1,8 @@
 /** Connects the host's DNS forwarder to the masters, which list the DNS servers of the services framework. */
 import type { MasterDialer } from "../../core/interfaces/master-links.ts";
 import type { MasterBatch } from "../../wire/gen/mesarch/v1/agents.ts";
-import { forwarderAddresses } from "../dns/addresses.ts";
-import { Forwarder } from "../dns/forwarder.ts";
+import { forwarderAddresses } from "../names/addresses.ts";
+import { Forwarder } from "../names/forwarder.ts";
 import type { Assembly } from "./assembly.ts";
 
 export async function openForwarder({ options, paths, scope, clock, log }: Assembly): Promise<Forwarder> {

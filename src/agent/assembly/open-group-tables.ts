@@ -1,7 +1,7 @@
 /** Connects the containers that have stable addresses to the tables of the services framework. */
 import type { GroupTables } from "../../core/interfaces/group-tables.ts";
-import type { Forwarder } from "../dns/forwarder.ts";
-import { HostGroupTables } from "../dns/group-tables.ts";
+import type { Forwarder } from "../names/forwarder.ts";
+import { HostGroupTables } from "../names/group-tables.ts";
 import type { Assembly } from "./assembly.ts";
 
 export async function openGroupTables({ paths, scope, clock, log, agent, services }: Assembly, forwarder: Forwarder): Promise<GroupTables> {

@@ -7,7 +7,7 @@ import { hasProcfs } from "../containers/host/process-table.ts";
 import { type DaemonPort, describePort, guardedPorts } from "../daemon-ports/decisions.ts";
 import { PortGuard } from "../daemon-ports/guard.ts";
 import { replyRules, RULE_PREFIX } from "../daemon-ports/reply-rules.ts";
-import { forwarderAddresses } from "../dns/addresses.ts";
+import { forwarderAddresses } from "../names/addresses.ts";
 import { hostFamilies } from "../networks/firewall/firewall.ts";
 import type { Assembly } from "./assembly.ts";
 import type { HostFirewall } from "./open-firewall.ts";

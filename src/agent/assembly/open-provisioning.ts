@@ -4,8 +4,8 @@ import { Provisioner } from "../runs/provisioner.ts";
 import { HostChecks } from "../health-checks/checks.ts";
 import { findHostUser } from "../containers/host/account.ts";
 import { MountedGroupIpc } from "../containers/oci/group-ipc.ts";
-import { reachesForwarder } from "../dns/container-path.ts";
-import type { Forwarder } from "../dns/forwarder.ts";
+import { reachesForwarder } from "../names/container-path.ts";
+import type { Forwarder } from "../names/forwarder.ts";
 import { openImages } from "../images/images.ts";
 import { NetworkProbe } from "../networks/cluster/probe.ts";
 import { type FirewallWatchOptions, watchFirewall } from "../networks/firewall-repair.ts";
@@ -20,6 +20,7 @@ import { openGroupTables } from "./open-group-tables.ts";
 import type { TaskHost } from "./open-task-host.ts";
 import type { ClusterNetwork } from "./open-cluster-network.ts";
 import { peerBlobReader } from "../../api/grpc/image-client.ts";
+import { outsideContainers } from "../../api/grpc/outside-containers.ts";
 import { identityCredentials } from "../../security/channel-credentials.ts";
 
 export interface Provisioning {
@@ -41,6 +42,7 @@ export async function openProvisioning(
 ): Promise<Provisioning> {
   const { options, paths, scope, clock, log, agent, services } = assembly;
   const material = options.security?.material;
+  const { connections } = cluster.isolation;
   const images =
     runtime &&
     (await scope.start(async () =>
@@ -48,9 +50,11 @@ export async function openProvisioning(
         ...options.images,
         directory: paths.images,
         services,
+        connections,
         freeShare: options.diskFreeShare,
-        readPeer: peerBlobReader(material && identityCredentials({ log, material, server: "agent" })),
+        readPeer: peerBlobReader(material && outsideContainers(identityCredentials({ log, material, server: "agent" }), connections)),
         onProgress: (image, line) => log.info(`container image ${line}`, { image }),
+        unheldBytes: (device) => agent.spaceGuard?.unheldBytes(device) ?? 0,
         onPulled: (durationMs) => activity.pullTimes.add(durationMs),
         onPruneError: (error) => log.warn("cannot remove unused images", { error }),
       }),
@@ -72,6 +76,7 @@ export async function openProvisioning(
   agent.networkProbe = runtime && (await scope.start(async () => new NetworkProbe({ networks: isolated, resolves, isPeer: cluster.isPeer, clock })));
   const checks = new HostChecks({
     commands: containers,
+    connections,
     clock,
     agentHosts: [options.ip, options.advertiseHost],
     namespaceOf: (runId) => networks.namespaceOf(runId),

@@ -10,6 +10,7 @@ import { AttachedFiles } from "../../api/host/attached-files.ts";
 import type { FetchCounts, Fetcher } from "../../core/interfaces/fetcher.ts";
 import type { Assembly } from "./assembly.ts";
 import type { TaskHost } from "./open-task-host.ts";
+import { shownVolumes } from "./shown-volumes.ts";
 
 const SANDBOX_CHECK_MS = 60_000;
 
@@ -69,13 +70,13 @@ export async function openSandboxes(
     known: () => agent.report()?.sandboxes() ?? [],
     launched: (container) => agent.nested?.sandboxOf(container),
   });
-  const files = new AttachedFiles(mesosPaths, (sandbox) => agent.agent?.launchVolumes?.shownIn(basename(sandbox)) ?? []);
+  const files = new AttachedFiles(mesosPaths, (sandbox) => shownVolumes(agent.agent?.launchVolumes, basename(sandbox)));
   if (options.logFile !== undefined) files.attach("/slave/log", options.logFile);
   return { collector, owners, mesosPaths, files };
 }
 
 export async function openFetchers({ options, paths, clock }: Assembly, { diskLimits, processes }: TaskHost): Promise<Fetchers> {
-  const cache = await FetchCache.open(paths.fetched, options.fetcher.cacheBytes);
+  const cache = await FetchCache.open(paths.fetched, options.fetcher.cacheBytes, clock);
   const counts = { succeeded: 0, failed: 0 };
   const shared = { ...options.fetcher, limits: diskLimits, cache, counts, tools: processes?.tools, clock };
   return { cache, counts, forRuns: (runs) => new SandboxFetcher({ ...shared, runs }) };

@@ -40,6 +40,7 @@ export async function openGrpcServer(assembly: Assembly, access: AgentAccess, ta
   const copies: CopyServiceOptions = { source: () => agent.agent?.copies, authorize: (caller) => access.authorizeCopies(caller) };
   const images: ImageServiceOptions = {
     images: () => agent.images,
+    isServices: (principal) => assembly.services.hasPrincipal(principal),
     authorizeResolve: (caller) => access.authorizeResolve(caller),
     authorizeRead: (caller) => access.authorizeImageRead(caller),
   };

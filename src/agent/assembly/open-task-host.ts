@@ -1,5 +1,5 @@
 /** Opens what runs processes on this host: control groups, the container runtime, disk limits and monitors. */
-import { NestedContainers } from "../../agent/nested/nested-containers.ts";
+import { NestedContainers, type NestedOptions } from "../../agent/nested/nested-containers.ts";
 import { makesContainers } from "../runs/run-container.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { LaunchedSandboxLinks } from "../sandboxes/launched-sandboxes.ts";
@@ -85,6 +85,7 @@ export async function openNestedContainers(
   { processes, runtime, controlGroups, openRuns }: TaskHost,
   sandboxes: SandboxCollector,
   fetcher: Fetcher,
+  isolateUser: NestedOptions["isolateUser"],
 ): Promise<NestedContainers | undefined> {
   if (processes === undefined) return undefined;
   const containers = await openRuns(paths.launched, processes.tools);
@@ -96,6 +97,7 @@ export async function openNestedContainers(
     channels: new ProcessChannels({ runtime, controlGroups, tools: processes.tools, portsOf: (runId) => processes.portsOf(runId) }),
     sandboxes: new LaunchedSandboxLinks(sandboxes),
     fetcher,
+    isolateUser,
     clock,
     signal: scope.signal,
     random,

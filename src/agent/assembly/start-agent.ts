@@ -127,7 +127,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     log.warn("cannot save the addresses of masters for the next start", { error }),
   );
   const fetchers = await openFetchers(assembly, host);
-  const nested = await openNestedContainers(assembly, host, collector, fetchers.forRuns(paths.launched));
+  const nested = await openNestedContainers(assembly, host, collector, fetchers.forRuns(paths.launched), network.isolation.isolateNestedUser);
   reference.nested = nested;
   const activity: HostActivity = { sandboxes: collector, pullTimes: new DurationWindow(), recoverySeconds: undefined };
   const { provisioner, images, checks, startFirewallWatch } = await openProvisioning(assembly, host, activity, forwarder, network, firewall);
@@ -167,7 +167,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     provisioner,
     sandboxes: collector,
     ...volumes,
-    copies: openCopies(assembly, snapshots),
+    copies: openCopies(assembly, snapshots, network.isolation.connections),
     dialer,
     knownMasters,
     network: network.member,

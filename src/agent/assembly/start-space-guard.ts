@@ -10,7 +10,7 @@ import type { Assembly } from "./assembly.ts";
 import type { TaskHost } from "./open-task-host.ts";
 
 export function startSpaceGuard(
-  { options, paths, scope, clock, log }: Assembly,
+  { options, paths, scope, clock, log, agent }: Assembly,
   state: Readonly<AgentState>,
   { processes }: TaskHost,
   volumes: TaskVolumes,
@@ -38,5 +38,6 @@ export function startSpaceGuard(
     clock,
     log,
   });
+  agent.spaceGuard = guard;
   scope.run((signal) => guard.run(signal));
 }

@@ -6,6 +6,7 @@ import type { InteractiveRuns } from "../../core/interfaces/interactive-runs.ts"
 import type { TaskOperations } from "../../core/interfaces/task-operations.ts";
 import { isLaunchId } from "../../core/model/ids.ts";
 import type { Assembly } from "./assembly.ts";
+import { shownVolumes } from "./shown-volumes.ts";
 
 const ROOT = "/sandbox";
 
@@ -19,7 +20,7 @@ export function taskOperations({ paths, agent: reference }: Assembly, runs: Inte
     if (!isLaunchId(launchId)) throw new MesarchError("invalid", "the launch id is not valid");
     const agent = recovered();
     const runId = agent.runOf(launchId);
-    return new AttachedFiles(new Map([[ROOT, paths.sandbox(runId)]]), () => agent.launchVolumes?.shownIn(runId) ?? []);
+    return new AttachedFiles(new Map([[ROOT, paths.sandbox(runId)]]), () => shownVolumes(agent.launchVolumes, runId));
   };
   return {
     async *listFiles({ launchId, path }) {

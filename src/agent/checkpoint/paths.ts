@@ -13,6 +13,7 @@
  *     ├── revocations         its copy of the revoked tokens and identities
  *     ├── cluster-network     its subnet, and the routes to the other agents
  *     ├── network-policies    whom its containers admit on an isolated network
+ *     ├── network-users       the further Unix users of its tasks, which have the identities of their owners there
  *     ├── network-rules/      the rules of that isolation, which a watcher loads again after a reload of the firewall
  *     ├── host-access         who may reach private ports, if the cluster restricts that
  *     ├── executor-key        makes the tokens of executors, if they have some
@@ -61,6 +62,7 @@ export interface WorkPaths {
   readonly networks: string;
   readonly networkPolicies: string;
   readonly networkRules: string;
+  readonly networkUsers: string;
   readonly ipc: string;
   readonly images: string;
   readonly dns: string;
@@ -95,6 +97,7 @@ export function workPaths(root: string): WorkPaths {
     networks: join(root, "networks"),
     networkPolicies: join(root, "network-policies"),
     networkRules: join(root, "network-rules"),
+    networkUsers: join(root, "network-users"),
     ipc: join(root, "ipc"),
     images: join(root, "images"),
     dns: join(root, "dns"),

@@ -10,6 +10,7 @@ import type {
   InnerCommand,
   InnerCommands,
   InnerEnd,
+  MemoryClaim,
   RunLimits,
   RunListener,
   RunSpec,
@@ -18,7 +19,8 @@ import type {
   SharedLimits,
 } from "../../core/interfaces/containers.ts";
 import type { ControlGroups } from "./cgroups/control-groups.ts";
-import { exceededMemoryLimit, recordSurvivedOomKills } from "./cgroups/memory-limit.ts";
+import { MemoryGuard } from "./cgroups/memory-guard.ts";
+import { exceededMemoryLimit, recordSurvivedOomKills, wasKilledInShortage } from "./cgroups/memory-limit.ts";
 import { OomWatch } from "./cgroups/oom-watch.ts";
 import { withSharedLimits } from "./cgroups/shared-group.ts";
 import type { DiskLimiter } from "./disk/host-disk-limits.ts";
@@ -98,6 +100,8 @@ export class ProcessContainers implements Containers, InnerCommands {
   #rotation: LogRotation | undefined;
   #disk: DiskUse | undefined;
   #oom: OomWatch | undefined;
+  readonly #memory: MemoryGuard | undefined;
+  #memoryClaimOf: (runId: string) => MemoryClaim | undefined = () => undefined;
   #diskLimitOf: (runId: string) => number | undefined = () => undefined;
   #sharedLimitsOf: SharedLimits = () => undefined;
   #graceOf: (runId: string) => number | undefined = () => undefined;
@@ -117,6 +121,15 @@ export class ProcessContainers implements Containers, InnerCommands {
     this.tools = tools;
     this.#spares = new SpareDirectories(options.directory);
     this.#inner = new InnerProcesses(options.directory, tools, options.controlGroups, options.runtime);
+    this.#memory =
+      options.controlGroups &&
+      new MemoryGuard({
+        clock: this.#clock,
+        groups: options.controlGroups,
+        runs: () => this.liveRuns(),
+        claimOf: (runId) => this.#memoryClaimOf(runId),
+        kill: (runId) => this.#killInShortage(runId).catch((problem: unknown) => this.#report(`kill of run ${runId}`, problem)),
+      });
     this.#kills = new KillEnforcer({
       clock: this.#clock,
       directoryOf: (runId) => this.#directoryOf(runId),
@@ -182,7 +195,8 @@ export class ProcessContainers implements Containers, InnerCommands {
       if (hasProcfs && spec.attended !== true && spec.container === undefined) await this.#spares.moveTo(runDirectory);
       // In a new ledger the grace period costs no further write, and no inspection after that.
       const graceMs = this.#graceOf(runId);
-      await prepareRun(runDirectory, command, owner, this.tools, graceMs === undefined ? [] : [`grace ${secondsText(graceMs)}`]);
+      const launch = { ...command, hostMemoryBytes: this.#memory?.totalBytes };
+      await prepareRun(runDirectory, launch, owner, this.tools, graceMs === undefined ? [] : [`grace ${secondsText(graceMs)}`]);
       await using files = await openRunFiles(spec, runDirectory, owner);
       signal?.throwIfAborted();
       if (files.attended !== undefined) this.streams.attend(runId, files.attended);
@@ -291,6 +305,10 @@ export class ProcessContainers implements Containers, InnerCommands {
     this.#diskLimitOf = limitOf;
   }
 
+  guardMemory(claimOf: (runId: string) => MemoryClaim | undefined): void {
+    this.#memoryClaimOf = claimOf;
+  }
+
   shareLimits(limitsOf: SharedLimits): void {
     this.#sharedLimitsOf = limitsOf;
   }
@@ -318,7 +336,9 @@ export class ProcessContainers implements Containers, InnerCommands {
     const check = (runId: string): Promise<void> =>
       this.#keepMemoryLimit(runId).catch((problem: unknown) => this.#report(`memory limit of run ${runId}`, problem));
     const hasOomKill = (runId: string): boolean => this.#options.controlGroups?.exceededMemory(runId) !== undefined;
-    if (this.#options.controlGroups !== undefined) this.#oom = new OomWatch({ clock: this.#clock, runs: () => watch.live(), hasOomKill, check });
+    const guard = this.#memory;
+    if (guard !== undefined)
+      this.#oom = new OomWatch({ clock: this.#clock, runs: () => watch.live(), hasOomKill, check, onPoll: () => guard.poll() });
     if (!this.tools.diskUse) return;
     this.#disk = new DiskUse({
       clock: this.#clock,
@@ -386,6 +406,9 @@ export class ProcessContainers implements Containers, InnerCommands {
     const { returned, ...state } = finding.state;
     // Of a container it is the runtime that returned: its command may have been ended by a signal.
     const isSure = returned === true && !isUnderRuntime(this.#directoryOf(runId));
+    if (memoryLimit === undefined && wasKilledInShortage(this.#options.controlGroups, runId, finding.ledger)) {
+      return { ...finding, state: { ...state, memoryShortage: true } };
+    }
     const failure = state.killed || memoryLimit !== undefined ? undefined : await findLaunchFailure(this.#directoryOf(runId), state.status);
     if (failure !== undefined) return { ...finding, state: { ...state, status: failure.status, launchError: failure.cause } };
     return { ...finding, state: { ...state, ...(isSure && { returned }), ...(memoryLimit !== undefined && { memoryLimit }) } };
@@ -418,6 +441,16 @@ export class ProcessContainers implements Containers, InnerCommands {
     if (limit === undefined || state.kind !== "running" || ledger.graceSeconds !== undefined) return;
     // The reason survives a reboot, unlike the control group. The kill is due even if it cannot be written.
     if (ledger.memoryLimit === undefined) await append(runDirectory, `exceeded memory ${limit}`).catch(() => {});
+    await this.kill(runId, 0);
+  }
+
+  /** A kill under way keeps its reason, and loses its grace period. */
+  async #killInShortage(runId: string): Promise<void> {
+    const runDirectory = this.#directoryOf(runId);
+    const { state, ledger } = await inspectRun(runDirectory, this.#boot);
+    if (state.kind !== "running") return;
+    // The kill is due even if its reason cannot be written.
+    if (ledger.graceSeconds === undefined) await append(runDirectory, "short of memory").catch(() => {});
     await this.kill(runId, 0);
   }
 

@@ -6,7 +6,7 @@ import { admitPlainTask } from "../../core/copies/admission.ts";
 import { ownershipOf } from "../../core/copies/ownership.ts";
 import { historyOf, type SetRecord, type VolumeSet } from "../../core/copies/set-record.ts";
 import type { RunSpec, RunState } from "../../core/interfaces/containers.ts";
-import type { CopySource, CopyTransport, Ownership } from "../../core/interfaces/copy-transport.ts";
+import type { CheckFetch, CopySource, CopyTransport, Ownership } from "../../core/interfaces/copy-transport.ts";
 import type { LeaseWatchdog } from "../../core/interfaces/lease-watchdog.ts";
 import type { SetKey, SnapshotStore } from "../../core/interfaces/snapshot-store.ts";
 import type { CopyProblem } from "../../core/model/copy-tasks.ts";
@@ -42,6 +42,8 @@ export interface CopyPorts {
   readonly store: SnapshotStore<SetRecord>;
   readonly transport: CopyTransport;
   readonly watchdog: LeaseWatchdog;
+  /** Default: no master answers. It is needed only where callers are authenticated. */
+  readonly checkFetch?: CheckFetch | undefined;
 }
 
 export interface CopiesOptions extends CopyPorts {
@@ -107,6 +109,7 @@ export class Copies {
       clock,
       signal,
       agentId,
+      checkFetch: options.checkFetch ?? (async (): Promise<undefined> => undefined),
       ownershipOf: ownerOf,
       isInUse: (key) => this.#isInUse([key]),
       leaseOf: (key) => this.#writerOf(key)?.lease,

@@ -6,7 +6,7 @@ import { historyOf, stateOf, type VolumeSet } from "../../core/copies/set-record
 import type { Ownership } from "../../core/interfaces/copy-transport.ts";
 import type { SetKey } from "../../core/interfaces/snapshot-store.ts";
 import { reportIn } from "../../core/model/copy-labels.ts";
-import type { CopyInstruction, CopyReport } from "../../core/model/copy-tasks.ts";
+import type { CopyInstruction, CopyReport, TransferWait } from "../../core/model/copy-tasks.ts";
 import { DEFAULT_VOLUME_MIB, isGeneratedVolume } from "../../core/model/default-volumes.ts";
 import { type VolumeMount, volumeMountsOf, type VolumeSpec } from "../../core/model/volume-spec.ts";
 import type { Clock } from "../../util/async/clock.ts";
@@ -17,7 +17,7 @@ const PROGRESS_MS = 5_000;
 export type Instructed<Action extends CopyInstruction["action"]> = Extract<CopyInstruction, { action: Action }>;
 type Send = Extract<Input, { kind: "copyReported" }>["send"];
 /** The part of a report that belongs to the task, and not to its set. */
-type Findings = Pick<CopyReport, "snapshot" | "leaseSeconds" | "progress" | "problem" | "images">;
+type Findings = Pick<CopyReport, "snapshot" | "leaseSeconds" | "progress" | "wait" | "problem" | "images">;
 
 export interface CopyTaskOptions {
   readonly address: string;
@@ -82,6 +82,18 @@ export class CopyTask {
       });
     } finally {
       this.findings = { ...this.findings, progress: undefined };
+    }
+  }
+
+  /** Resolves as `waiting` does, and reports the reason while that takes long. */
+  async reportingWait<T>(wait: TransferWait | undefined, waiting: Promise<T>): Promise<T> {
+    if (wait === undefined) return waiting;
+    const cancel = this.#options.clock.after(PROGRESS_MS, () => this.report("always", { wait }));
+    try {
+      return await waiting;
+    } finally {
+      cancel();
+      if (this.findings.wait !== undefined) this.report("always", { wait: undefined });
     }
   }
 

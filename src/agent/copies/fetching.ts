@@ -9,6 +9,7 @@ import { abortable } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { sameContent } from "../../util/base/same-content.ts";
 import { describeError } from "../runs/preparation/pipeline.ts";
+import { projectOf } from "../runs/run-spec.ts";
 import type { CopyTask } from "./copy-task.ts";
 import { CopyError, isFull, problemOf } from "./problems.ts";
 import { StallTimer } from "./stall-timer.ts";
@@ -60,10 +61,14 @@ export class SnapshotFetcher {
     const { sets, transport, clock } = this.#options;
     const { source, purpose } = wanted;
     const needsAll = this.#needAll.has(task);
-    const request: FetchRequest = { ...wanted, ...this.callerFor(task), snapshots: historyOf(sets.get(key)), needsAll };
+    const project = projectOf(task.task.accepted.task!);
+    const request: FetchRequest = { ...wanted, ...this.callerFor(task), project, snapshots: historyOf(sets.get(key)), needsAll };
     using transfer = new StallTimer(clock, signal);
     const kind = needsAll || request.snapshots.length === 0 ? "complete" : "difference";
-    if (purpose !== "handover") await this.#slots.acquire(kind, source.agentId, transfer.signal);
+    if (purpose !== "handover") {
+      const { waitsFor, granted } = this.#slots.request(kind, request, source.agentId, transfer.signal);
+      await task.reportingWait(waitsFor && { side: "target", cause: waitsFor }, granted);
+    }
     let receiving: Promise<SnapshotId> | undefined;
     const receive = (answer: FetchAnswer, data: AsyncIterable<Uint8Array>): Promise<SnapshotId> => {
       transfer.stop();
@@ -90,7 +95,8 @@ export class SnapshotFetcher {
     if (request.purpose !== "seed") await this.#keepLeftBehind(key, answer.set!);
     await store.matchSource?.(key, answer.set!.growingBytes);
     try {
-      await store.receive(key, snapshot, await data.begin(), data.signal);
+      const chunks = await task.reportingWait(answer.waitsFor && { side: "source", cause: answer.waitsFor }, data.begin());
+      await store.receive(key, snapshot, chunks, data.signal);
     } catch (error) {
       if (data.failure !== undefined) throw unreachable(request.source, data.failure);
       if (!isFull(error) && answer.parent !== undefined) this.#needAll.add(task);

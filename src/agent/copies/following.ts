@@ -1,6 +1,6 @@
 /** Runs the work of a `follow` task: the rounds (21.3), and the renewals of the writer's lease (21.6). */
 import type { CopyTransport, RenewAnswer } from "../../core/interfaces/copy-transport.ts";
-import { abortable, delay, withDeadline } from "../../util/async/abort.ts";
+import { abortable, delay, repeat, withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { backoffMs } from "../../util/base/backoff.ts";
 import type { CopyTask, Instructed } from "./copy-task.ts";
@@ -52,14 +52,12 @@ async function renewLease(task: CopyTask, instruction: Instructed<"follow">, opt
   const { source, lineage, generation, leaseSerial } = instruction;
   if (leaseSerial === undefined) return;
   let last: RenewAnswer = NO_RENEWAL;
-  while (!signal.aborted) {
-    {
-      using deadline = withDeadline(signal, Math.max(MIN_RENEWAL_TIMEOUT_MS, 2 * last.againMs), clock);
-      const request = { ...fetcher.callerFor(task), source, lineage, generation, leaseSerial, token: last.token };
-      const again: RenewAnswer = { token: last.token, againMs: Math.min(last.againMs || Infinity, NO_RENEWAL.againMs) };
-      // The rounds report a source that does not answer.
-      last = await abortable(transport.renew(request, deadline.signal), deadline.signal).catch(() => again);
-    }
-    await delay(Math.max(MIN_RENEWAL_PAUSE_MS, last.againMs), signal, clock).catch(() => {});
-  }
+  await repeat(signal, clock, async () => {
+    using deadline = withDeadline(signal, Math.max(MIN_RENEWAL_TIMEOUT_MS, 2 * last.againMs), clock);
+    const request = { ...fetcher.callerFor(task), source, lineage, generation, leaseSerial, token: last.token };
+    const again: RenewAnswer = { token: last.token, againMs: Math.min(last.againMs || Infinity, NO_RENEWAL.againMs) };
+    // The rounds report a source that does not answer.
+    last = await abortable(transport.renew(request, deadline.signal), deadline.signal).catch(() => again);
+    return Math.max(MIN_RENEWAL_PAUSE_MS, last.againMs);
+  });
 }

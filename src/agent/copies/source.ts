@@ -5,6 +5,7 @@ import { isShort } from "../../core/copies/retention.ts";
 import { afterRound, followerId, parentFor, serviceFor } from "../../core/copies/serving.ts";
 import { historyOf, stateOf, type VolumeSet } from "../../core/copies/set-record.ts";
 import type {
+  CheckFetch,
   CopySource,
   FetchAnswer,
   FetchRequest,
@@ -19,10 +20,11 @@ import type { CopyProblem, SnapshotId } from "../../core/model/copy-tasks.ts";
 import { abortable } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import { FetchPermits } from "./fetch-permits.ts";
 import { type Lease, NO_RENEWAL } from "./lease.ts";
 import { CopyError, problemOf } from "./problems.ts";
 import { STALL_MS, StallTimer } from "./stall-timer.ts";
-import { TransferSlots } from "./transfer-slots.ts";
+import { type Slot, TransferSlots } from "./transfer-slots.ts";
 import { nameOf, type VolumeSets } from "./volume-sets.ts";
 
 const HEARTBEAT_MS = STALL_MS / 4;
@@ -41,6 +43,7 @@ export interface SourceOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly agentId: () => string;
+  readonly checkFetch: CheckFetch;
   /** Undefined if this agent has no such volume. */
   readonly ownershipOf: (volume: SetKey) => Ownership | undefined;
   /** Whether a task that has not ended has a volume of the set. */
@@ -58,28 +61,37 @@ interface Offer {
 export class SnapshotSource implements CopySource {
   readonly #options: SourceOptions;
   readonly #slots = new TransferSlots();
+  readonly #permits: FetchPermits;
   /** By set and target. A new request ends the earlier one, whose caller has given up. */
   readonly #transfers = new Map<string, StallTimer>();
 
   constructor(options: SourceOptions) {
     this.#options = options;
+    this.#permits = new FetchPermits(options.checkFetch, options.clock, options.sets);
     options.signal.addEventListener("abort", () => this.#transfers.forEach((transfer) => transfer.abort(stopping())), { once: true });
   }
 
   async fetch<T>(request: FetchRequest, receive: Receiver<T>, signal: AbortSignal): Promise<T> {
     const { sets, clock } = this.#options;
     if (this.#options.signal.aborted) throw stopping();
-    const key = this.#find(request)?.key;
-    if (key === undefined) return receive({ problem: NO_SET }, nothing());
+    const found = this.#find(request);
+    if (found === undefined) return receive({ problem: NO_SET }, nothing());
+    const { key } = found;
+    const denial = request.caller === undefined ? undefined : await this.#permits.denialOf(found, request, signal);
+    if (denial !== undefined) return receive({ problem: denial }, nothing());
+    if (this.#options.signal.aborted) throw stopping();
     using transfer = new StallTimer(clock, signal);
     using held = new DisposableStack();
     const name = `${nameOf(key)} ${followerId(request.target)}`;
     this.#transfers.get(name)?.abort(new MesarchError("cancelled", "a newer request has replaced this one"));
     this.#transfers.set(name, transfer);
     held.defer(() => void (this.#transfers.get(name) === transfer && this.#transfers.delete(name)));
+    let isUrgent = false;
     const answer = await sets.exclusively(key, async (): Promise<FetchAnswer> => {
       transfer.signal.throwIfAborted();
       if (this.#find(request) === undefined) return { problem: NO_SET };
+      // The application is down during a handover, so that does not wait. A set that has handed over is a copy, and its repetitions do wait.
+      isUrgent = request.purpose === "handover" && sets.get(key).state.role === "writer";
       try {
         const { snapshot, parent } = await this.#offer(key, request);
         held.use(sets.pin(key, [snapshot, parent ?? snapshot], () => transfer.abort(new MesarchError("exhausted", SHORT_OF_SPACE.message))));
@@ -92,7 +104,10 @@ export class SnapshotSource implements CopySource {
     const hasData = snapshot !== undefined && !request.snapshots.includes(snapshot);
     // A receiver that has stopped reading holds neither the slot nor the snapshots.
     transfer.signal.addEventListener("abort", () => held.dispose(), { once: true });
-    return await receive(answer, hasData ? this.#send(key, request, { snapshot, parent }, transfer) : nothing());
+    if (!hasData) return await receive(answer, nothing());
+    const kind = parent === undefined ? "complete" : "difference";
+    const slot = isUrgent ? undefined : this.#slots.request(kind, request, request.target.agentId, transfer.signal);
+    return await receive({ ...answer, waitsFor: slot?.waitsFor }, this.#send(key, { snapshot, parent }, slot, transfer));
   }
 
   async renew(request: RenewRequest): Promise<RenewAnswer> {
@@ -130,12 +145,10 @@ export class SnapshotSource implements CopySource {
     return { snapshot, parent };
   }
 
-  async *#send(key: SetKey, { purpose, target }: FetchRequest, { snapshot, parent }: Offer, transfer: StallTimer): AsyncIterable<Uint8Array> {
+  async *#send(key: SetKey, { snapshot, parent }: Offer, slot: Slot | undefined, transfer: StallTimer): AsyncIterable<Uint8Array> {
     const { sets, clock } = this.#options;
     const { signal } = transfer;
-    // The application is down during a handover, so that does not wait.
-    const kind = parent === undefined ? "complete" : "difference";
-    if (purpose !== "handover") yield* withHeartbeats(this.#slots.acquire(kind, target.agentId, signal), Infinity, clock);
+    if (slot !== undefined) yield* withHeartbeats(slot.granted, Infinity, clock);
     const chunks = sets.store.send(key, snapshot, parent, signal)[Symbol.asyncIterator]();
     try {
       for (;;) {

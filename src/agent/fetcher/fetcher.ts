@@ -17,7 +17,7 @@ import { uriWithoutSecrets } from "../../util/base/uri-secrets.ts";
 import { SYSTEM_PATH } from "../../util/programs/environment.ts";
 import type { DiskLimits } from "../../core/interfaces/disk-limits.ts";
 import type { FetchCounts, Fetcher, FetchRequest } from "../../core/interfaces/fetcher.ts";
-import { FetchCache, type Load } from "./cache.ts";
+import { FetchCache, type Load, NoCacheRoomError } from "./cache.ts";
 import { readUri, type Source } from "../../core/model/fetch-uri.ts";
 import { StallDetector } from "./stall-detector.ts";
 import { conditionOf, hasChanged, isTemporary, parseTransfer, type Transfer, type Version, versionOf } from "./transfer.ts";
@@ -89,7 +89,7 @@ export class SandboxFetcher implements Fetcher {
     }
   }
 
-  async #fetchAll({ runId, sandbox, user, grant, uris, fallbackUser }: FetchRequest, signal: AbortSignal): Promise<void> {
+  async #fetchAll({ runId, sandbox, user, grant, tenant, uris, fallbackUser }: FetchRequest, signal: AbortSignal): Promise<void> {
     const tools = this.#options.tools ?? (await (this.#tools ??= probeTools(SYSTEM_PATH)));
     const account = await findRunAccount({ user, grant }, tools.changeUser).catch((error: unknown) => {
       if (fallbackUser === undefined || toMesarchError(error).code !== "invalid") throw error;
@@ -103,7 +103,7 @@ export class SandboxFetcher implements Fetcher {
     await recreateSandbox();
     try {
       const fetchUris = async (combined: AbortSignal): Promise<void> => {
-        for (const uri of uris) await this.#fetchUri(uri, scriptUser, sandbox, combined);
+        for (const uri of uris) await this.#fetchUri(uri, scriptUser, tenant?.owner, sandbox, combined);
       };
       await runWithPeriodicCheck(() => checkFreeSpace(sandbox), CHECK_INTERVAL_MS, fetchUris, signal, this.#options.clock ?? systemClock);
       await checkLogs(sandbox, scriptUser.account);
@@ -124,7 +124,8 @@ export class SandboxFetcher implements Fetcher {
     await (limits === undefined ? removeTree(sandbox) : limits.empty(runId));
   }
 
-  async #fetchUri(uri: Uri, scriptUser: ScriptUser, sandbox: string, signal: AbortSignal): Promise<void> {
+  /** Tenants that share a user do not share cached files, because isolation may let only one of them reach the server. */
+  async #fetchUri(uri: Uri, scriptUser: ScriptUser, owner: string | undefined, sandbox: string, signal: AbortSignal): Promise<void> {
     const { cache, frameworksHome, stallMs } = this.#options;
     try {
       const plan = readUri({ ...uri, cache: uri.cache === true && cache.maxBytes > 0 }, frameworksHome);
@@ -135,7 +136,10 @@ export class SandboxFetcher implements Fetcher {
         this.#retry(() => this.#run(scriptUser, variables, { directory: sandbox, input }, signal), signal);
       const load: Load = (file, cached, loading) => this.#load(scriptUser, source, file, cached, loading);
       const key = JSON.stringify([scriptUser.account?.uid, source]);
-      await (plan.isCached ? cache.use(key, load, signal, (input) => run(to, input)) : run({ ...from, ...to }));
+      const runUncached = (): Promise<Transfer> => run({ ...from, ...to });
+      // In the sandbox, the file counts against the task's own disk limit.
+      const bypassCache = (error: unknown): Promise<Transfer> => (error instanceof NoCacheRoomError ? runUncached() : Promise.reject(error));
+      await (plan.isCached ? cache.use(key, owner, load, signal, (input) => run(to, input)).catch(bypassCache) : runUncached());
     } catch (error) {
       signal.throwIfAborted();
       const { code, message, remedy } = toMesarchError(error);

@@ -3,7 +3,8 @@ import { withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { Semaphore } from "../../util/async/semaphore.ts";
 import { toMesarchError } from "../../util/base/errors.ts";
-import type { Checks, ListeningSocket, ProbeResult, Probe, ProbedNetwork } from "../../core/interfaces/checks.ts";
+import type { TenantConnections } from "../../util/net/connect.ts";
+import type { Checks, ListeningSocket, ProbeResult, Probe } from "../../core/interfaces/checks.ts";
 import type { InnerCommand, InnerCommands } from "../../core/interfaces/containers.ts";
 import { type Connector, connectorOnHost } from "./connection.ts";
 import { probeHttp } from "./http.ts";
@@ -14,6 +15,8 @@ import { probeTcp } from "./tcp.ts";
 export interface HostChecksOptions {
   readonly commands: InnerCommands;
   readonly clock: Clock;
+  /** If absent, all checks on the host's network connect as the agent. */
+  readonly connections?: TenantConnections;
   /** The addresses and names under which the agent advertises its tasks. Checks on the host's network try them after loopback. */
   readonly agentHosts?: readonly string[];
   /** Returns the path of the network namespace that a run has joined. */
@@ -75,15 +78,17 @@ export class HostChecks implements Checks {
       case "command":
         return this.#probeCommand(probe.command, signal);
       case "http":
-        return probeHttp(probe.url, this.#connector(probe.network), signal);
+        return probeHttp(probe.url, this.#connector(probe), signal);
       case "tcp":
-        return probeTcp(probe.host, probe.port, this.#connector(probe.network), signal);
+        return probeTcp(probe.host, probe.port, this.#connector(probe), signal);
     }
   }
 
-  #connector(network: ProbedNetwork | undefined): Connector {
-    const { agentHosts = [], namespaceOf } = this.#options;
-    return network === undefined ? connectorOnHost(agentHosts) : connectorIn({ path: namespaceOf(network.runId), addresses: network.addresses });
+  #connector({ network, tenant }: Extract<Probe, { kind: "http" | "tcp" }>): Connector {
+    const { agentHosts = [], namespaceOf, connections } = this.#options;
+    if (network !== undefined) return connectorIn({ path: namespaceOf(network.runId), addresses: network.addresses });
+    const connect = tenant && connections?.connectAs(tenant.identity);
+    return connectorOnHost(agentHosts, connect && { connect, ownPort: tenant.ownPort });
   }
 
   async #probeCommand(command: InnerCommand, signal: AbortSignal): Promise<ProbeResult> {

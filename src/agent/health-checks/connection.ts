@@ -5,6 +5,7 @@ import { connect, type TcpNetConnectOpts } from "node:net";
 import type { Duplex } from "node:stream";
 import { hostOf } from "../../core/model/host-port.ts";
 import { abortable } from "../../util/async/abort.ts";
+import type { Connect } from "../../util/net/connect.ts";
 import { rethrowHostError } from "./host-error.ts";
 
 export interface Connection {
@@ -27,11 +28,17 @@ export const connectFromHost: Connector = async (host, port, signal) => ({ strea
 /**
  * For tasks on the host's network. A connection to the loopback address falls back to the addresses of `agentHosts` of the same IP
  * version, for servers that bind only those. If none accepts, it rejects with the error of the loopback address.
+ *
+ * With `tenant`, the agent connects as itself only to the port that it has allocated to the task, so a usual check needs no process.
  */
-export function connectorOnHost(agentHosts: readonly string[]): Connector {
+export function connectorOnHost(
+  agentHosts: readonly string[],
+  tenant?: { readonly connect: Connect; readonly ownPort: number | undefined },
+): Connector {
   return async (host, port, signal) => {
+    const asTenant = LOOPBACK_FAMILIES.has(host) && port === tenant?.ownPort ? undefined : tenant?.connect;
     try {
-      return await connectFromHost(host, port, signal);
+      return { stream: await (asTenant?.(host, port, signal) ?? open({ host, port }, signal)) };
     } catch (error) {
       signal.throwIfAborted();
       rethrowHostError(error);
@@ -39,7 +46,8 @@ export function connectorOnHost(agentHosts: readonly string[]): Connector {
       if (family === undefined) throw error;
       for await (const substitute of addressesOf(agentHosts, family, signal)) {
         // An advertised address may be a NAT gateway's. Binding to it then fails, so the check never leaves this host.
-        const stream = await open({ host: substitute, port, localAddress: substitute }, signal).catch(rethrowHostError);
+        const connecting = asTenant?.(substitute, port, signal, substitute) ?? open({ host: substitute, port, localAddress: substitute }, signal);
+        const stream = await connecting.catch(rethrowHostError);
         if (stream !== undefined) return { stream, substitute };
         signal.throwIfAborted();
       }

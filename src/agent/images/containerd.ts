@@ -39,6 +39,13 @@ interface ContainerdCallOptions {
   readonly lease?: string | undefined;
 }
 
+export interface BlobWrite {
+  readonly ref: string;
+  readonly blob: Descriptor;
+  readonly lease: string;
+  readonly needsProof: boolean;
+}
+
 export class Containerd implements Disposable {
   readonly socket: string;
   readonly #client: Client;
@@ -142,16 +149,15 @@ export class Containerd implements Disposable {
   /**
    * Stores a blob unless it exists. `source` yields its bytes from an offset, so that an earlier write with the same `ref` is resumed.
    * A `ref` must not be used concurrently: that would block all other writes for a while.
+   * With `needsProof`, all bytes must arrive under this `ref`, even if containerd has the blob in this or another namespace.
    * Rejects with a gRPC status, with `invalid` if the bytes do not match the digest, or with the error of `source`.
    */
-  write(ref: string, blob: Descriptor, lease: string, signal: AbortSignal, source: (offset: number) => AsyncIterable<Uint8Array>): Promise<void> {
-    return this.#withHealthCheck((combined) => this.#write(ref, blob, lease, combined, source), signal);
+  write(request: BlobWrite, signal: AbortSignal, source: (offset: number) => AsyncIterable<Uint8Array>): Promise<void> {
+    return this.#withHealthCheck((combined) => this.#write(request, combined, source), signal);
   }
 
   async #write(
-    ref: string,
-    blob: Descriptor,
-    lease: string,
+    { ref, blob, lease, needsProof }: BlobWrite,
     signal: AbortSignal,
     source: (offset: number) => AsyncIterable<Uint8Array>,
   ): Promise<void> {
@@ -164,21 +170,29 @@ export class Containerd implements Disposable {
     );
     const stopListening = onAbort(signal, () => call.cancel());
     const responses = call[Symbol.asyncIterator]() as AsyncIterator<WriteContentResponse>;
-    const send = async (action: WriteAction, offset: number, data: Uint8Array = new Uint8Array()): Promise<number> => {
-      call.write({ action, ref, offset, data, total: blob.size, expected: action === WriteAction.WRITE ? "" : blob.digest });
+    // containerd accepts a message that names the digest of a stored blob without looking at the bytes.
+    const send = async (
+      action: WriteAction,
+      offset: number,
+      expected: string,
+      data: Uint8Array = new Uint8Array(),
+    ): Promise<WriteContentResponse> => {
+      call.write({ action, ref, offset, data, total: blob.size, expected });
       const stopWaiting = startTimeout(LONG_CALL_TIMEOUT_MS, () => call.cancel());
       const { value, done } = await responses.next().finally(stopWaiting);
       if (done === true) throw Object.assign(new Error("containerd closed the stream"), { code: status.UNAVAILABLE, details: "" });
-      return (value as WriteContentResponse).offset;
+      return value as WriteContentResponse;
     };
+    let isProven = !needsProof;
     try {
-      let offset = await send(WriteAction.STAT, 0);
-      for await (const data of mergeChunks(source(offset), CHUNK_BYTES)) offset = await send(WriteAction.WRITE, offset, data);
-      await send(WriteAction.COMMIT, offset);
+      let { offset } = await send(WriteAction.STAT, 0, needsProof ? "" : blob.digest);
+      for await (const data of mergeChunks(source(offset), CHUNK_BYTES)) ({ offset } = await send(WriteAction.WRITE, offset, "", data));
+      isProven ||= (await send(WriteAction.STAT, offset, "")).digest === blob.digest;
+      await send(WriteAction.COMMIT, offset, blob.digest);
     } catch (error) {
       signal.throwIfAborted();
-      if (hasStatus(error, status.ALREADY_EXISTS)) return;
-      if (!hasStatus(error, status.FAILED_PRECONDITION)) throw error;
+      if (hasStatus(error, status.ALREADY_EXISTS) && isProven) return;
+      if (!hasStatus(error, status.FAILED_PRECONDITION, status.ALREADY_EXISTS)) throw error;
       call.cancel();
       await this.call(ContentService.abort, { ref }).catch(() => {});
       throw new MesarchError("invalid", `the data received for ${blob.digest} does not match its digest or size`, { cause: error });
@@ -189,9 +203,15 @@ export class Containerd implements Disposable {
   }
 
   /** Objects created under a lease are not garbage-collected until the lease ends. */
-  async beginLease(id: string): Promise<void> {
+  async beginLease(id: string, labels: Readonly<Record<string, string>> = {}): Promise<void> {
     const expire = new Date(Date.now() + LEASE_MS).toISOString().replace(/\.\d+/, "");
-    await this.call(LeasesService.create, { id, labels: { "containerd.io/gc.expire": expire } });
+    await this.call(LeasesService.create, { id, labels: { ...labels, "containerd.io/gc.expire": expire } });
+  }
+
+  /** Protects a blob or a snapshot that was created under another lease, or may yet be. */
+  async addToLease(lease: string, kind: "blob" | "snapshot", id: string, signal: AbortSignal): Promise<void> {
+    const type = kind === "blob" ? "content" : `snapshots/${this.#snapshotter}`;
+    await this.call(LeasesService.addResource, { id: lease, resource: { id, type } }, { signal });
   }
 
   /** Resolves after garbage collection has freed the space of all unreferenced objects. */

@@ -6,6 +6,7 @@ import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { certificateError, describeConnectionError } from "../../util/base/connection-errors.ts";
 import { errorChain, MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
+import { ContainerRefusal } from "../../util/net/connect.ts";
 import { type IncomingResponse, type OutgoingRequest, ProxyError, sendRequest } from "../../util/net/send-request.ts";
 import { readBody } from "../../util/net/read-body.ts";
 import { isTemporaryStatus, TemporaryError } from "../util/retries.ts";
@@ -29,16 +30,21 @@ const TEMPORARY = /\b(?:ECONN(?:RESET|REFUSED|ABORTED)|EPIPE|ETIMEDOUT|E(?:HOST|
 const CERTIFICATE_REMEDY =
   "Install the registry's CA on the agent's host and restart the agent, or put the CA and any client certificate into --registry-config-dirs.";
 
+const ISOLATION_REMEDY = "If it runs in another project, add the project of this task to its allowFrom.";
+
 /** The body is read as it arrives. Redirects are returned like other responses. */
 export class Exchange implements Disposable {
   readonly url: URL;
   readonly status: number;
+  /** The IP address of the server, or of the proxy. */
+  readonly address: string;
   readonly #response: IncomingResponse;
   readonly #timeout: IdleTimeout;
 
   private constructor(url: URL, response: IncomingResponse, timeout: IdleTimeout) {
     this.url = url;
     this.status = response.statusCode ?? 0;
+    this.address = response.serverAddress;
     this.#response = response;
     this.#timeout = timeout;
   }
@@ -141,6 +147,6 @@ export function connectionError(host: string, cause: unknown): MesarchError {
   }
   if (/wrong version number|packet length too long/i.test(details))
     return new NoTlsError("unavailable", `${host} does not speak TLS`, { remedy: "To use it without TLS, list it in --plain-registries.", cause });
-  const remedy = certificateError(details) === undefined ? undefined : CERTIFICATE_REMEDY;
+  const remedy = cause instanceof ContainerRefusal ? ISOLATION_REMEDY : certificateError(details) && CERTIFICATE_REMEDY;
   return new Failure("unavailable", `${host} ${describeConnectionError(details) ?? `cannot be read from: ${printable(details)}`}`, { remedy, cause });
 }

@@ -2,30 +2,37 @@
 import { chmod, statfs } from "node:fs/promises";
 import { status } from "@grpc/grpc-js";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
-import { runWithPeriodicCheck } from "../util/periodic-check.ts";
+import { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import { trustHostAuthorities } from "../../util/net/host-trust.ts";
-import { checkFreeSpace, freeFraction } from "../util/free-space.ts";
+import { diskSpaceOf, floorBytes } from "../space/reserve-policy.ts";
+import { freeFraction } from "../util/free-space.ts";
 import type { BlobRequest, ImageConfig, Images, ReadPeerBlob, RootFileSystem, ImageRequest } from "../../core/interfaces/images.ts";
 import { digestIn, withoutDigest } from "../../core/model/image-pins.ts";
 import { type Image, ImagesService } from "../../wire/gen/containerd/images.ts";
+import { LeasesService } from "../../wire/gen/containerd/leases.ts";
 import { type Info, SnapshotsService } from "../../wire/gen/containerd/snapshots.ts";
 import type { Mount } from "../../wire/gen/containerd/types.ts";
-import { accessProof, privateScope, provesAccess } from "./access.ts";
+import { accessProof, isolatedProof, layerScope, mayUseImage, provesAccess } from "./access.ts";
+import { type Account, chargeIn, chargeLabels, NO_OWNER, NOTHING } from "./charges.ts";
 import { type Containerd, hasStatus, translateContainerdError, isContainerdDisconnect, isSnapshotConflict } from "./containerd.ts";
 import { ContainerdHost } from "./containerd-host.ts";
+import { type BudgetOptions, ImageBudget, type Meter, readAllCharges } from "./image-budget.ts";
+import { protectionRule, type Puller, removalRule, type UnusedImage } from "./image-shares.ts";
 import { keptBlobs, withoutBlobLabels } from "./kept-blobs.ts";
 import { PeerSource } from "./peer-source.ts";
 import { readConfigFile } from "./manifest.ts";
-import { hasRevision, imageLabels, type KnownImage, knownImage, pull, type PullOptions, storeImage } from "./pull.ts";
+import { configIn, hasRevision, imageLabels, type KnownImage, knownImage, pull, type PullOptions, storeImage } from "./pull.ts";
 import { DOCKER_HUB, nameOf, parseReference, type Reference } from "../../core/model/image-reference.ts";
+import { PullSlots } from "./pull-slots.ts";
+import { RecentUses } from "./recent-uses.ts";
 import { readSandboxCredentials } from "./sandbox-credentials.ts";
 import { SharedWork } from "../util/shared-work.ts";
 import { Sources, type SourcesOptions } from "./sources.ts";
 import { isUpload } from "./uploaded.ts";
 
-export interface ImagesOptions extends SourcesOptions {
+export interface ImagesOptions extends SourcesOptions, Pick<BudgetOptions, "unheldBytes"> {
   /** The absolute path of the directory for the agent's own containerd. It is created on first use. */
   readonly directory: string;
   /** The socket of the containerd to use, or `own`. Default: the host's containerd if there is one, or else the agent's own. */
@@ -50,20 +57,15 @@ const HOST_SOCKET = "/run/containerd/containerd.sock";
 const [ROOT, RUN, AGENT] = ["containerd.io/gc.root", "mesarch/run", "mesarch/agent"] as const;
 /** Limits the attempts of an operation that is interrupted because containerd died. */
 const MAX_ATTEMPTS = 5;
-const DISK_CHECK_INTERVAL_MS = 1_000;
 const COLLECT_MS = 60_000;
+/** Below this share of free blocks or inodes, even the images that were used lately are removed. */
+const CRITICAL_FREE_SHARE = 0.02;
 const BLOB_CHUNK_BYTES = 1024 * 1024;
 
 /** Starts no process until the first image is needed. Throws `invalid` if `kept` has an invalid reference. */
 export function openImages(options: ImagesOptions): Images {
   trustHostAuthorities();
   return new ContainerdImages(options);
-}
-
-interface Lease {
-  readonly id: string;
-  readonly begun: Promise<void>;
-  users: number;
 }
 
 class ContainerdImages implements Images {
@@ -73,15 +75,18 @@ class ContainerdImages implements Images {
   readonly #sources: Sources;
   readonly #pulls = new SharedWork<KnownImage>();
   readonly #revisions = new SharedWork<string | undefined>();
-  readonly #parts = new SharedWork<void>();
+  readonly #turns = new KeyedQueue();
+  readonly #slots = new PullSlots();
+  readonly #budget: ImageBudget;
+  readonly #uses: RecentUses;
   readonly #end = new AbortController();
   readonly #kept: readonly string[];
   /** The runs that may have a root file system. */
   readonly #runs = new Set<string>();
   /** Whether `#runs` includes the runs of earlier agent processes. */
   #hasRecoveredRuns = false;
-  /** Concurrent pulls share one containerd lease, because they share layers. */
-  #lease: Lease | undefined;
+  /** The leases of the pulls in progress. */
+  readonly #leases = new Set<string>();
   #endedLeases: Promise<void> = Promise.resolve();
   #cancel = (): void => {};
 
@@ -91,6 +96,12 @@ class ContainerdImages implements Images {
     this.#clock = clock;
     this.#host = new ContainerdHost({ directory, socket, hostSocket });
     this.#sources = new Sources(options);
+    this.#uses = new RecentUses(clock);
+    this.#budget = new ImageBudget({
+      unheldBytes: options.unheldBytes,
+      makeRoom: (containerd, puller, charges, measure) => this.#removeUnused(containerd, [], removalRule(puller, charges, measure)),
+      clock,
+    });
     this.#kept = (options.kept ?? []).map((reference) => nameOf(this.#sources.parse(reference)));
     this.#schedule();
   }
@@ -142,9 +153,9 @@ class ContainerdImages implements Images {
     });
   }
 
-  async resolve({ reference: text, credentials }: Parameters<Images["resolve"]>[0], signal: AbortSignal): Promise<string | undefined> {
+  async resolve({ reference: text, credentials, tenant }: Parameters<Images["resolve"]>[0], signal: AbortSignal): Promise<string | undefined> {
     const reference = this.#sources.parse(text);
-    return reference.kind === "registry" && !isUpload(reference) ? this.#sources.resolve(reference, credentials, signal) : undefined;
+    return reference.kind === "registry" && !isUpload(reference) ? this.#sources.resolve(reference, credentials, signal, tenant) : undefined;
   }
 
   async *readBlob({ image: name, proof, agentProof, digest, offset }: BlobRequest, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
@@ -178,17 +189,8 @@ class ContainerdImages implements Images {
   }
 
   async prune(excluded: readonly string[]): Promise<void> {
-    const kept = new Set([...this.#kept, ...excluded.map((reference) => nameOf(this.#sources.parse(reference)))]);
-    if (!(await this.#host.isUsed())) return;
-    await this.#withContainerd(async (containerd) => {
-      const { images } = await containerd.call(ImagesService.list, { filters: [] });
-      const used = new Set((await this.#roots(containerd, `labels."${RUN}"`)).map(({ parent }) => parent));
-      const unused = images.filter(({ name, labels }) => !kept.has(name) && !used.has(knownImage(containerd.snapshotter, labels)?.chainId ?? ""));
-      for (const { name } of unused) await containerd.call(ImagesService.delete, { name }).catch(ignoreNotFound);
-      // The data of a failed pull is kept until its lease has ended.
-      await this.#endedLeases;
-      await containerd.collectGarbage();
-    });
+    const names = excluded.map((reference) => nameOf(this.#sources.parse(reference)));
+    if (await this.#host.isUsed()) await this.#withContainerd((containerd) => this.#removeUnused(containerd, names, () => true));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -245,20 +247,26 @@ class ContainerdImages implements Images {
       return describe(existingImage, mounts);
     }
     const name = nameOf(reference);
-    const { isCached, credentials, user } = request;
+    const { isCached, credentials, owner, project } = request;
     const proof = await accessProof(reference, request);
     // Checking an archive costs only a stat, so it is done for every run.
-    const revision = isCached && reference.kind === "registry" ? undefined : await this.#revisionOf(reference, credentials, signal);
+    const revision = isCached && reference.kind === "registry" ? undefined : await this.#revisionOf(reference, request, signal);
     const labelled = { proof, repository, revision: reference.kind === "archive" ? revision : undefined };
-    const pullKey = JSON.stringify([name, credentials, proof, revision, repository]);
+    const pullKey = JSON.stringify([name, credentials, proof, revision, repository, owner, project, request.user?.uid, request.tenant]);
     const pullImage = (): Promise<KnownImage> =>
       this.#pulls.join(pullKey, (shared) => this.#pull(containerd, reference, request, labelled, shared), signal);
-    const mayUse = ({ labels }: Image): boolean => (user === undefined && !isUpload(reference)) || provesAccess(labels, proof);
+    // The image of a volume has no credentials, but the run may have it as its root already.
+    const ownRoots = runId.includes("/") ? await this.#roots(containerd, `labels."${RUN}"==${JSON.stringify(runOf(runId))}`) : [];
+    const mayUse = ({ labels }: Image): boolean =>
+      mayUseImage(labels, reference, request, proof) || ownRoots.some((root) => configIn(root.labels) === configIn(labels));
+    const account = accountOf(request);
     const named = await findImage(containerd, name, signal);
     const found = named !== undefined && mayUse(named) ? named : await this.#findUnderTag(containerd, request, signal);
     const prepare = async (known?: KnownImage): Promise<RootFileSystem> => {
       const image = known ?? (await pullImage());
       const labels = { ...imageLabels(snapshotter, image), [ROOT]: "mesarch", [RUN]: runOf(runId), [AGENT]: this.#options.directory };
+      // The empty charge names the account that has used the image, when the root is released.
+      Object.assign(labels, chargeLabels(account && { ...account, ...NOTHING }));
       const { mounts } = await containerd.call(SnapshotsService.prepare, { snapshotter, key, parent: image.chainId ?? "", labels }, { signal });
       // A containerd that this agent did not start may have a umask that keeps all users but root out of the root directory.
       if (containerd.directory !== undefined) await chmod(layersOf(mounts)[0]!, 0o755).catch(() => {});
@@ -283,9 +291,21 @@ class ContainerdImages implements Images {
   }
 
   /** Runs that are launched together share one request to the registry. */
-  #revisionOf(reference: Reference, credentials: string | undefined, signal: AbortSignal): Promise<string | undefined> {
-    const key = JSON.stringify([reference, credentials]);
-    return this.#revisions.join(key, (shared) => this.#sources.revision(reference, credentials, shared), signal);
+  #revisionOf(reference: Reference, request: ImageRequest, signal: AbortSignal): Promise<string | undefined> {
+    const { credentials, tenant } = request;
+    const key = JSON.stringify([reference, credentials, tenant]);
+    return this.#revisions.join(
+      key,
+      (shared) => this.#sources.revision(reference, credentials, shared, tenant, this.#waitReporter(reference, request)),
+      signal,
+    );
+  }
+
+  #waitReporter(reference: Reference, { onWait }: ImageRequest): (reason: string) => void {
+    return (reason) => {
+      this.#options.onProgress?.(nameOf(reference), reason);
+      onWait?.(`the pull of its image ${reason}`);
+    };
   }
 
   async #describe(containerd: Containerd, { config }: KnownImage, mounts: readonly Mount[]): Promise<RootFileSystem> {
@@ -300,22 +320,25 @@ class ContainerdImages implements Images {
     containerd: Containerd,
     reference: Reference,
     request: ImageRequest,
-    labels: Pick<PullOptions, "proof" | "revision" | "repository">,
+    { proof, ...labels }: Pick<PullOptions, "revision" | "repository"> & { readonly proof: string | undefined },
     signal: AbortSignal,
   ): Promise<KnownImage> {
-    const { directory } = containerd;
-    const checkDisk = async (): Promise<void> => (directory === undefined ? undefined : checkFreeSpace(directory));
     const name = nameOf(reference);
     const reportProgress = (line: string): void => this.#options.onProgress?.(name, line);
+    const account = accountOf(request);
+    const puller: Puller | undefined = account && { ...account, isRestricted: request.user !== undefined };
+    const onWait = this.#waitReporter(reference, request);
+    using _slot = puller?.isRestricted === true ? await this.#slots.acquire(puller, onWait, signal) : undefined;
     const startedAt = this.#clock.now();
-    await using source = await this.#sources.open(reference, request.credentials, request.user, request.owner);
+    await using source = await this.#sources.open(reference, request.credentials, request.user, request.owner, request.tenant, onWait);
     const { readPeer } = this.#options;
     const [digest, peers] = [digestIn(request.reference), request.pin?.peers ?? []];
     const fromPeers =
       readPeer !== undefined && labels.repository !== undefined && digest !== undefined && peers.length > 0
         ? new PeerSource({
             image: name,
-            proof: labels.proof!,
+            proof: proof!,
+            isolatedProof: isolatedProof(request),
             agentProof: await this.#sources.agentProof(reference).catch(() => ""),
             digest,
             peers,
@@ -324,8 +347,11 @@ class ContainerdImages implements Images {
             clock: this.#clock,
           })
         : undefined;
-    const scope = await privateScope(reference, request);
-    const pullImage = (combined: AbortSignal): Promise<KnownImage> =>
+    const access: PullOptions["access"] = async () => {
+      const isIsolated = (fromPeers ?? source).isIsolated === true;
+      return { proof: isIsolated ? isolatedProof(request) : proof, scope: await layerScope(reference, request, isIsolated) };
+    };
+    const pullImage = (meter: Meter, combined: AbortSignal): Promise<KnownImage> =>
       this.#withLease(containerd, (lease) =>
         pull(
           {
@@ -334,58 +360,92 @@ class ContainerdImages implements Images {
             source: fromPeers ?? source,
             name,
             ...labels,
-            scope,
+            access,
+            meter,
             agent: this.#options.directory,
-            parts: this.#parts,
+            turns: this.#turns,
             reportProgress,
             clock: this.#clock,
           },
           combined,
         ),
       );
-    const image = await runWithPeriodicCheck(checkDisk, DISK_CHECK_INTERVAL_MS, pullImage, signal, this.#clock);
+    const image = await this.#budget.run(containerd, puller, pullImage, signal);
+    this.#uses.add(image.config, account ?? NO_OWNER);
     this.#options.onPulled?.(this.#clock.now() - startedAt);
     // The task needs only the digest, and does not wait for a registry that may be down.
-    if (request.pin?.isFromTag === true && digest !== undefined) this.#cacheTag(containerd, name, request, labels.proof).catch(() => {});
+    if (request.pin?.isFromTag === true && digest !== undefined) this.#cacheTag(containerd, name, request, (await access()).proof).catch(() => {});
     return image;
   }
 
   /** Other tasks then find the image under its tag, as after a pull by that tag. Only the registry can confirm that the tag is right. */
-  async #cacheTag(containerd: Containerd, name: string, { reference, credentials }: ImageRequest, proof: string | undefined): Promise<void> {
+  async #cacheTag(containerd: Containerd, name: string, { reference, credentials, tenant }: ImageRequest, proof: string | undefined): Promise<void> {
     const { signal } = this.#end;
     const tagged = withoutDigest(reference);
-    if ((await this.resolve({ reference: tagged, credentials }, signal)) !== digestIn(reference)) return;
+    if ((await this.resolve({ reference: tagged, credentials, tenant }, signal)) !== digestIn(reference)) return;
     const image = await findImage(containerd, name, signal);
     if (image === undefined) return;
     await storeImage(containerd, { ...image, name: nameOf(this.#sources.parse(tagged)), labels: withoutBlobLabels(image.labels) }, proof, signal);
   }
 
+  /** Each pull has its own lease, so that a slow pull does not keep the data of others on the disk. */
   async #withLease<T>(containerd: Containerd, work: (lease: string) => Promise<T>): Promise<T> {
     const id = `mesarch-${crypto.randomUUID()}`;
-    const lease = (this.#lease ??= { id, begun: containerd.beginLease(id), users: 0 });
-    lease.users += 1;
-    try {
-      await lease.begun;
-      return await work(lease.id);
-    } finally {
-      lease.users -= 1;
-      if (lease.users === 0) {
-        this.#lease = undefined;
-        // The task need not wait for the garbage collection of the blobs that are now unpacked.
-        const ended = containerd.endLease(lease.id).catch(() => {});
-        this.#endedLeases = this.#endedLeases.then(() => ended);
-      }
-    }
+    const end = (): Promise<void> => {
+      const ended = containerd.endLease(id).catch(() => {});
+      this.#leases.delete(id);
+      this.#endedLeases = this.#endedLeases.then(() => ended);
+      return ended;
+    };
+    this.#leases.add(id);
+    const begun = containerd.beginLease(id, { [AGENT]: this.#options.directory });
+    const result = await begun
+      .then(() => work(id))
+      .catch(async (error: unknown) => {
+        // A pull that has lost containerd is resumed. Any other stays charged until its space is free.
+        if (!isContainerdDisconnect(error) && !hasStatus(error, status.DEADLINE_EXCEEDED)) await end();
+        else void end();
+        throw error;
+      });
+    // The task need not wait for the garbage collection of the blobs that are now unpacked.
+    void end();
+    return result;
+  }
+
+  /** Removes the selected images that no run uses, except `kept` and the `excluded` names. Resolves with whether it freed anything. */
+  async #removeUnused(containerd: Containerd, excluded: readonly string[], isSelected: (image: UnusedImage) => boolean): Promise<boolean> {
+    const kept = new Set([...this.#kept, ...excluded]);
+    const { images } = await containerd.call(ImagesService.list, { filters: [] });
+    const roots = await this.#roots(containerd, `labels."${RUN}"`);
+    // A pull in another scope replaces the layers behind a name, so the configuration counts too.
+    const used = new Set(roots.flatMap(({ parent, labels }) => [parent, configIn(labels)]));
+    const removed = images.filter(({ name, labels }) => {
+      const [top, config] = [knownImage(containerd.snapshotter, labels)?.chainId ?? "", configIn(labels)];
+      if (kept.has(name) || used.has(top) || used.has(config)) return false;
+      const account = chargeIn(labels) ?? NO_OWNER;
+      return isSelected({ account, recentUsers: this.#uses.usersOf(config, account) });
+    });
+    for (const { name } of removed) await containerd.call(ImagesService.delete, { name }).catch(ignoreNotFound);
+    // The data of a failed pull is kept until its lease has ended.
+    await this.#endedLeases;
+    // A pull during which the agent or containerd died has left its lease.
+    const { leases } = await containerd.call(LeasesService.list, { filters: [`labels."${AGENT}"==${JSON.stringify(this.#options.directory)}`] });
+    const abandoned = leases.filter(({ id }) => !this.#leases.has(id));
+    for (const { id } of abandoned) await containerd.endLease(id).catch(ignoreNotFound);
+    await containerd.collectGarbage();
+    return removed.length + abandoned.length > 0;
   }
 
   /** Removes the snapshots that match both `filter` and `shouldRelease`. Returns the runs that match only `filter`. */
   async #releaseAll(shouldRelease: (runId: string) => boolean, filter: string): Promise<string[]> {
     if (!(await this.#host.isUsed())) return [];
     return this.#withContainerd(async (containerd) => {
-      const roots = (await this.#roots(containerd, filter)).map(({ name, labels }) => ({ name, run: labels[RUN] ?? "" }));
+      const roots = (await this.#roots(containerd, filter)).map((root) => ({ ...root, run: root.labels[RUN] ?? "" }));
       const [released, others] = [roots.filter(({ run }) => shouldRelease(run)), roots.filter(({ run }) => !shouldRelease(run))];
-      for (const { name } of released)
+      for (const { name, labels } of released) {
+        this.#uses.add(configIn(labels), chargeIn(labels) ?? NO_OWNER);
         await containerd.call(SnapshotsService.remove, { snapshotter: containerd.snapshotter, key: name }).catch(ignoreNotFound);
+      }
       // The termination of a task need not wait for garbage collection.
       if (released.length > 0) containerd.collectGarbage().catch(() => {});
       return others.map(({ run }) => run);
@@ -408,8 +468,20 @@ class ContainerdImages implements Images {
   async #collect(): Promise<void> {
     if (!(await this.#host.isUsed())) return;
     const { directory } = await this.#host.getClient(this.#end.signal);
-    if (directory !== undefined && freeFraction(await statfs(directory)) < this.#options.freeShare) await this.prune([]);
+    this.#uses.forgetOld();
+    const disk = directory === undefined ? undefined : await statfs(directory);
+    if (disk === undefined || freeFraction(disk) >= this.#options.freeShare) return;
+    const space = diskSpaceOf(disk);
+    if (space.available < floorBytes(space) || freeFraction(disk) < CRITICAL_FREE_SHARE) return this.prune([]);
+    await this.#withContainerd(async (containerd) => {
+      const isProtected = protectionRule(await readAllCharges(containerd), space.available);
+      await this.#removeUnused(containerd, [], (image) => !isProtected(image));
+    });
   }
+}
+
+function accountOf({ owner, project }: ImageRequest): Account | undefined {
+  return owner === undefined ? undefined : { owner, project };
 }
 
 async function findImage(containerd: Containerd, name: string, signal?: AbortSignal): Promise<Image | undefined> {

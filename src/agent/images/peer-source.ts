@@ -9,6 +9,8 @@ import { MAX_DOCUMENT_BYTES, type Source } from "./source.ts";
 export interface PeerSourceOptions extends Pick<BlobRequest, "image" | "proof" | "agentProof"> {
   /** The digest that the image is pinned to. */
   readonly digest: string;
+  /** Is offered to a peer that does not accept `proof`. */
+  readonly isolatedProof: string;
   readonly peers: readonly string[];
   readonly readPeer: ReadPeerBlob;
   readonly registry: Source;
@@ -23,6 +25,8 @@ export class PeerSource implements Source {
   /** Those that have not failed. The one that answered first is first. */
   #peers: readonly string[];
   readonly #suppliers = new Map<string, string>();
+  /** The peers that have the image from an isolated registry. */
+  readonly #isolated = new Set<string>();
 
   constructor(options: PeerSourceOptions) {
     this.#options = options;
@@ -33,6 +37,10 @@ export class PeerSource implements Source {
     return this.#options.registry.name;
   }
 
+  get isIsolated(): boolean {
+    return this.#isolated.size > 0 || this.#options.registry.isIsolated === true;
+  }
+
   async document(digest: string | undefined, signal: AbortSignal): Promise<Uint8Array> {
     const { clock, registry } = this.#options;
     const answered = new AbortController();
@@ -40,7 +48,7 @@ export class PeerSource implements Source {
     using combined = anySignal([deadline.signal, answered.signal]);
     const attempts = this.#peers.map(async (peer) => ({
       peer,
-      bytes: await this.#readDocument(peer, digest ?? this.#options.digest, combined.signal),
+      bytes: await this.#findDocument(peer, digest ?? this.#options.digest, combined.signal),
     }));
     const first = await Promise.any(attempts).catch(() => undefined);
     answered.abort();
@@ -50,11 +58,12 @@ export class PeerSource implements Source {
 
   /** The next source continues where the last one stopped. */
   async *read(blob: Descriptor, offset: number, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
-    const { image, proof, agentProof, readPeer, registry } = this.#options;
+    const { image, agentProof, readPeer, registry } = this.#options;
     let position = offset;
     for (const peer of this.#peers) {
       if (position === blob.size) return;
       this.#suppliers.set(blob.digest, peer);
+      const proof = this.#isolated.has(peer) ? this.#options.isolatedProof : this.#options.proof;
       try {
         for await (const chunk of readPeer(peer, { image, proof, agentProof, digest: blob.digest, offset: position }, signal)) {
           if (position + chunk.length > blob.size) break;
@@ -79,8 +88,20 @@ export class PeerSource implements Source {
     this.#peers = this.#peers.filter((other) => other !== peer);
   }
 
-  async #readDocument(peer: string, digest: string, signal: AbortSignal): Promise<Uint8Array> {
-    const { image, proof, agentProof, readPeer } = this.#options;
+  async #findDocument(peer: string, digest: string, signal: AbortSignal): Promise<Uint8Array> {
+    const { proof, isolatedProof } = this.#options;
+    try {
+      return await this.#readDocument(peer, digest, proof, signal);
+    } catch {
+      const bytes = await this.#readDocument(peer, digest, isolatedProof, signal);
+      signal.throwIfAborted();
+      this.#isolated.add(peer);
+      return bytes;
+    }
+  }
+
+  async #readDocument(peer: string, digest: string, proof: string, signal: AbortSignal): Promise<Uint8Array> {
+    const { image, agentProof, readPeer } = this.#options;
     const chunks: Uint8Array[] = [];
     let size = 0;
     for await (const chunk of readPeer(peer, { image, proof, agentProof, digest, offset: 0 }, signal)) {

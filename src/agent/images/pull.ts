@@ -1,17 +1,18 @@
 /** Pulls an image into containerd: reads its metadata, then downloads each missing layer and unpacks it onto the layers below. */
 import { status } from "@grpc/grpc-js";
-import { anySignal } from "../../util/async/abort.ts";
+import { abortable, anySignal } from "../../util/async/abort.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
+import type { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import { Semaphore } from "../../util/async/semaphore.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { DiffService } from "../../wire/gen/containerd/diff.ts";
 import { type Image, ImagesService } from "../../wire/gen/containerd/images.ts";
 import { SnapshotsService } from "../../wire/gen/containerd/snapshots.ts";
-import { accessLabels } from "./access.ts";
+import { accessLabels, layerKeys, type LayerScope } from "./access.ts";
 import { type Containerd, hasStatus } from "./containerd.ts";
-import { blobLabels, blobLabelsIn, privateBlobs, verifyBlob } from "./kept-blobs.ts";
-import { chainIds, chooseManifest, type Descriptor, digestOf, type Document, hostPlatform, readConfigFile, readDocument } from "./manifest.ts";
-import type { SharedWork } from "../util/shared-work.ts";
+import type { Meter } from "./image-budget.ts";
+import { blobLabels, blobLabelsIn } from "./kept-blobs.ts";
+import { chooseManifest, type Descriptor, digestOf, type Document, hostPlatform, readConfigFile, readDocument } from "./manifest.ts";
 import { readSmallBlob, type Source } from "./source.ts";
 
 export interface PullOptions {
@@ -23,16 +24,15 @@ export interface PullOptions {
   readonly name: string;
   /** Identifies the content of an archive. Default: the digest of the manifest or index that the reference points to. */
   readonly revision?: string | undefined;
-  /** See access.ts. */
-  readonly proof?: string | undefined;
-  /** For a private image. Its layers are shared only within this scope, so another image cannot obtain them by naming their digests. */
-  readonly scope?: string | undefined;
+  /** See access.ts. The result changes, at most once, when the source turns out to be isolated. */
+  readonly access: () => Promise<{ readonly proof: string | undefined; readonly scope: LayerScope }>;
+  readonly meter: Meter;
   /** If set, the image is also stored under this repository and its digest, together with all its blobs. */
   readonly repository?: string | undefined;
   /** Distinguishes the writes of agents that share a containerd. */
   readonly agent: string;
-  /** Deduplicates the downloading and unpacking of layers that concurrent pulls share. */
-  readonly parts: SharedWork<void>;
+  /** Concurrent pulls take turns at a layer or a document that they share, so that it is downloaded and unpacked once. */
+  readonly turns: KeyedQueue;
   /** Called periodically during a slow pull, and for warnings. */
   readonly reportProgress: (line: string) => void;
   readonly clock?: Clock;
@@ -77,6 +77,11 @@ export function knownImage(snapshotter: string, labels: Readonly<Record<string, 
   return config === undefined || isElsewhere ? undefined : { config, chainId, ...(REVISION in labels && { revision: labels[REVISION] }) };
 }
 
+/** Returns the digest of the configuration in the labels of an image or a root, or a placeholder if another client stored it. */
+export function configIn(labels: Readonly<Record<string, string>>): string {
+  return labels[CONFIG] ?? "unknown";
+}
+
 /** Images of earlier releases have no revision. They are recognized if the revision is the digest of their manifest. */
 export function hasRevision({ labels, target }: Image, revision: string): boolean {
   return (labels[REVISION] ?? target?.digest) === revision;
@@ -85,13 +90,14 @@ export function hasRevision({ labels, target }: Image, revision: string): boolea
 export async function pull(options: PullOptions, signal: AbortSignal): Promise<KnownImage> {
   const { containerd, source, name, repository, reportProgress } = options;
   const { bytes, manifest, indexes } = await findManifest(source, signal);
+  options.meter.checkLayers(manifest.layers.length);
   const configBytes = await readConfiguration(source, manifest.config, signal);
   const { architecture, diffIds } = readConfigFile(configBytes);
   if (diffIds.length !== manifest.layers.length)
     throw new MesarchError("invalid", "invalid image metadata: the manifest and the configuration list different numbers of layers");
   const own = hostPlatform().architecture;
   if (architecture !== "" && architecture !== own) reportProgress(`is built for ${architecture}, but this host is ${own}`);
-  await pullLayers(options, manifest.layers, diffIds, signal);
+  const { scope, keys } = await pullScopedLayers(options, manifest.layers, diffIds, signal);
 
   const target = { mediaType: MANIFEST, digest: digestOf(bytes), size: bytes.length };
   const documents = [
@@ -99,19 +105,21 @@ export async function pull(options: PullOptions, signal: AbortSignal): Promise<K
     [target, bytes] as const,
     [manifest.config, configBytes] as const,
   ];
-  for (const [blob, content] of documents) {
-    await storeBlob(options, "documents", blob, signal, async function* (offset) {
-      yield content.subarray(offset);
-    });
-  }
+  const charged = await options.meter.store(
+    name,
+    documents.map(([, content]) => content.length),
+    keys.length,
+  );
+  for (const [blob, content] of documents) await storeDocument(options, blob, content, signal);
   const revision = options.revision ?? digestOf(indexes[0] ?? bytes);
-  const known = { config: manifest.config.digest, chainId: scopedChain(options, diffIds).at(-1), revision };
-  const labels = { ...imageLabels(containerd.snapshotter, known), ...accessLabels(options.proof) };
-  await storeImage(containerd, { name, target, labels }, options.proof, signal);
+  const known = { config: manifest.config.digest, chainId: keys.at(-1), revision };
+  const { proof } = await options.access();
+  const labels = { ...imageLabels(containerd.snapshotter, known), ...accessLabels(proof), ...charged };
+  await storeImage(containerd, { name, target, labels }, proof, signal);
   if (repository === undefined) return known;
   const blobs = [...documents.map(([blob]) => blob), ...manifest.layers].map(({ digest }) => digest);
-  const pinned = { name: `${repository}@${revision}`, target, labels: { ...labels, ...blobLabels(blobs, options.scope) } };
-  await storeImage(containerd, pinned, options.proof, signal);
+  const pinned = { name: `${repository}@${revision}`, target, labels: { ...labels, ...blobLabels(blobs, scope.name) } };
+  await storeImage(containerd, pinned, proof, signal);
   return known;
 }
 
@@ -135,14 +143,6 @@ async function readConfiguration(source: Source, blob: Descriptor, signal: Abort
   return readConfiguration(source, blob, signal, true);
 }
 
-/** A private key must not look like a digest: the key of an image's first layer is whatever digest its configuration names. */
-function scopedChain({ scope }: PullOptions, diffIds: readonly string[]): string[] {
-  if (scope === undefined) return chainIds(diffIds);
-  return chainIds([scope, ...diffIds])
-    .slice(1)
-    .map((id) => `private-${id}`);
-}
-
 async function findManifest(
   source: Source,
   signal: AbortSignal,
@@ -159,52 +159,93 @@ async function findManifest(
   throw new MesarchError("invalid", "invalid image metadata: its indexes are nested too deeply");
 }
 
-async function pullLayers(options: PullOptions, layers: readonly Descriptor[], diffIds: readonly string[], signal: AbortSignal): Promise<void> {
-  const { containerd, parts, clock = systemClock, reportProgress } = options;
-  const chain = scopedChain(options, diffIds);
-  const present = await countPresent(containerd, chain, signal);
+interface Layer {
+  readonly blob: Descriptor;
+  readonly diffId: string;
+  /** The name of its snapshot. */
+  readonly key: string;
+  /** The key of the layer below. Empty for the lowest layer. */
+  readonly parent: string;
+}
+
+class ScopeChangedError extends Error {}
+
+/** Starts again if a blob was redirected to an isolated address, because that layer must not be stored in a wider scope. */
+async function pullScopedLayers(
+  options: PullOptions,
+  blobs: readonly Descriptor[],
+  diffIds: readonly string[],
+  signal: AbortSignal,
+): Promise<{ readonly scope: LayerScope; readonly keys: readonly string[] }> {
+  const { scope } = await options.access();
+  const keys = layerKeys(scope, blobs, diffIds);
+  const layers = blobs.map((blob, at) => ({ blob, diffId: diffIds[at]!, key: keys[at]!, parent: keys[at - 1] ?? "" }));
+  try {
+    await pullLayers(options, layers, scope, signal);
+    return { scope, keys };
+  } catch (error) {
+    if (error instanceof ScopeChangedError) return pullScopedLayers(options, blobs, diffIds, signal);
+    throw error;
+  }
+}
+
+/** A layer's snapshot is the evidence that its scope has received the blob. Without it, the source must deliver all of the blob. */
+async function pullLayers(options: PullOptions, layers: readonly Layer[], scope: LayerScope, signal: AbortSignal): Promise<void> {
+  const { containerd, lease, turns, meter, clock = systemClock, reportProgress } = options;
+  const sizeOf = (some: readonly Layer[]): number => some.reduce((sum, { blob }) => sum + blob.size, 0);
+  const present = await countPresent(containerd, layers, signal);
+  if (present > 0) await containerd.addToLease(lease, "snapshot", layers[present - 1]!.key, signal);
   // Other agents may lack the layers that are unpacked here already.
-  const first = options.repository === undefined ? present : 0;
-  const missing = layers.slice(first);
+  const keepsBlobs = options.repository !== undefined;
+  const missing = keepsBlobs ? layers : layers.slice(present);
   if (missing.length === 0) return;
-  const guarded = await privateBlobs(containerd, options.scope, signal);
-  const progress = new Progress(
-    missing.reduce((sum, { size }) => sum + size, 0),
-    reportProgress,
-    clock,
-  );
+  await meter.expect(sizeOf(layers.slice(present)));
+  const progress = new Progress(sizeOf(missing), reportProgress, clock);
   const semaphore = new Semaphore(MAX_CONCURRENT_DOWNLOADS);
   const failed = new AbortController();
   using combined = anySignal([signal, failed.signal]);
-  const downloads = missing.map(async (layer) => {
+  const pullLayer = async (layer: Layer, below: Promise<void> | undefined): Promise<void> => {
+    const isUnpacked = await hasSnapshot(containerd, layer.key, combined.signal);
+    if (isUnpacked) await containerd.addToLease(lease, "snapshot", layer.key, combined.signal);
+    if (isUnpacked && !keepsBlobs) return;
     await semaphore.acquire();
-    try {
-      await download(options, layer, guarded.has(layer.digest), progress, combined.signal);
-    } catch (error) {
-      failed.abort(error);
-      throw error;
-    } finally {
-      semaphore.release();
-    }
+    await download(options, layer, !isUnpacked, progress, combined.signal).finally(() => semaphore.release());
+    if (isUnpacked) return;
+    await below;
+    if ((await options.access()).scope.name !== scope.name) throw new ScopeChangedError();
+    await unpack(options, layer, combined.signal);
+  };
+  // All turns are requested together, and a layer waits only for lower ones, so two pulls cannot wait for each other.
+  const steps: Promise<void>[] = [];
+  for (const layer of missing) {
+    const below = steps.at(-1);
+    const step = inTurn(turns, layer.key, () => pullLayer(layer, below), combined.signal);
+    step.catch((error: unknown) => failed.abort(error));
+    steps.push(step);
+  }
+  await Promise.allSettled(steps);
+  progress.end();
+  combined.signal.throwIfAborted();
+}
+
+/** The signal ends the wait for the turn. Work that has begun is awaited. */
+async function inTurn(turns: KeyedQueue, key: string, work: () => Promise<void>, signal: AbortSignal): Promise<void> {
+  const [begun, done] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  void turns.run(key, () => {
+    begun.resolve();
+    return done.promise;
   });
-  const allSettled = Promise.allSettled(downloads);
   try {
-    for (const [at, layer] of missing.entries()) {
-      await downloads[at];
-      if (first + at < present) continue;
-      const [id, parent, diffId] = [chain[first + at]!, chain[first + at - 1], diffIds[first + at]!];
-      await parts.join(id, (shared) => unpack(options, { layer, id, parent: parent ?? "", diffId }, shared), signal);
-    }
+    await abortable(begun.promise, signal);
+    await work();
   } finally {
-    progress.end();
-    failed.abort(new DOMException("not needed any more", "AbortError"));
-    await allSettled;
+    done.resolve();
   }
 }
 
 /** Returns how many layers of a chain, counted from the lowest, are already unpacked. */
-async function countPresent(containerd: Containerd, chain: readonly string[], signal: AbortSignal): Promise<number> {
-  for (let count = chain.length; count > 0; count -= 1) if (await hasSnapshot(containerd, chain[count - 1]!, signal)) return count;
+async function countPresent(containerd: Containerd, layers: readonly Layer[], signal: AbortSignal): Promise<number> {
+  for (let count = layers.length; count > 0; count -= 1) if (await hasSnapshot(containerd, layers[count - 1]!.key, signal)) return count;
   return 0;
 }
 
@@ -218,65 +259,61 @@ async function hasSnapshot(containerd: Containerd, key: string, signal: AbortSig
   }
 }
 
-/** `isGuarded`: the private image of another scope has this blob. */
 async function download(
   options: PullOptions,
-  layer: Descriptor,
-  isGuarded: boolean,
+  layer: Layer,
+  needsProof: boolean,
   progress: Progress,
   signal: AbortSignal,
   isRetry = false,
 ): Promise<void> {
-  const { source } = options;
+  const { containerd, lease, agent, source, meter } = options;
+  const { blob, key } = layer;
+  const count = (bytes: number): void => {
+    progress.add(bytes);
+    // The charge of an unpacked layer is stored, and does not cover whatever a source sends for it now.
+    meter.downloaded(needsProof ? key : `blob of ${key}`, bytes);
+  };
   try {
-    if (isGuarded) await verifyBlob(layer, source.read(layer, 0, signal));
-    await storeBlob(options, source.name, layer, signal, async function* (offset, shared) {
-      progress.add(offset);
-      for await (const chunk of source.read(layer, offset, shared)) {
-        progress.add(chunk.length);
+    await containerd.addToLease(lease, "blob", blob.digest, signal);
+    // The key names the scope, so no other scope can resume this write.
+    await containerd.write({ ref: `${agent} ${key} ${blob.digest}`, blob, lease, needsProof }, signal, async function* (offset) {
+      count(offset);
+      for await (const chunk of source.read(blob, offset, signal)) {
+        count(chunk.length);
         yield chunk;
       }
     });
   } catch (error) {
     if (!(error instanceof MesarchError) || error.code !== "invalid") throw error;
     if (isRetry || source.reportCorrupt === undefined) throw new MesarchError("unavailable", `${source.name}: ${error.message}`, { cause: error });
-    source.reportCorrupt(layer);
-    await download(options, layer, isGuarded, progress, signal, true);
+    source.reportCorrupt(blob);
+    await download(options, layer, needsProof, progress, signal, true);
   }
 }
 
-type Bytes = (offset: number, signal: AbortSignal) => AsyncIterable<Uint8Array>;
-
-/** Writes a blob to containerd. Concurrent writes of the same blob from the same source are merged. */
-function storeBlob(
-  { containerd, lease, agent, parts }: PullOptions,
-  from: string,
-  blob: Descriptor,
-  signal: AbortSignal,
-  bytes: Bytes,
-): Promise<void> {
-  const ref = `${agent} ${from} ${blob.digest}`;
-  return parts.join(ref, (shared) => containerd.write(ref, blob, lease, shared, (offset) => bytes(offset, shared)), signal);
+/** The caller has the whole content, and has verified it. */
+function storeDocument({ containerd, lease, agent, turns }: PullOptions, blob: Descriptor, content: Uint8Array, signal: AbortSignal): Promise<void> {
+  const ref = `${agent} documents ${blob.digest}`;
+  const write = (): Promise<void> =>
+    containerd.write({ ref, blob, lease, needsProof: false }, signal, async function* (offset) {
+      yield content.subarray(offset);
+    });
+  return inTurn(turns, ref, write, signal);
 }
 
-interface Unpacking {
-  readonly layer: Descriptor;
-  /** The name of the resulting snapshot. */
-  readonly id: string;
-  /** The parent snapshot. Empty for the lowest layer. */
-  readonly parent: string;
-  readonly diffId: string;
-}
-
-async function unpack({ containerd, lease }: PullOptions, { layer, id, parent, diffId }: Unpacking, signal: AbortSignal): Promise<void> {
-  if (await hasSnapshot(containerd, id, signal)) return;
+async function unpack({ containerd, lease, meter }: PullOptions, layer: Layer, signal: AbortSignal): Promise<void> {
+  const { blob, diffId, parent } = layer;
   const { snapshotter } = containerd;
   const key = `unpacking-${crypto.randomUUID()}`;
-  const { mounts } = await containerd.call(SnapshotsService.prepare, { snapshotter, key, parent, labels: {} }, { signal, lease });
+  const apply = async (): Promise<void> => {
+    const { mounts } = await containerd.call(SnapshotsService.prepare, { snapshotter, key, parent, labels: {} }, { signal, lease });
+    const { applied } = await containerd.callLongRunning(DiffService.apply, { diff: { ...blob, mediaType: LAYER }, mounts }, { signal, lease });
+    if (applied?.digest !== diffId) throw new MesarchError("invalid", `invalid image metadata: layer ${blob.digest} does not match ${diffId}`);
+  };
   try {
-    const { applied } = await containerd.callLongRunning(DiffService.apply, { diff: { ...layer, mediaType: LAYER }, mounts }, { signal, lease });
-    if (applied?.digest !== diffId) throw new MesarchError("invalid", `invalid image metadata: layer ${layer.digest} does not match ${diffId}`);
-    await containerd.call(SnapshotsService.commit, { snapshotter, key, name: id }, { signal, lease });
+    const labels = await meter.unpack(layer.key, key, apply);
+    await containerd.call(SnapshotsService.commit, { snapshotter, key, name: layer.key, labels }, { signal, lease });
   } catch (error) {
     await containerd.call(SnapshotsService.remove, { snapshotter, key }).catch(() => {});
     if (!hasStatus(error, status.ALREADY_EXISTS)) throw error;

@@ -2,7 +2,8 @@
 import { systemClock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
-import type { OutgoingRequest } from "../../util/net/send-request.ts";
+import type { Connect } from "../../util/net/connect.ts";
+import type { OutgoingRequest, TlsSettings } from "../../util/net/send-request.ts";
 import type { Credentials } from "./docker-config.ts";
 import { Exchange, NoTlsError, StallError, type Timeouts } from "./exchange.ts";
 import type { Endpoint, HostSettings } from "./registry-hosts.ts";
@@ -20,6 +21,9 @@ export interface ClientOptions extends Timeouts {
   readonly logins: (host: string, repository: string, signal: AbortSignal) => Promise<Logins>;
   /** For the other hosts that an endpoint leads to: token servers and the targets of redirects. */
   readonly settingsOf: (host: string) => Promise<HostSettings>;
+  /** Connects with the identity of the tenant that named the image (25.7). If absent, the agent connects as itself. */
+  readonly connect?: Connect | undefined;
+  readonly isIsolated?: ((address: string) => boolean) | undefined;
 }
 
 export interface RegistryRequest {
@@ -39,6 +43,8 @@ const DENIED_REMEDY =
 
 export class RegistryClient {
   readonly endpoint: Endpoint;
+  /** See `Source`. What the operator has configured is for all tasks, so it does not count. */
+  isIsolated = false;
   readonly #options: ClientOptions;
   /** The Authorization header by origin. No origin receives that of another. */
   readonly #authorizations = new Map<string, string>();
@@ -109,17 +115,26 @@ export class RegistryClient {
     return this.#begin({ url, method, headers: { ...configured, ...headers, ...authorizing(this.#authorizations.get(url.origin)) } }, signal);
   }
 
-  /** The endpoint's certificates also apply to the hosts that it leads to, as in Docker. Skipping verification does not. */
+  /** Every request passes here. Only one to an address that the operator chose is made as the agent. */
   async #begin(request: OutgoingRequest, signal: AbortSignal): Promise<Exchange> {
+    const { connect, isIsolated } = this.#options;
+    const isConfigured = this.endpoint.isConfigured === true && this.#isOwn(request.url);
+    const tls = await this.#tlsFor(request.url);
+    const response = await Exchange.begin({ ...request, tls, connect: isConfigured ? undefined : connect }, this.#options, signal);
+    if (this.endpoint.isConfigured !== true && isIsolated?.(response.address) === true) this.isIsolated = true;
+    return response;
+  }
+
+  /** The endpoint's certificates also apply to the hosts that it leads to, as in Docker. Skipping verification does not. */
+  async #tlsFor(url: URL): Promise<TlsSettings> {
     const { tls: own, root } = this.endpoint;
-    if (this.#isOwn(request.url)) return Exchange.begin({ ...request, tls: own }, this.#options, signal);
-    const { tls: other } = await this.#options.settingsOf(request.url.host);
-    const tls = {
+    if (this.#isOwn(url)) return own;
+    const { tls: other } = await this.#options.settingsOf(url.host);
+    return {
       authorities: [...(own.authorities ?? []), ...(other.authorities ?? [])],
       client: other.client ?? own.client,
-      skipsVerification: (request.url.hostname === root.hostname ? own : other).skipsVerification === true,
+      skipsVerification: (url.hostname === root.hostname ? own : other).skipsVerification === true,
     };
-    return Exchange.begin({ ...request, tls }, this.#options, signal);
   }
 
   #isOwn({ origin }: URL): boolean {

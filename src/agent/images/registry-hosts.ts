@@ -35,6 +35,8 @@ export interface Endpoint {
   /** The original registry, which a mirror of several registries needs to know. */
   readonly namespace: string | undefined;
   readonly isMirror: boolean;
+  /** Set if the operator chose this address, and not the name of the image: for a mirror, a `server` or the default registry. */
+  readonly isConfigured?: true;
   /** `resolve` allows requests by tag, and `pull` requests by digest. */
   readonly capabilities: readonly string[];
   readonly headers: Readonly<Record<string, string>>;
@@ -56,7 +58,7 @@ export async function endpointsOf(reference: RegistryReference, scheme: string |
   const own = { ...server, address: server.address ?? (scheme === undefined ? host : `${scheme}://${host}`) };
   return Promise.all([
     ...[...listed, ...mirrors].map((mirror) => toEndpoint(mirror, true, reference, options)),
-    toEndpoint(own, false, reference, options),
+    toEndpoint({ ...own, isConfigured: server.address !== undefined }, false, reference, options),
   ]);
 }
 
@@ -69,7 +71,7 @@ export async function hostSettings(host: string, options: HostOptions): Promise<
 }
 
 async function toEndpoint(
-  entry: HostEntry & { readonly address: string },
+  entry: HostEntry & { readonly address: string; readonly isConfigured?: boolean },
   isMirror: boolean,
   { registry, repository, version }: RegistryReference,
   options: HostOptions,
@@ -95,6 +97,7 @@ async function toEndpoint(
     version,
     namespace: isOther ? registry : undefined,
     isMirror,
+    ...((isMirror || entry.isConfigured === true) && { isConfigured: true }),
     capabilities,
     headers,
     tls: {

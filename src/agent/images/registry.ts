@@ -50,6 +50,10 @@ export class RegistrySource implements Source {
     return this.#options.reference.registry;
   }
 
+  get isIsolated(): boolean {
+    return this.#clients.some((client) => client.isIsolated);
+  }
+
   document(digest: string | undefined, signal: AbortSignal): Promise<Uint8Array> {
     const version = digest ?? this.#options.reference.version;
     return this.#retrying(version, signal, async (client) => {

@@ -8,6 +8,8 @@ export const MAX_DOCUMENT_BYTES = 4 * 1024 * 1024;
 export interface Source {
   /** The name used in messages. */
   readonly name: string;
+  /** True once a request has gone to an isolated container. What it sent is then not public, even if it asked for no credentials. */
+  readonly isIsolated?: boolean | undefined;
   /** Returns the manifest or index that the reference points to, or the one with `digest`, which an index lists. */
   document(digest: string | undefined, signal: AbortSignal): Promise<Uint8Array>;
   /** Reads a blob from an offset. The caller verifies its digest. */

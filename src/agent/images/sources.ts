@@ -19,6 +19,8 @@ import { isUpload, uploadDigest, UploadedSource } from "./uploaded.ts";
 import type { ServicesApi } from "../../core/interfaces/services-api.ts";
 import { isUploadedImage } from "../../core/model/uploaded-images.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import type { NetworkIdentity } from "../../core/model/network-policy.ts";
+import type { TenantConnections } from "../../util/net/connect.ts";
 import { searchPath } from "../../util/programs/environment.ts";
 
 export interface SourcesOptions extends HostOptions, Timeouts {
@@ -28,7 +30,12 @@ export interface SourcesOptions extends HostOptions, Timeouts {
   readonly credentials?: (() => Promise<string>) | undefined;
   /** The source of uploaded images. */
   readonly services?: ServicesApi | undefined;
+  /** If absent, the agent connects to every image registry as itself. */
+  readonly connections?: TenantConnections | undefined;
 }
+
+/** Called with the reason if a connection must wait for those of the owner's other projects. */
+type OnWait = (reason: string) => void;
 
 /** Tasks can name any number of registries, and each may need its own helper call. */
 const MAX_HELPER_PROCESSES = 4;
@@ -67,23 +74,39 @@ export class Sources {
     return { kind: "registry", registry: THIS_HOST, repository: "restic", version: source.digest };
   }
 
-  /** `taskConfig` is the task's `config.json`. For `user` and `owner`, see `ImageRequest`. */
-  open(reference: Reference, taskConfig: string | undefined, user?: UserIds, owner: string = ""): Promise<Source & AsyncDisposable> {
+  /** `taskConfig` is the task's `config.json`. For `user`, `owner` and `tenant`, see `ImageRequest`. */
+  open(
+    reference: Reference,
+    taskConfig: string | undefined,
+    user?: UserIds,
+    owner: string = "",
+    tenant?: NetworkIdentity,
+    onWait?: OnWait,
+  ): Promise<Source & AsyncDisposable> {
     if (isUpload(reference)) return this.#openUpload(reference, owner);
     if (reference.kind === "registry" && reference.registry === THIS_HOST) return Promise.resolve(this.#hostRestic!);
-    return reference.kind === "archive" ? ArchiveSource.open(reference, user) : this.#openRegistry(reference, taskConfig);
+    return reference.kind === "archive" ? ArchiveSource.open(reference, user) : this.#openRegistry(reference, taskConfig, tenant, onWait);
   }
 
   /** Returns a value that changes with the content behind the reference, without downloading it. Returns undefined if it is unknown. */
-  async revision(reference: Reference, taskConfig: string | undefined, signal: AbortSignal): Promise<string | undefined> {
+  async revision(
+    reference: Reference,
+    taskConfig: string | undefined,
+    signal: AbortSignal,
+    tenant?: NetworkIdentity,
+    onWait?: OnWait,
+  ): Promise<string | undefined> {
     if (reference.kind === "archive") return archiveRevision(reference);
     if (isUpload(reference)) return uploadDigest(reference);
-    return (await this.#openRegistry(reference, taskConfig)).currentDigest(signal);
+    return (await this.#openRegistry(reference, taskConfig, tenant, onWait)).currentDigest(signal);
   }
 
   /** Returns the digest behind a tag. A user is waiting, so nothing is retried. */
-  async resolve(reference: RegistryReference, taskConfig: string | undefined, signal: AbortSignal): Promise<string> {
-    const source = await this.#openRegistry(reference, taskConfig, { retries: false, stallMs: Math.min(this.#options.stallMs, RESOLVE_STALL_MS) });
+  async resolve(reference: RegistryReference, taskConfig: string | undefined, signal: AbortSignal, tenant?: NetworkIdentity): Promise<string> {
+    const source = await this.#openRegistry(reference, taskConfig, tenant, undefined, {
+      retries: false,
+      stallMs: Math.min(this.#options.stallMs, RESOLVE_STALL_MS),
+    });
     const digest = await source.currentDigest(signal);
     return digest !== undefined && isDigest(digest) ? digest : digestOf(await source.document(undefined, signal));
   }
@@ -104,13 +127,21 @@ export class Sources {
     return new UploadedSource({ services, owner, digest: uploadDigest(reference), clock });
   }
 
-  async #openRegistry(reference: RegistryReference, taskConfig: string | undefined, overrides?: Partial<RegistryOptions>): Promise<RegistrySource> {
-    const { stallMs, clock } = this.#options;
+  async #openRegistry(
+    reference: RegistryReference,
+    taskConfig: string | undefined,
+    tenant: NetworkIdentity | undefined,
+    onWait: OnWait | undefined,
+    overrides?: Partial<RegistryOptions>,
+  ): Promise<RegistrySource> {
+    const { stallMs, clock, connections } = this.#options;
     return new RegistrySource({
       reference,
       endpoints: await this.#endpointsOf(reference),
       logins: (host, repository, signal) => this.#logins(host, repository, taskConfig, signal),
       settingsOf: (host) => hostSettings(host, this.#options),
+      connect: tenant && connections?.connectAs(tenant, onWait),
+      isIsolated: (address) => connections?.isIsolated(address) === true,
       stallMs,
       clock,
       ...overrides,
@@ -119,7 +150,9 @@ export class Sources {
 
   async #endpointsOf(reference: RegistryReference): Promise<Endpoint[]> {
     const { registry, repository } = reference;
-    const endpoints = await endpointsOf(reference, registry === this.#home.split("/")[0] ? this.#homeScheme : undefined, this.#options);
+    const isHome = registry === this.#home.split("/")[0];
+    const found = await endpointsOf(reference, isHome ? this.#homeScheme : undefined, this.#options);
+    const endpoints = isHome ? found.map((endpoint): Endpoint => ({ ...endpoint, isConfigured: true })) : found;
     const segments = repository.split("/");
     if ([registry, ...segments.slice(0, -1)].join("/") !== this.#home) return endpoints;
     // The default registry may be a mirror of Docker Hub, which has the official images below library/.

@@ -34,7 +34,8 @@ import { ContainerHandle, isFinalRunState } from "./container-handle.ts";
 import { type ContainerRecord, parseContainerRecord, placeholderRecord, waitStatus } from "./container-record.ts";
 
 /** The properties of a task's container that are needed to nest containers in it. */
-export interface TaskContainer extends Pick<RunSpec, "sandbox" | "environment" | "user" | "grant" | "terminal">, Pick<ChannelTarget, "holdsPort"> {
+export interface TaskContainer
+  extends Pick<RunSpec, "sandbox" | "environment" | "user" | "grant" | "tenant" | "terminal">, Pick<ChannelTarget, "holdsPort"> {
   readonly isRunning: boolean;
   /** The unallocated ports for which the agent is killing the task. */
   readonly takenPorts?: readonly number[];
@@ -55,6 +56,8 @@ export interface NestedOptions {
   readonly channels: TaskChannels;
   readonly sandboxes: LaunchedSandboxes;
   readonly fetcher: Fetcher;
+  /** Resolves when this user of a restricted task has the identity of the task's owner (25.1). `fetches`: it will fetch URIs. */
+  readonly isolateUser?: ((taskRunId: string, user: string, fetches: boolean) => Promise<void>) | undefined;
   /** Fires when the agent stops. */
   readonly signal: AbortSignal;
   readonly clock: Clock;
@@ -113,6 +116,11 @@ export class NestedContainers implements LaunchedContainers {
   /** Call after tasks have been recovered. Kills the nested containers whose parent is no longer running. */
   begin(): void {
     for (const handle of this.#byName.values()) if (handle.isNested && !this.#isRunning(parentName(handle.name)!)) void this.#terminate(handle);
+    // An earlier release did not record the users of its nested containers.
+    for (const { runId, record, hasEnded } of this.#byRun.values()) {
+      const isOther = record.user !== this.#options.taskOf(record.root)?.user;
+      if (isOther && !hasEnded) void this.#attempt(runId, () => this.#isolateUser(record, false));
+    }
   }
 
   /** Kills all launched containers and blocks new launches. Resolves when all have ended; rejects if the agent stops first. */
@@ -298,7 +306,14 @@ export class NestedContainers implements LaunchedContainers {
     try {
       // Remove the old container first, so that a restarted agent finds at most one with this name.
       await removal;
-      if (command.uris.length > 0) await this.#fetch(handle, { runId, sandbox, user, uris: command.uris, ...(grant && { grant }) });
+      if (command.user && command.uris.length === 0) {
+        await this.#isolateUser(record, false);
+        // The parent may have ended meanwhile, and the identity with it.
+        if (parentId !== undefined) this.#parent(parentId);
+      }
+      const tenant = this.#options.taskOf(record.root)?.tenant;
+      if (command.uris.length > 0)
+        await this.#fetch(handle, { runId, sandbox, user, uris: command.uris, ...(grant && { grant }), ...(tenant && { tenant }) });
       await containers.start({
         runId,
         command: commandOf(command),
@@ -321,11 +336,19 @@ export class NestedContainers implements LaunchedContainers {
     return handle;
   }
 
+  async #isolateUser({ root, user, grant }: ContainerRecord, fetches: boolean): Promise<void> {
+    if (grant !== undefined && user !== undefined) await this.#options.isolateUser?.(root, user, fetches);
+  }
+
   async #fetch(handle: ContainerHandle, request: FetchRequest): Promise<void> {
     const fetch = new AbortController();
     this.#fetches.set(handle, fetch);
     using either = anySignal([fetch.signal, this.#options.signal]);
     try {
+      await this.#isolateUser(handle.record, true);
+      // The identity ends with the task.
+      if (handle.isNested && !this.#isRunning(parentName(handle.name)!)) this.#abortFetch(handle);
+      either.signal.throwIfAborted();
       await this.#options.fetcher.fetch(request, either.signal);
     } finally {
       this.#fetches.delete(handle);

@@ -2,12 +2,12 @@
 import { readFile } from "node:fs/promises";
 import { hostname as ownHostname } from "node:os";
 import { join } from "node:path";
-import { defaultDnsFor, type DnsDefault, type DnsSettings } from "../../core/model/container-dns.ts";
+import { defaultDnsFor, type DnsDefault, type DnsSettings, parseResolver } from "../../core/model/container-dns.ts";
 import { HOST_GATEWAY } from "../../core/model/docker-networking.ts";
 import { isDomainName } from "../../core/model/service-dns.ts";
 import type { JoinedNetworks, NameFiles, NameFilesRequest } from "../../core/interfaces/networks.ts";
-import { formatResolver, isReachable, mergeDns, parseResolver } from "./name-servers.ts";
-import { permanentNames } from "./stable/tables.ts";
+import { formatResolver, isReachable, mergeDns } from "./name-servers.ts";
+import { permanentNames } from "./names/tables.ts";
 
 export interface NameFilesOptions {
   readonly defaults: readonly DnsDefault[];

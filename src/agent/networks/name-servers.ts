@@ -1,13 +1,5 @@
-/** Reads, combines and writes the settings of a resolv.conf. */
+/** Combines and writes the settings of a resolv.conf. */
 import type { DnsSettings } from "../../core/model/container-dns.ts";
-
-export function parseResolver(text: string): DnsSettings {
-  const lines = text.split("\n").map((line) => line.split(/[#;]/, 1)[0]!.trim().split(/\s+/));
-  const values = (keyword: string): string[][] => lines.filter(([first]) => first === keyword).map((fields) => fields.slice(1));
-  // The resolver uses only the last `domain` or `search` line.
-  const search = lines.findLast(([first]) => first === "search" || first === "domain")?.slice(1) ?? [];
-  return { nameservers: values("nameserver").flatMap((fields) => fields.slice(0, 1)), search, options: values("options").flat() };
-}
 
 export function formatResolver({ nameservers = [], domain, search = [], options = [] }: DnsSettings): string {
   const lines = [

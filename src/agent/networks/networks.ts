@@ -11,7 +11,7 @@ import { type Configurations, type NetworkConfiguration, readConfigurations, wit
 import { type FirewallEvents, FirewallRepair } from "./firewall-repair.ts";
 import { Firewall } from "./firewall/firewall.ts";
 import { Forwarding } from "./firewall/forwarding.ts";
-import { prepareOwnBridge } from "./own-bridges.ts";
+import { prepareOwnBridge, withoutAddresses } from "./own-bridges.ts";
 import { type Attachment, checkPlugins, type PluginsOptions } from "./plugins.ts";
 import { namespaceIn, RunNetworks } from "./run-networks.ts";
 import { withPrefixLengths } from "./static-addresses.ts";
@@ -134,7 +134,7 @@ export class HostNetworks implements Networks {
     const found = await readConfigurations(this.#configurations);
     const planned: Attachment[] = [];
     for (const [i, each] of wanted.entries()) {
-      const configured = withPorts(withMacAddress(await this.#find(each.name, found), each.mac), each.ports);
+      const configured = withPorts(withMacAddress(withoutAddresses(await this.#find(each.name, found), each.excluded), each.mac), each.ports);
       await checkPlugins(configured, this.#plugins.path);
       const network = await prepareOwnBridge(configured, this.#forwarding);
       planned.push({ interface: `eth${i}`, network: await this.#versions.negotiate(network), wanted: withPrefixLengths(each, network) });

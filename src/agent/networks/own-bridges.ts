@@ -2,7 +2,8 @@
  * Creates the bridges of the built-in networks. The CNI plugin would do so, but as a gateway it also sets the global `ip_forward`,
  * which makes the host a router between all its interfaces.
  */
-import { addressText, type AddressRange, parseAddress } from "../../core/model/cluster-network.ts";
+import { heldMessage } from "../../core/model/address-holds.ts";
+import { addressText, type AddressRange, contains, parseAddress } from "../../core/model/cluster-network.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { NetworkConfiguration } from "./configurations.ts";
 import { firewallObstacle, hasNativeFilter } from "./firewall/firewall.ts";
@@ -25,6 +26,23 @@ export function ownBridgeOf({ plugins: [first] }: NetworkConfiguration): OwnBrid
   const [address = "", length] = String((ipam as { ranges?: { subnet?: unknown }[][] } | undefined)?.ranges?.[0]?.[0]?.subnet).split("/");
   const start = parseAddress(address);
   return start === undefined ? undefined : { device: bridge, subnet: { start, size: 2 ** (32 - Number(length)) } };
+}
+
+/** Splits the range of a built-in network around these addresses. It leaves other networks as they are. Throws `unavailable`. */
+export function withoutAddresses(network: NetworkConfiguration, excluded: readonly string[] = []): NetworkConfiguration {
+  const subnet = ownBridgeOf(network)?.subnet;
+  const gaps = excluded.flatMap((text) => parseAddress(text) ?? []).filter((address) => subnet !== undefined && contains(subnet, address));
+  if (subnet === undefined || gaps.length === 0) return network;
+  const [first, ...others] = network.plugins;
+  const ipam = first!["ipam"] as { readonly ranges: readonly (readonly object[])[] };
+  // The gateway and the broadcast address enclose those of the containers.
+  const bounds = [subnet.start + 1, ...gaps.sort((a, b) => a - b), subnet.start + subnet.size - 1];
+  const parts = bounds.slice(1).flatMap((next, index) => {
+    const [start, end] = [bounds[index]! + 1, next - 1];
+    return start > end ? [] : [{ ...ipam.ranges[0]![0], rangeStart: addressText(start), rangeEnd: addressText(end) }];
+  });
+  if (parts.length === 0) throw new MesarchError("unavailable", heldMessage(`every free address of the network ${network.name}`));
+  return { ...network, plugins: [{ ...first!, ipam: { ...ipam, ranges: [parts] } }, ...others] };
 }
 
 /** Returns the configuration to join with. It leaves other networks as they are. Rejects with `refused` or `unavailable`. */

@@ -41,9 +41,11 @@ export async function withNames(spec: RunSpec, request: NameFilesRequest | undef
   }
   const { hostname, domainname } = request;
   const nameFiles = await compose({ ...request, searchDomain });
+  // As in Docker, a container on the host's network starts with the host's name, but cannot rename the host.
+  const container = { ...(request.isDocker && hostname === undefined && { sharesHostname: false }), ...spec.container! };
   return {
     ...spec,
     environment: { HOSTNAME: nameFiles["hostname"]!.trim(), ...spec.environment },
-    container: { ...spec.container!, ...(hostname !== undefined && { hostname }), ...(domainname !== undefined && { domainname }), nameFiles },
+    container: { ...container, ...(hostname !== undefined && { hostname }), ...(domainname !== undefined && { domainname }), nameFiles },
   };
 }

@@ -5,6 +5,7 @@ import { checkTimingOf } from "../../core/model/docker-health.ts";
 import { guestInstructionOf } from "../../core/model/guest-label.ts";
 import { FACT_LIMITS, type ImageFacts, jsonLabelOf } from "../../core/model/image-facts.ts";
 import { IMAGE_HEALTH_CHECK_LABEL } from "../../core/model/labels.ts";
+import { enclosingMount, hasMountAnnotations, isNestedVolume } from "../../core/model/local-mounts.ts";
 import { parseDockerParameters } from "../../core/validation/docker/parameters.ts";
 import { appliedDockerInfo } from "../../core/validation/ignored-fields.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -17,6 +18,7 @@ export function imageFactsOf(task: TaskInfo, config: ImageConfig): ImageFacts {
     volumes: unmountedVolumes(task, config),
     ports: config.ports?.slice(0, FACT_LIMITS.entries) ?? [],
     healthCheck: healthCheckOf(task, config),
+    ...(hasMountAnnotations(task.container?.docker?.parameters) && { leftOutEdits: [] }),
   };
 }
 
@@ -27,11 +29,11 @@ function healthCheckOf(task: TaskInfo, { healthCheck }: ImageConfig): ImageFacts
   return JSON.stringify(command).length > FACT_LIMITS.commandLength ? undefined : { command, ...checkTimingOf(overrides, healthCheck) };
 }
 
-/** An anonymous volume never hides a mount, so a mount at its path or above it holds its data. Of nested ones, the outermost counts. */
+/** A mount at or above the path of an anonymous volume holds its data, unless the volume is mounted over it. Of nested ones, the outermost counts. */
 function unmountedVolumes(task: TaskInfo, config: ImageConfig): string[] {
   const container = task.container!;
   const parsed = parseDockerParameters(appliedDockerInfo(container)?.parameters ?? []);
-  const { volumes = [], tmpfs = [], namedVolumes = [], anonymousVolumes = [] } = parsed.ok ? parsed.value.container : {};
+  const { volumes = [], tmpfs = [], namedVolumes = [], anonymousVolumes = [], nestedVolumes = [] } = parsed.ok ? parsed.value.container : {};
   const targets = [
     ...container.volumes.map(({ containerPath = "" }) => containerPath),
     ...[...volumes, ...tmpfs, ...namedVolumes, ...(guestInstructionOf(task)?.mounts ?? [])].map(({ target }) => target),
@@ -43,15 +45,12 @@ function unmountedVolumes(task: TaskInfo, config: ImageConfig): string[] {
     .filter(({ length }) => length <= FACT_LIMITS.pathLength)
     .map(absolute)
     .sort()) {
-    if (path === "/" || !path.isWellFormed() || isCovered(path, covered)) continue;
+    const isCovered = enclosingMount(path, covered) !== undefined && !isNestedVolume(path, covered, nestedVolumes);
+    if (path === "/" || !path.isWellFormed() || isCovered) continue;
     covered.add(path);
     unmounted.push(path);
   }
   return unmounted.slice(0, FACT_LIMITS.entries);
-}
-
-function isCovered(path: string, covered: ReadonlySet<string>): boolean {
-  return path !== "/" && (covered.has(path) || isCovered(posix.dirname(path), covered));
 }
 
 function absolute(path: string): string {

@@ -3,8 +3,9 @@ import { hasNetworks, runAddress } from "../../core/agent/networks.ts";
 import type { Output } from "../../core/agent/output.ts";
 import { type CheckKind, runIdOf } from "../../core/agent/state.ts";
 import { hostPort } from "../../core/model/host-port.ts";
+import { allocatedPortsOf } from "../../core/model/private-ports.ts";
 import { valueOf } from "../../core/model/secrets.ts";
-import type { Probe } from "../../core/interfaces/checks.ts";
+import type { Probe, ProbedTenant } from "../../core/interfaces/checks.ts";
 import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import {
   CheckInfo_Type as Type,
@@ -14,7 +15,7 @@ import {
   NetworkInfo_Protocol as Protocol,
   type TaskInfo,
 } from "../../wire/gen/mesos/v1/mesos.ts";
-import { commandOf, runSpecOf } from "./run-spec.ts";
+import { commandOf, runSpecOf, tenantOf } from "./run-spec.ts";
 
 interface CheckDefinition extends Pick<HealthCheck, "command" | "tcp"> {
   readonly type?: number | undefined;
@@ -38,14 +39,15 @@ export function probeOf(
   // CheckInfo and HealthCheck number their types identically, and a health check may omit its type.
   const isCommand = command !== undefined && type !== Type.TCP && type !== Type.HTTP;
   if (!isCommand) {
-    const { protocol = Protocol.IPv4 } = (type === Type.TCP ? tcp : http) ?? {};
+    const { protocol = Protocol.IPv4, port = 0 } = (type === Type.TCP ? tcp : http) ?? {};
     const host = protocol === Protocol.IPv6 ? "::1" : "127.0.0.1";
-    const inside = networks && {
-      network: { runId: networkRunIdOf(task, groupRunId), addresses: addressesIn(networks) },
-    };
-    if (type === Type.TCP) return { kind: "tcp", host, port: tcp?.port ?? 0, ...inside };
-    const { scheme = "http", port = 0, path = "" } = http ?? {};
-    return { kind: "http", url: `${scheme}://${hostPort(host, port)}${path}`, ...inside };
+    const from =
+      networks === undefined
+        ? task.grant && { tenant: probedTenant(task, port) }
+        : { network: { runId: networkRunIdOf(task, groupRunId), addresses: addressesIn(networks) } };
+    if (type === Type.TCP) return { kind: "tcp", host, port, ...from };
+    const { scheme = "http", path = "" } = http ?? {};
+    return { kind: "http", url: `${scheme}://${hostPort(host, port)}${path}`, ...from };
   }
   const { runId, user, grant, environment } = runSpecOf(task, sandbox, agentId, undefined, {
     ...agentVariables,
@@ -59,6 +61,11 @@ export function probeOf(
 /** Returns the run that has joined the networks of a task: its own, or that of its group. */
 export function networkRunIdOf(task: TaskAccepted, groupRunId: string | undefined): string {
   return hasNetworks(task) ? runIdOf(task) : (groupRunId ?? runIdOf(task));
+}
+
+function probedTenant(task: TaskAccepted, port: number): ProbedTenant {
+  const isOwn = allocatedPortsOf([task.task!]).some(({ begin, end }) => begin <= port && port <= end);
+  return { identity: tenantOf(task), ...(isOwn && { ownPort: port }) };
 }
 
 /** Converts both kinds to one shape. CheckInfo has fewer fields than HealthCheck, and nests its command one level deeper. */

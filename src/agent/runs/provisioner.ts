@@ -1,5 +1,6 @@
 /** Provisions what a run needs before it starts, apart from fetched files: image roots and networks. They outlive the agent process. */
 import { MesarchError } from "../../util/base/errors.ts";
+import { heldMessage } from "../../core/model/address-holds.ts";
 import { networkInfosOf, networksOf, runAddress } from "../../core/agent/networks.ts";
 import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, mountArguments } from "../../core/model/image-mounts.ts";
 import { DNS_SEARCH_VARIABLE } from "../../core/model/service-dns.ts";
@@ -13,6 +14,7 @@ import type { Fills, RunVolumes } from "../../core/interfaces/task-volumes.ts";
 import type { CommandInfo, ContainerInfo, NetworkInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { ImageFacts } from "../../core/model/image-facts.ts";
 import { imageFactsOf } from "./image-facts.ts";
+import { withLoopbackRelay } from "./loopback-ports.ts";
 import { nameRequestOf, withNames } from "./container-names.ts";
 import type { Preparation } from "./preparation/pipeline.ts";
 import { asContainer, imageOf, imageVolumesOf, isContainer, type Isolation } from "./run-container.ts";
@@ -45,6 +47,10 @@ export interface ContainerRequest {
   readonly instance?: TaskInfo | undefined;
   /** Set if the task has stable addresses: the names that lead to its own address. They have not been validated. */
   readonly ownNames?: readonly string[] | undefined;
+  /** The service whose part of that table it resolves. Absent: all names. */
+  readonly namesOf?: string | undefined;
+  /** Returns the addresses that the run must not get (28.1). */
+  readonly heldAddresses?: () => readonly string[];
   /** Absent if the run has no persistent volumes within reach. */
   readonly volumes?: RunVolumes | undefined;
   /** Whether its persistent volumes require a container. */
@@ -68,7 +74,7 @@ export class Provisioner {
   }
 
   /** Provides the root file system and the image volumes. Rejects with the errors of `Images`, or with the signal's reason. */
-  async pullImages(preparation: Preparation, signal: AbortSignal): Promise<Preparation> {
+  async pullImages(preparation: Preparation, signal: AbortSignal, onWait?: ImageRequest["onWait"]): Promise<Preparation> {
     const { images } = this.#options;
     const { spec, containerRequest } = preparation;
     const image = containerRequest.container && imageOf(containerRequest.container);
@@ -78,11 +84,11 @@ export class Provisioner {
     const access = { ...(await this.#rightsOf(spec)), ...(containerRequest.command.uris.length > 0 && { sandbox: spec.sandbox }) };
     const pin = containerRequest.instance && { pin: imagePinOf(containerRequest.instance) };
     const restic = labelOf(containerRequest.instance, HOST_RESTIC_LABEL) !== undefined && { prefersHostRestic: true };
-    const root = image && (await images.rootFor(spec.runId, { ...image, ...access, ...pin, ...restic }, signal));
+    const root = image && (await images.rootFor(spec.runId, { ...image, ...access, ...pin, ...restic, ...(onWait && { onWait }) }, signal));
     const imageVolumes = [];
     const paths = mountArguments(containerRequest.container?.docker?.parameters, IMAGE_PATH_PARAMETER);
     for (const [at, { target, isReadOnly, image: wanted }] of volumes.entries()) {
-      const { mounts } = await images.rootFor(`${spec.runId}/volume-${at}`, { ...wanted, ...access }, signal);
+      const { mounts } = await images.rootFor(`${spec.runId}/volume-${at}`, { ...wanted, ...access, ...(onWait && { onWait }) }, signal);
       imageVolumes.push({ target, isReadOnly, mounts, ...(paths.has(target) && { path: paths.get(target) }) });
     }
     return { ...preparation, provided: { ...preparation.provided, root, images: imageVolumes }, imageAccess: access };
@@ -110,7 +116,7 @@ export class Provisioner {
       return (await images.rootFor(`${preparation.spec.runId}/fill-${at}`, request, signal)).mounts;
     };
     const references = mountArguments(preparation.containerRequest.container?.docker?.parameters, FILL_FROM_PARAMETER);
-    return { images: new Map([...references].map(([target, reference], at) => [target, () => provide(reference, at)])), signal };
+    return { images: new Map([...references].map(([target, reference], at) => [target, () => provide(reference, at)])), references, signal };
   }
 
   /** Joins the run's own networks, or those of its group. Propagates the errors of `Networks`. */
@@ -120,7 +126,15 @@ export class Provisioner {
     const found = requestedNetworks(spec.runId, containerRequest);
     if (found === undefined) return preparation;
     if (networks === undefined) throw unsupported("networks for containers");
-    const network = await networks.join(found.runId, found.wanted);
+    const excluded = containerRequest.heldAddresses?.() ?? [];
+    const requireFree = (addresses: readonly string[]): void => {
+      const held = containerRequest.heldAddresses?.().find((address) => addresses.includes(address));
+      if (held !== undefined) throw new MesarchError("unavailable", heldMessage(`the address ${held}`));
+    };
+    requireFree(found.wanted.flatMap(({ addresses = [] }) => addresses));
+    const network = await networks.join(found.runId, excluded.length === 0 ? found.wanted : found.wanted.map((each) => ({ ...each, excluded })));
+    // An instance may have ended meanwhile, and only the built-in networks leave out the excluded addresses.
+    requireFree(network.networks.flatMap(({ addresses }) => addresses));
     const infos = networkInfosOf(network, found.wanted);
     const environment = environmentIn(infos, spec, containerRequest.command);
     return { ...preparation, spec: { ...spec, environment }, provided: { ...provided, network }, networks: infos };
@@ -133,7 +147,7 @@ export class Provisioner {
     const domain = spec.environment[DNS_SEARCH_VARIABLE];
     const isRequested = containerRequest.ownNames !== undefined;
     if (!isRequested || domain === undefined || provided?.network === undefined || groupTables === undefined) return preparation;
-    return { ...preparation, groupNames: await groupTables.join(spec.runId, domain, provided.network, signal) };
+    return { ...preparation, groupNames: await groupTables.join(spec.runId, domain, provided.network, signal, containerRequest.namesOf) };
   }
 
   /** Propagates the errors of `GroupIpc`. */
@@ -162,6 +176,11 @@ export class Provisioner {
     return { ...preparation, spec: await withNames(spec, request && { ...request, groupNames: preparation.groupNames }, nameFiles) };
   }
 
+  /** Must follow `nameContainer`. Throws `invalid`. */
+  addLoopbackRelay(preparation: Preparation): Preparation {
+    return { ...preparation, spec: withLoopbackRelay(preparation.spec, preparation.containerRequest.instance) };
+  }
+
   /** Returns the networks that a run joined before an agent restart, or undefined if it has none. Propagates the errors of `Networks`. */
   async networksOf(runId: string, containerRequest: ContainerRequest): Promise<readonly NetworkInfo[] | undefined> {
     const found = requestedNetworks(runId, containerRequest);
@@ -181,10 +200,15 @@ export class Provisioner {
     return { ...imageFactsOf(task, config), ...(digest !== undefined && { digest, address: this.#options.address }) };
   }
 
-  async #rightsOf({ grant, user = "", owner }: RunSpec): Promise<Pick<ImageRequest, "user" | "owner">> {
+  async #rightsOf({ grant, user = "", owner, project, tenant }: RunSpec): Promise<Pick<ImageRequest, "user" | "owner" | "project" | "tenant">> {
     const { findUser } = this.#options;
     if (grant !== undefined && findUser === undefined) throw unsupported(IMAGES);
-    return { ...(grant && { user: await findUser!(splitUser(user).name) }), ...(owner && { owner }) };
+    return {
+      ...(grant && { user: await findUser!(splitUser(user).name) }),
+      ...(owner && { owner }),
+      ...(project && { project }),
+      ...(tenant && { tenant }),
+    };
   }
 
   /** Releases the networks of an ended run, which can still be inspected. Propagates the errors of `Networks`. */

@@ -1,7 +1,12 @@
+import { hasNetworks } from "../../core/agent/networks.ts";
 import { livingIn, type Run, runIdOf } from "../../core/agent/state.ts";
 import type { AgentSettings } from "../../core/agent/settings.ts";
+import { COPY_LABEL } from "../../core/model/copy-tasks.ts";
+import { labelOf } from "../../core/model/labels.ts";
+import { type NetworkIdentity, projectOfService } from "../../core/model/network-policy.ts";
 import { effectiveUser } from "../../core/model/run-user.ts";
 import { valueOf } from "../../core/model/secrets.ts";
+import { instanceOf } from "../../core/model/task-name.ts";
 import { ownerOfTask } from "../../core/model/task-owner.ts";
 import { sandboxMebibytes } from "../../core/model/volume-spec.ts";
 import type { RunCommand, RunLimits, RunSpec, WindowSize } from "../../core/interfaces/containers.ts";
@@ -10,6 +15,8 @@ import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import type { CommandInfo, ContainerInfo, Resource, TaskInfo, TTYInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 
 const MEBIBYTE = 1024 * 1024;
+/** Any framework can set the label that names a project, and containerd stores it in labels of at most 4 KiB. */
+const MAX_PROJECT_LENGTH = 512;
 /** What a task may use however little it asks for, as in Mesos: most programs cannot even begin with less, nor can a container. */
 const LEAST_MEMORY_BYTES = 32 * MEBIBYTE;
 
@@ -48,6 +55,8 @@ export function runSpecOf(accepted: TaskAccepted, sandbox: string, agentId: stri
   // An empty name is none: without any, the task runs as the agent does.
   const user = effectiveUser({ command, frameworkUser: accepted.framework?.user });
   const owner = ownerOfTask(task) ?? accepted.framework?.principal;
+  const project = projectOf(task);
+  const tenant = tenantOf(accepted);
   return {
     runId: runIdOf(accepted),
     command: commandOf(command),
@@ -68,10 +77,24 @@ export function runSpecOf(accepted: TaskAccepted, sandbox: string, agentId: stri
     ...(user !== "" && { user }),
     ...(accepted.grant && { grant: accepted.grant }),
     ...(owner && { owner }),
+    ...((accepted.grant !== undefined || tenant.groups.length > 0) && { tenant }),
     ...(accepted.holder !== undefined && { holder: accepted.holder }),
+    ...(project && { project }),
     limits: limitsOf(task),
     ...(ttyInfo && { terminal: terminalOf(ttyInfo) }),
   };
+}
+
+/**
+ * The identity with which the agent connects for a launch (25.7). A deploy token can choose the image of a service, even of an admin's,
+ * so a service outside the host's network has only that of its project. So does the copy of a volume, which pulls its service's images.
+ */
+export function tenantOf(accepted: TaskAccepted): NetworkIdentity {
+  const { task, framework } = accepted;
+  // Only a trusted framework can name an owner.
+  const service = ownerOfTask(task) === undefined ? undefined : instanceOf(task)?.split(" ")[0];
+  const isInProject = service !== undefined && (hasNetworks(accepted) || (task?.container === undefined && labelOf(task, COPY_LABEL) !== undefined));
+  return { owner: ownerOfTask(task) ?? framework?.principal ?? "", groups: isInProject ? [projectOfService(service)] : [] };
 }
 
 /**
@@ -81,6 +104,13 @@ export function runSpecOf(accepted: TaskAccepted, sandbox: string, agentId: stri
 export function noGpuVariables({ task }: TaskAccepted, { resources }: Pick<AgentSettings, "resources">): Readonly<Record<string, string>> {
   const hasNone = resources.scalar("gpus") > 0 && task?.taskId !== undefined && limitsOf(task).gpus === undefined;
   return hasNone ? { CUDA_VISIBLE_DEVICES: "" } : {};
+}
+
+/** Returns the group of a service that has an owner, or its id if it has no group. The label has the service's id, and a definition cannot set it. */
+export function projectOf(task: TaskInfo): string | undefined {
+  const service = ownerOfTask(task) === undefined ? undefined : instanceOf(task)?.split(" ", 1)[0];
+  if (service?.startsWith("/") !== true) return undefined;
+  return (service.slice(0, service.lastIndexOf("/")) || service).slice(0, MAX_PROJECT_LENGTH);
 }
 
 /** Of the size that was asked for, or the usual one. */

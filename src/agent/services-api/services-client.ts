@@ -38,6 +38,10 @@ export class ServicesClient implements ServicesApi {
     return this.#instances.map(({ url }) => url);
   }
 
+  hasPrincipal(principal: string): boolean {
+    return this.#instances.some((instance) => instance.principal === principal);
+  }
+
   /** If the active instance cannot be reached, a standby forwards the request. */
   async call(request: ServicesRequest): Promise<unknown> {
     using ended = anySignal([request.signal, this.#takeover.signal]);

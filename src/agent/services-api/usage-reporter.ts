@@ -12,7 +12,7 @@ import {
   type TaskUsageReport,
   type VolumeUsage,
 } from "../../core/model/usage-reports.ts";
-import { delay, withDeadline } from "../../util/async/abort.ts";
+import { repeat, withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 
 export interface UsageReporterOptions {
@@ -39,9 +39,9 @@ export async function reportUsage(options: UsageReporterOptions, signal: AbortSi
   const { api, clock } = options;
   let readings: CpuReading[] = [];
   let pauseMs = MIN_REPORT_INTERVAL_MS;
-  for (; !signal.aborted; await delay(pauseMs, signal, clock).catch(() => {})) {
+  await repeat(signal, clock, async () => {
     const taskIds = options.runningTasks();
-    if (taskIds.size === 0) continue;
+    if (taskIds.size === 0) return pauseMs;
     try {
       const runs = await options.measure([...taskIds.keys()]);
       const latest = readCpu(runs, clock.now());
@@ -63,7 +63,8 @@ export async function reportUsage(options: UsageReporterOptions, signal: AbortSi
       if (!signal.aborted) options.onError(error);
       pauseMs = pauseAfterError(error, pauseMs);
     }
-  }
+    return pauseMs;
+  });
 }
 
 function readCpu(runs: ReadonlyMap<string, RunUsage>, at: number): CpuReading {

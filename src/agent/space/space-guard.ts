@@ -5,7 +5,7 @@
 import { rm, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import type { Logger } from "../../telemetry/logs/logger.ts";
-import { delay } from "../../util/async/abort.ts";
+import { repeat } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { allocateEtcdDatabase, etcdDatabaseIn, resizeAllocated, sizeOf } from "./allocation.ts";
 import { type DiskSpace, diskSpaceOf, floorBytes, ReservePolicy, STEP_BYTES, tightBytes } from "./reserve-policy.ts";
@@ -72,11 +72,14 @@ export class SpaceGuard {
   }
 
   /** Resolves when the signal aborts. The reserves stay, for the next agent. */
-  async run(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      const pauseMs = await this.check().catch((error: unknown) => this.#failed(error) ?? CHECK_MS.roomy);
-      await delay(pauseMs, signal, this.#options.clock).catch(() => {});
-    }
+  run(signal: AbortSignal): Promise<void> {
+    return repeat(signal, this.#options.clock, () => this.check().catch((error: unknown) => this.#failed(error) ?? CHECK_MS.roomy));
+  }
+
+  /** Returns the part of a device's promised space that its reserve does not hold. */
+  unheldBytes(device: number): number {
+    const disk = this.#disks.get(device);
+    return disk === undefined ? 0 : Math.max(0, disk.promisedBytes - disk.heldBytes);
   }
 
   /** Returns the time until the next check. */

@@ -1,5 +1,6 @@
 /** Shows persistent volumes to plain processes and to containers. */
 import { stat } from "node:fs/promises";
+import { relative } from "node:path";
 import type { RunSpec } from "../../core/interfaces/containers.ts";
 import type { RunContainer, RunVolume } from "../../core/interfaces/run-container.ts";
 import type { Fills, RunningRun, RunVolumes, TaskVolumes } from "../../core/interfaces/task-volumes.ts";
@@ -12,6 +13,7 @@ import { findRunAccount } from "../containers/host/account.ts";
 import type { HostTools } from "../containers/host/host-tools.ts";
 import { makeSandbox } from "../containers/monitor/prepare-run.ts";
 import { findRunUser } from "../containers/oci/granted-user.ts";
+import { mountTargetsOf, nestedVolumesOf } from "../containers/oci/nested-mounts.ts";
 import { statImageDirectory } from "../containers/oci/image-files.ts";
 import type { ContainerRuntime } from "../containers/oci/runtime.ts";
 import { rejectVolume } from "../containers/oci/volume-sources.ts";
@@ -166,7 +168,14 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
         const isReadOnly = volume.isReadOnly || found.mount.isReadOnly;
         // A task counts as running while its image's files are still being copied, so its guests may start meanwhile.
         const mayHaveGuests = container.imageCopies !== undefined && group === undefined && !found.mount.volume.isShared;
-        redirected.push({ ...volume, within, source: found.below.join("/") || ".", isReadOnly, ...(mayHaveGuests && { isShared: true }) });
+        redirected.push({
+          ...volume,
+          within,
+          source: found.below.join("/") || ".",
+          isReadOnly,
+          ...(mayHaveGuests && { isShared: true }),
+          ...(isReadOnly && !found.mount.isReadOnly && { isInWritableVolume: true }),
+        });
       }
     }
     for (const { source, target, isReadOnly } of guest?.mounts ?? []) {
@@ -176,9 +185,16 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
       if (within === undefined) throw new MesarchError("unavailable", `the volume ${JSON.stringify(mount.volume.id)} is not mounted on its host`);
       if (mount.isReadOnly) await requireExisting(within, below, source);
       else writable.push({ volume: within, path: below, target });
-      redirected.push({ within, source: below.join("/") || ".", target, isReadOnly: isReadOnly || mount.isReadOnly, isShared: true });
+      redirected.push({
+        within,
+        source: below.join("/") || ".",
+        target,
+        isReadOnly: isReadOnly || mount.isReadOnly,
+        isShared: true,
+        ...(isReadOnly && !mount.isReadOnly && { isInWritableVolume: true }),
+      });
     }
-    if (fills !== undefined) await this.#fill(fills, writable, container, user);
+    if (fills !== undefined) await this.#fill(fills, writable, { ...container, volumes: redirected }, user, spec.grant !== undefined);
     const mounts: RunVolume[] = [];
     for (const mount of own.filter(({ path }) => !redirected.some(({ target }) => target === path))) {
       mounts.push({ within: await this.#use(mount, user, spec.runId), source: ".", target: mount.path, isReadOnly: mount.isReadOnly });
@@ -186,7 +202,10 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
     return { ...container, volumes: [...mounts, ...redirected] };
   }
 
-  async #fill({ images, signal }: Fills, writable: readonly Directory[], { root }: RunContainer, user: User): Promise<void> {
+  async #fill(fills: Fills, writable: readonly Directory[], container: RunContainer, user: User, isRestricted: boolean): Promise<void> {
+    const { images, references, onLeftOut, signal } = fills;
+    const { root, mountAccess = [], fillUpdates = [] } = container;
+    const targets = [...mountTargetsOf(container), ...nestedVolumesOf(container)];
     for (const [target, image] of images) {
       const { volume, path } = writable.find((each) => each.target === target) ?? {};
       if (volume === undefined || path === undefined || path.length === 0) {
@@ -194,7 +213,15 @@ export class HostTaskVolumes implements TaskVolumes, Disposable {
       }
       // A program that starts as root often changes to the user for whom its image has prepared the directory.
       const { uid, gid } = (user.uid === 0 ? await statImageDirectory(root?.layers ?? [], target) : undefined) ?? user;
-      await this.#filler.fill({ volume, path, owner: { uid, gid }, image, signal }).catch((error: unknown) => rejectVolume(path.join("/"), error));
+      const access = mountAccess.find((each) => each.path === target);
+      const keepsOwners = access?.uid !== undefined && !isRestricted;
+      const owner = keepsOwners ? { uid: access.uid!, gid: access.gid ?? gid } : { uid, gid };
+      const mountPoints = targets.filter((other) => other.startsWith(`${target}/`)).map((other) => relative(target, other));
+      const wanted = fillUpdates.find((each) => each.target === target);
+      const updates = wanted && { ...wanted, reference: references.get(target)!, mountPoints };
+      const request = { volume, path, owner, keepsOwners, isRestricted, mode: access?.mode, updates, image, signal };
+      const leftOut = await this.#filler.fill(request).catch((error: unknown) => rejectVolume(path.join("/"), error));
+      if (leftOut !== undefined) onLeftOut?.({ ...leftOut, target });
     }
   }
 

@@ -2,6 +2,7 @@
 import {
   type Metadata,
   ResponderBuilder,
+  type ServerInterceptingCallInterface,
   type ServerInterceptor,
   ServerInterceptingCall,
   ServerListenerBuilder,
@@ -13,7 +14,7 @@ import { assert } from "../../util/base/assert.ts";
 import { errorTable, MesarchError } from "../../util/base/errors.ts";
 import { AUTHENTICATION_REQUIRED } from "../../core/model/authentication-required.ts";
 import { type Audit, type EdgeCaller, STRANGER } from "../../core/model/caller.ts";
-import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
+import type { Handshake, PeerCertificate, PresentedCredentials, ServerSecurity } from "../../core/interfaces/server-security.ts";
 import type { AccessError } from "../../core/model/access.ts";
 import { handshakeOf } from "../transport/handshake.ts";
 import type { SecurePort } from "../transport/secure-port.ts";
@@ -74,6 +75,17 @@ function retireConnection(stream: object): void {
   setImmediate(() => session?.close());
 }
 
+/** Node parses the certificate each time that it is read, which takes longer than most calls. HTTP/2 forbids renegotiation. */
+const certificates = new WeakMap<Handshake, PeerCertificate>();
+
+function certificateOf(call: ServerInterceptingCallInterface): Pick<PresentedCredentials, "certificate" | "handshake"> {
+  const handshake = handshakeOf(http2StreamOf({ call })?.session?.socket);
+  const certificate = (handshake && certificates.get(handshake)) ?? call.getAuthContext().sslPeerCertificate;
+  if (certificate === undefined || handshake === undefined) return { certificate };
+  certificates.set(handshake, certificate);
+  return { certificate, handshake };
+}
+
 /** `port` returns the TLS port that accepted the connection, or undefined if the server does not use TLS. */
 export const authenticationInterceptor =
   ({ callerOf: find, audit }: Pick<ServerSecurity, "callerOf" | "audit">, port: () => SecurePort | undefined): ServerInterceptor =>
@@ -105,8 +117,7 @@ export const authenticationInterceptor =
           if (!isCancelled) next(metadata);
         };
         const [authorization] = metadata.get("authorization").map(String);
-        const certificate = call.getAuthContext().sslPeerCertificate;
-        const handshake = certificate && handshakeOf(http2StreamOf({ call })?.session?.socket);
+        const { certificate, handshake } = certificateOf(call);
         const refusal = port()?.refusal(call.getPeer());
         if (refusal !== undefined) return refuse(new MesarchError("unauthenticated", refusal));
         try {

@@ -61,7 +61,8 @@ async function fetchSnapshot(
   };
   try {
     const source = admit(call, options, "fetchRequest");
-    const request = call.request as FetchRequest;
+    const { kind, principal } = requireCaller(call);
+    const request = { ...call.request, caller: kind === "agent" ? principal : undefined } as FetchRequest;
     if (call.cancelled) return;
     endOnLostAccess(call);
     if (request.purpose !== "round") requireCaller(call).audit?.("fetchSnapshot", { purpose: request.purpose, source: request.source }, 200);

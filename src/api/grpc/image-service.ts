@@ -3,6 +3,7 @@ import type { Server, ServerUnaryCall, ServerWritableStream } from "@grpc/grpc-j
 import type { Images } from "../../core/interfaces/images.ts";
 import type { Caller } from "../../core/model/caller.ts";
 import { consumerOf } from "../../core/model/consumer.ts";
+import type { NetworkIdentity } from "../../core/model/network-policy.ts";
 import { abortable, withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
@@ -22,12 +23,14 @@ import { toStatus } from "./status.ts";
 const PART_BYTES = 256 * 1024;
 const WRITE_TIMEOUT_MS = 120_000;
 const RESOLVE_TIMEOUT_MS = 10_000;
-/** The calls that may be open at a time. */
-const LIMITS = { resolutions: 128, resolutionsPerCaller: 32, reads: 64 } as const;
+/** The calls that may be open at a time. The services framework resolves for all its tenants, so a caller has no fixed limit beside its share. */
+const LIMITS = { resolutions: 128, reads: 64 } as const;
 
 export interface ImageServiceOptions {
   /** Returns undefined while the agent is starting, and if it runs no containers. */
   readonly images: () => Pick<Images, "resolve" | "readBlob"> | undefined;
+  /** Whether the leader lists this principal as that of the services framework. By default none is. */
+  readonly isServices?: (principal: string) => boolean;
   /** These throw unless the caller may call. */
   readonly authorizeResolve: (caller: Caller) => void;
   readonly authorizeRead: (caller: Caller) => void;
@@ -49,7 +52,7 @@ export function serveImages(server: Server, options: ImageServiceOptions, clock:
 class ImageCalls {
   readonly #options: ImageServiceOptions;
   readonly #clock: Clock;
-  readonly #resolutions = new Shares(LIMITS.resolutions, LIMITS.resolutionsPerCaller);
+  readonly #resolutions = new Shares(LIMITS.resolutions);
   readonly #reads = new Shares(LIMITS.reads);
 
   constructor(options: ImageServiceOptions, clock: Clock) {
@@ -65,7 +68,12 @@ class ImageCalls {
     call.on("cancelled", () => gone.abort());
     using deadline = withDeadline(gone.signal, RESOLVE_TIMEOUT_MS, this.#clock);
     try {
-      return { digest: await this.#options.images()?.resolve(call.request, deadline.signal), isUnreachable: false };
+      const { reference, credentials } = call.request;
+      const tenant = this.#tenantOf(caller, call.request);
+      return {
+        digest: await this.#options.images()?.resolve({ reference, credentials, ...(tenant && { tenant }) }, deadline.signal),
+        isUnreachable: false,
+      };
     } catch (error) {
       const { code, message } = toMesarchError(error);
       return { error: message, isUnreachable: code !== "refused" && code !== "not_found" && code !== "invalid" };
@@ -93,6 +101,13 @@ class ImageCalls {
     } catch (error) {
       if (!gone.signal.aborted) endWithError(call, error, this.#clock);
     }
+  }
+
+  /** An admin has the identity of the host, and so has every caller of a cluster without authentication (25.7). */
+  #tenantOf({ kind, principal }: Caller, { owner, project }: ResolveImageRequest): NetworkIdentity | undefined {
+    if (kind === undefined || kind === "admin") return undefined;
+    const mayName = kind === "framework" && this.#options.isServices?.(principal) === true;
+    return mayName && owner ? { owner, groups: project === undefined ? [] : [project] } : { owner: principal, groups: [] };
   }
 }
 

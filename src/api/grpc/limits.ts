@@ -22,6 +22,7 @@ const METHODS: ReadonlyMap<string, MethodLimits> = new Map([
   ["/mesarch.v1.AgentService/Session", { ...BATCH, openTier: "node" }],
   ["/mesarch.v1.PeerService/Session", { ...SMALL, maxBytes: 64 * 1024, openTier: "admin" }],
   ["/mesarch.v1.CopyService/FetchSnapshot", { ...SMALL, maxBytes: 64 * 1024 }],
+  ["/mesarch.v1.DelegationService/CheckAssignment", { ...SMALL, maxBytes: 256 * 1024 }],
   ["/mesarch.v1.ImageService/ResolveImage", { ...SMALL, maxBytes: 128 * 1024 }],
   ["/mesarch.v1.MesosOperatorService/Call", { maxBytes: pools.operatorCallBytes, maxWords: limits.callWords }],
   ["/mesarch.v1.ClusterService/Watch", { ...SMALL, isPublic: true }],

@@ -5,6 +5,7 @@ import type { BrowserService } from "../browser-service.ts";
 import type { BrowserSessions } from "../../core/interfaces/browser-sessions.ts";
 import { loginLinks } from "./login-link.ts";
 import { originOf } from "../call-traces.ts";
+import type { CheckAssignment } from "../assignments.ts";
 import type { Delegation, IdentifyUser } from "../delegation.ts";
 import type { LeaderViews } from "../leader-views.ts";
 import type { MesosOperator } from "../mesos-operator.ts";
@@ -46,6 +47,7 @@ export interface MasterDoors {
   readonly mesosOperator: MesosOperator;
   readonly views: LeaderViews;
   readonly delegation: Delegation;
+  readonly checkAssignment: CheckAssignment;
   readonly browsers: BrowserService;
 }
 
@@ -127,7 +129,7 @@ function addServices(server: Server, options: MasterDoorOptions): void {
   };
   server.addService({ watch: clusterWatch }, cluster as UntypedServiceImplementation);
   serveIdentities(server, options.identities, loginLinks(() => need().browsers, options.sessions));
-  serveDelegation(server, () => need().delegation, options.identifyUser ?? (async () => ANONYMOUS));
+  serveDelegation(server, need, options.identifyUser ?? (async () => ANONYMOUS));
   if (options.readiness !== undefined) serveHealth(server, options.readiness);
   options.peers.serve(server);
 }

@@ -3,8 +3,8 @@
  * writable by other users, so no path is allowed to escape from it.
  */
 import { constants, type Stats } from "node:fs";
-import { type FileHandle, lstat, open, opendir, readFile, readlink, stat } from "node:fs/promises";
-import { basename, join } from "node:path";
+import { type FileHandle, lstat, open, opendir, readFile, readlink, realpath, stat } from "node:fs/promises";
+import { basename, join, relative } from "node:path";
 import { MesarchError } from "../../util/base/errors.ts";
 import { fromMilliseconds } from "../../core/model/duration.ts";
 import { mountContaining } from "../../core/model/volume-spec.ts";
@@ -29,11 +29,19 @@ export interface FileRoots extends Iterable<readonly [path: string, real: string
 }
 
 /** Returns the persistent volumes that appear inside a root, each with its path relative to the root. */
-export type VolumesInRoot = (root: string) => readonly { readonly path: string; readonly directory: string }[];
+export type VolumesInRoot = (root: string) => readonly ShownVolume[];
+
+export interface ShownVolume {
+  readonly path: string;
+  readonly directory: string;
+  /** Whether the content of a file must not be sent. `path` is relative to the directory. */
+  readonly isSecret?: (path: string) => Promise<boolean>;
+}
 
 interface Located {
   readonly root: string;
   readonly parts: readonly string[];
+  readonly isSecret?: ShownVolume["isSecret"];
 }
 
 export class AttachedFiles {
@@ -142,8 +150,17 @@ export class AttachedFiles {
 
   /** Rejects with the same errors as Mesos. */
   async #open(path: string): Promise<FileHandle> {
-    const { root, parts } = this.#locate(path);
-    return openWithin(root, parts);
+    const { root, parts, isSecret } = this.#locate(path);
+    const file = await openWithin(root, parts);
+    try {
+      if ((await isSecret?.(relative(await realpath(root), await realPathOf(file, join(root, ...parts))))) !== true) return file;
+      throw new MesarchError("refused", `${basename(path)} was uploaded as a file that only its owner may read`, {
+        remedy: "Copy it with mesarch service cp.",
+      });
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
   }
 
   /** Splits a virtual path into its attached root and the components below it. */
@@ -153,7 +170,7 @@ export class AttachedFiles {
     if (found === undefined) throw notFound(path);
     // The directory of a volume is a root of its own, so no path escapes from it either.
     const inVolume = mountContaining(this.#volumesIn(found.root), found.parts.join("/"));
-    return inVolume === undefined ? found : { root: inVolume.mount.directory, parts: inVolume.below };
+    return inVolume === undefined ? found : { root: inVolume.mount.directory, parts: inVolume.below, isSecret: inVolume.mount.isSecret };
   }
 
   #find(path: string): Located | undefined {

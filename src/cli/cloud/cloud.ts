@@ -1,7 +1,7 @@
 /** Completes a daemon's configuration from its cloud's instance metadata, and watches for preemption notices. */
 import { isAnyAddress } from "../../core/model/host-port.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
-import { delay } from "../../util/async/abort.ts";
+import { delay, repeat } from "../../util/async/abort.ts";
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { CloudConfig } from "../config/cloud-options.ts";
@@ -83,7 +83,7 @@ export async function watchPreemption(
   { log, signal, clock = systemClock }: CloudContext,
 ): Promise<void> {
   let [hasNotice, isFailing]: [boolean | undefined, boolean] = [undefined, false];
-  while (!signal.aborted) {
+  await repeat(signal, clock, async () => {
     try {
       const remainingMs = await provider.preemption(signal);
       if (isFailing) log.info("preemption notices can be read again");
@@ -97,6 +97,6 @@ export async function watchPreemption(
       if (!isFailing && !signal.aborted) log.warn("cannot read preemption notices from the instance metadata", { error });
       isFailing = true;
     }
-    await delay(provider.pollMs, signal, clock).catch(() => {});
-  }
+    return provider.pollMs;
+  });
 }

@@ -25,7 +25,7 @@ import { frameworkApi } from "../framework-api.ts";
 import { readInput } from "../input-file.ts";
 import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, repeatable, showConfig } from "../options.ts";
-import { type LogFlags, printTaskLog, selectionOf, selectionOptions, withTimestampsOption } from "../task/print-logs.ts";
+import { type LogFlags, printChosenLog, selectionOf, selectionOptions, withStreamOptions, withTimestampsOption } from "../task/print-logs.ts";
 import { noteReasons } from "../workload-health.ts";
 
 const JOBS = "/mesarch/v1/jobs";
@@ -183,9 +183,8 @@ async function runNow(client: Client, name: string, flags: { arguments?: string;
 }
 
 function defineLogs(command: Command, io: Io): void {
-  withTimestampsOption(clientCommand(command, connectionOptions, logOptions))
+  withStreamOptions(withTimestampsOption(clientCommand(command, connectionOptions, logOptions)))
     .option("-f, --follow", "print new output until the task ends")
-    .option("--stderr", "print standard error instead of standard output")
     .action((name: string, flags: LogFlags) =>
       withClient(
         command,
@@ -198,7 +197,7 @@ function defineLogs(command: Command, io: Io): void {
             throw new MesarchError("not_found", `job ${name} has no such run with output`, { remedy: `See mesarch cron history ${name}.` });
           }
           using stop = stopSignal(io);
-          await printTaskLog(client, taskId, flags.stderr === true ? "stderr" : "stdout", selectionOf(client, given, flags, stop.signal));
+          await printChosenLog(client, taskId, flags, selectionOf(client, given, flags, stop.signal));
         },
         logOptions,
       ),

@@ -18,6 +18,9 @@ const sources = { env: ["root", "output"] };
 const statusOptions = { ...rootOptions, output: answerOptions.output };
 const membersOptions = { output: answerOptions.output, ...hostEtcdOptions };
 const START_TIMEOUT_MS = 120_000;
+/** A command that removes a host from afar cannot know whether its HAProxy has stopped. */
+const REMOVED_HOST_ADVICE =
+  "If the host has an ingress, run mesarch host remove-ingress on it. If the host is off for good, run mesarch service forget-ingress with its address.";
 
 interface DaemonRow {
   readonly daemon: HostDaemon;
@@ -115,6 +118,7 @@ function defineRemoveIngress(command: Command, io: Io): void {
     await using _lock = await lockHost(host.paths);
     await (await import("../host/ingress.ts")).removeIngress(host);
     host.note("this host has no ingress now");
+    await (await import("../host/ingress-holds.ts")).releaseHolds(host, io.env);
   });
 }
 
@@ -179,5 +183,6 @@ function defineRemove(command: Command, io: Io): void {
       if (!yes) throw new MesarchError("invalid", `not confirmed: ${member} would be removed from etcd`, { remedy: "To confirm, add --yes." });
       const { removeMember } = await import("../host/members.ts");
       io.stderr.write(`${await removeMember(await etcdAccess(await etcdConfigOf(compiled, command, io)), member)}\n`);
+      io.stderr.write(`${REMOVED_HOST_ADVICE}\n`);
     });
 }

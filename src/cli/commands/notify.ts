@@ -7,8 +7,7 @@ import {
   type Delivery,
   requireChannelName,
   TEST_TIMEOUT_MS,
-} from "../../frameworks/services/notifications/channel.ts";
-import type { ApiCall } from "../../sdk/delegation/api-client.ts";
+} from "../../frameworks/services/features/notifications/channels/channel.ts";
 import { scaled } from "../../util/async/timeout.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
@@ -59,7 +58,7 @@ export const define: Define = (command, io) => {
   const remove = command.command("remove <name>").alias("rm").description("remove a channel");
   clientCommand(remove).action((name: string) =>
     withClient(remove, io, async (client) => {
-      await callChannel(client, { method: "DELETE", path: channelPath(name) });
+      await call(client, { method: "DELETE", path: channelPath(name) }, "notifications");
       await client.done("remove", name, `channel ${name} is removed`);
     }),
   );
@@ -79,7 +78,7 @@ function defineAdd(command: Command, io: Io): void {
     .action((name: string, flags: ChannelFlags) =>
       withClient(command, io, async (client) => {
         const request = { method: "PUT", path: channelPath(name), body: await readChannelFlags(flags, io) };
-        const { change } = (await call(client, request).catch(explainOldFramework)) as { change: ChannelChange };
+        const { change } = (await call(client, request, "notifications")) as { change: ChannelChange };
         await client.done("add", name, `channel ${name} is ${change}; try it with: mesarch notify test ${name}`);
       }),
     );
@@ -91,7 +90,7 @@ async function testChannels(client: Client, name: string | undefined): Promise<v
   const paths = names.map((each) => `${channelPath(each)}/test`);
   const patient = { ...client, config: { ...client.config, timeout: client.config.timeout + scaled(TEST_TIMEOUT_MS) } };
   client.note(`testing ${names.join(", ")}`);
-  const views = (await Promise.all(paths.map((path) => callChannel(patient, { method: "POST", path })))) as ChannelView[];
+  const views = (await Promise.all(paths.map((path) => call(patient, { method: "POST", path }, "notifications")))) as ChannelView[];
   await client.list({ ...channels, columns: channels.columns.filter(({ header }) => header !== "LAST DELIVERY") }, views);
   noteRefusals(client, views);
   const failed = views.filter(({ lastDelivery }) => lastDelivery?.error !== undefined);
@@ -111,26 +110,7 @@ function resultOf({ error, reply, retryAt }: Delivery): string {
 }
 
 async function listChannels(client: Client): Promise<ChannelView[]> {
-  return (await call(client, { path: CHANNELS_PATH }).catch(explainOldFramework)) as ChannelView[];
-}
-
-/** "not_found" can be about the channel or about the endpoint. The list shows which. */
-function callChannel(client: Client, request: ApiCall): Promise<unknown> {
-  return call(client, request).catch(async (error: unknown) => {
-    if (isNotFound(error)) await listChannels(client);
-    throw error;
-  });
-}
-
-function explainOldFramework(error: unknown): never {
-  if (!isNotFound(error)) throw error;
-  throw new MesarchError("refused", "the services framework is of an earlier release, which has no notifications", {
-    remedy: "Upgrade the hosts that run it.",
-  });
-}
-
-function isNotFound(error: unknown): boolean {
-  return error instanceof MesarchError && error.code === "not_found";
+  return (await call(client, { path: CHANNELS_PATH }, "notifications")) as ChannelView[];
 }
 
 /** The name is checked here too, because a URL in its place would reach the audit log as part of the path. */

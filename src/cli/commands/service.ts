@@ -4,7 +4,7 @@ import { type Command, Option } from "commander";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
-import type { ApiCall } from "../../sdk/delegation/api-client.ts";
+import type { ApiCall, ApiReply } from "../../sdk/delegation/api-client.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { connectionOptions } from "../config/client-options.ts";
@@ -15,29 +15,24 @@ import { UsageError } from "../config/usage-error.ts";
 import { isInteractive } from "../confirm.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 import { frameworkApi } from "../framework-api.ts";
+import { explainMissing, explainWarnings, missingFeature, requireFields } from "../framework-features.ts";
 import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
 import { defineAcceptRestore } from "../services/accept-restore.ts";
 import type { PreparedFiles } from "../services/apply-files.ts";
-import { checkRepositories, explainOldFramework, parseBackupChoice } from "../services/backup-queries.ts";
+import { checkRepositories, parseBackupChoice } from "../services/backup-queries.ts";
 import { defineBackupCommands } from "../services/backups.ts";
 import { noteWaits, failureOutput } from "../services/causes.ts";
 import { chooseInstance, instanceOption } from "../services/choose-instance.ts";
 import { defineCopyCommands } from "../services/copies.ts";
-import { noteCopies, noteUncopied, requireCopySupport } from "../services/copy-advice.ts";
-import {
-  explainIgnoredFields,
-  explainRouteFields,
-  requireRouteFields,
-  requireSharedVolumes,
-  withoutRouteFields,
-} from "../services/deployed-project.ts";
+import { noteCopies, noteUncopied } from "../services/copy-advice.ts";
+import { defineForgetIngress } from "../services/forget-ingress.ts";
 import { defineEventsCommand } from "../services/events.ts";
 import { type FileFlags, withFileOptions } from "../services/file-options.ts";
 import { defineCp } from "../services/cp.ts";
 import { defineForward } from "../services/forward/command.ts";
 import { defineImagesCommand } from "../services/images.ts";
-import { chosenStreams, printServiceLogs } from "../services/logs.ts";
+import { chooseStreams, printServiceLogs } from "../services/logs.ts";
 import { API, call, details, outputSource, pathOf } from "../services/requests.ts";
 import { followRollout } from "../services/rollout.ts";
 import { defineRouteCommands, noteRoutes } from "../services/routes.ts";
@@ -98,6 +93,11 @@ export const define: Define = (command, io) => {
   );
   withFileOptions(apply)
     .option("--prune", "remove the services in the file's groups that the file does not list")
+    .option(
+      "--overwrite <path>",
+      "Compose: send the edits of this writable local path although a container has written to it; may be repeated",
+      (value: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), value],
+    )
     .option("--build", "Compose: also build the services that have both build and image")
     .addOption(
       new Option("--builder <program>", "Compose: the program for build; default: the first that works").choices(["docker", "podman", "buildah"]),
@@ -150,7 +150,7 @@ export const define: Define = (command, io) => {
         io,
         async (client, { instance, ...given }) => {
           using stop = stopSignal(io);
-          const options = { index: instance, streams: chosenStreams(flags, io), ...selectionOf(client, given, flags, stop.signal) };
+          const options = { index: instance, ...chooseStreams(flags, io), ...selectionOf(client, given, flags, stop.signal) };
           await printServiceLogs(client, id, options);
         },
         logOptions,
@@ -214,6 +214,7 @@ export const define: Define = (command, io) => {
   defineImagesCommand(command, io);
   defineRouteCommands(command, io);
   defineAcceptRestore(command, io);
+  defineForgetIngress(command, io);
 
   defineSecrets(command.command("secret").description("store values that only your own services and jobs can use"), io);
   defineServe(command.command("serve").description("run an instance of the services framework; further instances wait as standbys"), io);
@@ -237,6 +238,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             mayRemove,
             dryRunBody,
             storeSecrets,
+            noteLocalEdits,
             printedWarnings,
             httpPorts,
             isCompose,
@@ -245,33 +247,38 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
             ...rest
           } = await request(command.args, flags, client);
           const api = frameworkApi(client, "services");
-          const send = async (dryRun: boolean): Promise<ChangeReport> => {
+          const send = async (dryRun: boolean): Promise<[report: ChangeReport, reply: ApiReply]> => {
             const parameters = new URLSearchParams({ ...query, force: "true", dryRun: String(dryRun), requestId: randomUUID() });
             for (const id of keptImages ?? []) parameters.append("keepImage", id);
             const body = dryRun ? (dryRunBody ?? rest.body) : rest.body;
-            const reply = await api.call({ ...rest, body, path: `${path}?${parameters}` }).catch((error: unknown) => {
-              requireSharedVolumes(error);
-              requireRouteFields(error);
-              const isInFile = source !== undefined && error instanceof MesarchError && error.code === "invalid";
-              throw isInFile ? new MesarchError("invalid", `${source}: ${error.message}`, { remedy: error.remedy }) : explainOldFramework(error);
+            const reply = await api.call({ ...rest, body, path: `${path}?${parameters}` }).catch(async (error: unknown) => {
+              if (source !== undefined && error instanceof MesarchError && error.code === "invalid") {
+                await requireFields(api, error, new TextDecoder().decode(body as Uint8Array));
+                throw new MesarchError("invalid", `${source}: ${error.message}`, { remedy: error.remedy });
+              }
+              return query?.["from"] === undefined ? Promise.reject(error) : explainMissing(api, "backups")(error);
             });
-            return reply.body as ChangeReport;
+            return [reply.body as ChangeReport, reply];
           };
-          const preview = needsDurability === true ? await send(true) : undefined;
-          if (preview !== undefined) requireCopySupport(preview);
+          const [preview] = needsDurability === true ? await send(true) : [];
+          if (preview !== undefined && preview.uncopied === undefined) throw missingFeature("durability");
           for (const warning of preview?.fullVolumes ?? []) client.note(`warning: ${warning}`);
-          if (mayRemove === true && flags.yes !== true && flags.dryRun !== true && isInteractive(io)) await confirmRemoval(io, await send(true));
+          if (mayRemove === true && flags.yes !== true && flags.dryRun !== true && isInteractive(io)) await confirmRemoval(io, (await send(true))[0]);
           if (storeSecrets !== undefined && flags.dryRun !== true) await send(true).then(storeSecrets);
-          const report = await send(flags.dryRun === true);
+          const [report, reply] = await send(flags.dryRun === true);
           if (preview === undefined) for (const warning of report.fullVolumes ?? []) client.note(`warning: ${warning}`);
           for (const line of removalNotes(report)) client.note(line);
-          const warnings = isCompose === true ? explainIgnoredFields(report.warnings) : report.warnings.slice(printedWarnings);
-          for (const warning of [...explainRouteFields(report.warnings), ...withoutRouteFields(warnings)]) client.note(`warning: ${warning}`);
+          const explained = await explainWarnings(api, reply, report.warnings, isCompose === true);
+          const others = report.warnings.slice(printedWarnings).filter((warning) => !explained.has(warning));
+          for (const warning of new Set([...explained.values(), ...others])) client.note(`warning: ${warning}`);
           if (isForPeople(client)) io.stdout.write(changesText(report));
           else await client.document({ kind: "ServiceChange", ...report });
           if (source !== undefined) noteUncopied(client, report.uncopied ?? [], isCompose === true);
           if (flags.dryRun !== true && flags.detach === true) await noteWaits(client, report);
-          if (flags.dryRun === true || flags.detach === true) return noteRoutes(client, report, httpPorts);
+          if (flags.dryRun === true || flags.detach === true) {
+            await noteRoutes(client, report, httpPorts);
+            return noteLocalEdits?.(false);
+          }
           using stop = stopSignal(io);
           const isScaling = query?.["instances"] !== undefined;
           const done: ServiceView[] = [];
@@ -281,6 +288,7 @@ function defineChange(command: Command, io: Io, request: ChangeRequest): Command
           if (source !== undefined) await noteCopies(client, report, done, { isCompose: isCompose === true, signal: stop.signal });
           await noteRoutes(client, report, httpPorts);
           if (source !== undefined && query?.["from"] === undefined) await checkRepositories(client, report, stop.signal);
+          await noteLocalEdits?.(true);
         },
         rolloutOptions,
       ),
@@ -299,7 +307,7 @@ function defineServe(command: Command, io: Io): void {
       // The client commands start without these modules.
       const [{ runFramework }, { hostServices }] = await Promise.all([
         import("../daemons/run-framework.ts"),
-        import("../../frameworks/services/host.ts"),
+        import("../../frameworks/services/assembly/host.ts"),
       ]);
       const statePath = (name: string): string | undefined => defaultStatePath(name, compiled.values.identity, io.env);
       const { imageDir = statePath("uploaded-images"), imageLimit, usageFile = statePath("usage-history") } = compiled.values;

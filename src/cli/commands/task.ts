@@ -11,7 +11,7 @@ import { filterOptions, taskFilter } from "../find.ts";
 import { stopSignal } from "../io.ts";
 import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../task/exec-command.ts";
 import { attachTo, locateTask } from "../task/task-session.ts";
-import { type LogFlags, printTaskLog, selectionOf, selectionOptions, withTimestampsOption } from "../task/print-logs.ts";
+import { type LogFlags, printChosenLog, selectionOf, selectionOptions, withStreamOptions, withTimestampsOption } from "../task/print-logs.ts";
 import { isLiveOutput, showStats, TaskStats } from "../task/task-stats.ts";
 import { taskRow, tasks } from "../output/tasks.ts";
 import { defineFiles } from "./task-files.ts";
@@ -106,16 +106,15 @@ including the page cache. Tasks of the same custom executor share a container, a
   defineFiles(command, io);
 
   const logs = command.command("logs <id>").description("print the output of a task, also across restarts of masters and agents");
-  withTimestampsOption(clientCommand(logs, connectionOptions, selectionOptions))
+  withStreamOptions(withTimestampsOption(clientCommand(logs, connectionOptions, selectionOptions)))
     .option("-f, --follow", "print new output until the task has ended")
-    .option("--stderr", "print standard error instead of standard output")
     .action((id: string, flags: LogFlags) =>
       withClient(
         logs,
         io,
         async (client, given) => {
           using stop = stopSignal(io);
-          await printTaskLog(client, id, flags.stderr === true ? "stderr" : "stdout", selectionOf(client, given, flags, stop.signal));
+          await printChosenLog(client, id, flags, selectionOf(client, given, flags, stop.signal));
         },
         selectionOptions,
       ),

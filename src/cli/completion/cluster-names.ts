@@ -1,7 +1,7 @@
 /** Looks up the names that complete a word. Any master may answer, so completion also works without a leader. */
 import { Command } from "commander";
 import type { JobView } from "../../frameworks/cron/machine/views.ts";
-import { CHANNELS_PATH, type ChannelView } from "../../frameworks/services/notifications/channel.ts";
+import { CHANNELS_PATH, type ChannelView } from "../../frameworks/services/features/notifications/channels/channel.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import { type Client, withClient } from "../client.ts";
 import { connectionOptions } from "../config/client-options.ts";

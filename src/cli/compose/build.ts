@@ -1,13 +1,16 @@
 /** Turns the key `build` into the arguments of a program that builds images. */
 import { resolve } from "node:path";
 import type { Field } from "../../frameworks/common/documents/field.ts";
+import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import type { Draft } from "./draft.ts";
-import type { Build } from "./local-images.ts";
+import { defaultImageName, isTag } from "./image-names.ts";
+import { type Build, localArchiveOf } from "./local-images.ts";
 import { entriesOf, isNull, type Keys, type Report } from "./report.ts";
 import { localPath } from "./sources.ts";
 import { readText } from "./values.ts";
 
 const REMOTE = /^(?:[a-z][a-z0-9+-]*:\/\/|git@)/;
+const SERVICE = "service:";
 const SECRET_VARIABLE = /^--secret=id=[^,]*,env=(.*)/;
 
 /** Problems go to `report`, which may differ from the project's. */
@@ -22,8 +25,28 @@ export function readBuild(draft: Draft, field: Field, report: Report): Build {
     const options = [...(file === undefined ? [] : [`--file=${file}`]), ...optionsOf(draft, keys, report)];
     const names = options.flatMap((option) => SECRET_VARIABLE.exec(option)?.[1] ?? []);
     const environment = Object.fromEntries(names.map((name) => [name, draft.project.variables.get(name)]));
-    return { context, options, environment, dockerfile: inline, platform: draft.keys.get("platform")?.string() };
+    const serviceContexts = Object.fromEntries(serviceContextsOf(draft).map(([name, entry]) => [name, imageOfContext(draft, entry)]));
+    keys.list("tags", (entry) => isTag(entry.string()) || draft.project.report.warn(entry, "has no effect", "Write a name such as shop/web:1."));
+    return { context, options, environment, serviceContexts, dockerfile: inline, platform: draft.keys.get("platform")?.string() };
   });
+}
+
+/** The entries of `additional_contexts` that have the form `service:NAME`. */
+export function serviceContextsOf({ keys }: Draft): [context: string, entry: Field, service: string][] {
+  const field = fieldAt(keys.self, "build.additional_contexts");
+  return (field?.node.kind === "object" ? entriesOf(field) : []).flatMap(([name, entry]) => {
+    const text = entry.node.kind === "scalar" ? String(entry.node.value) : "";
+    return text.startsWith(SERVICE) ? [[name, entry, text.slice(SERVICE.length)]] : [];
+  });
+}
+
+function imageOfContext({ project }: Draft, entry: Field): string {
+  const name = entry.string().slice(SERVICE.length);
+  const service = new Map(entriesOf(project.keys.require("services"))).get(name);
+  if (service === undefined) return entry.refuse(`there is no service ${name}`, "Correct the name.");
+  const image = fieldAt(service, "image")?.string();
+  if (image !== undefined && localArchiveOf(image) !== undefined) entry.refuse(`the image of ${name} is an archive`, "Name a service with build.");
+  return image ?? defaultImageName(project, name);
 }
 
 function optionsOf(draft: Draft, keys: Keys, report: Report): string[] {
@@ -35,8 +58,8 @@ function optionsOf(draft: Draft, keys: Keys, report: Report): string[] {
       const value = report.attempt(() => valueOf(field, name));
       return value === undefined ? [] : [`${option}=${name}=${value}`];
     });
-  // These only name, speed up or describe the result, or choose other platforms than the cluster's.
-  keys.ignore("tags", "cache_from", "cache_to", "platforms", "provenance", "sbom", "isolation");
+  // These only speed up or describe the result, or choose other platforms than the cluster's.
+  keys.ignore("cache_from", "cache_to", "platforms", "provenance", "sbom", "isolation");
   for (const key of ["privileged", "entitlements", "ulimits"]) keys.unsupported(key, "Build the image yourself, and name its archive in image.");
   return [
     ...["target", "network", "shm_size"].flatMap(single),
@@ -50,9 +73,8 @@ function optionsOf(draft: Draft, keys: Keys, report: Report): string[] {
   ];
 }
 
-function readContext(field: Field): string {
-  if (field.string().startsWith("service:")) field.refuse("cannot name another service", "Use a stage of the same Dockerfile.");
-  return locationOf(field, field.string());
+function readContext(field: Field): string | undefined {
+  return field.string().startsWith(SERVICE) ? undefined : locationOf(field, field.string());
 }
 
 function locationOf(field: Field, text: string): string {

@@ -53,7 +53,7 @@ function mayHaveCheck({ keys }: Draft): boolean {
   return String(scalarAt(keys.self, "healthcheck.disable")) !== "true" || fieldAt(keys.self, "x-mesarch.healthChecks") !== undefined;
 }
 
-function edgesOf({ keys, project: { report } }: Draft, drafts: Drafts): Edges {
+function edgesOf({ keys, links, project: { report } }: Draft, drafts: Drafts): Edges {
   const edges: Edges = new Map();
   const add = (name: string, field: Field): Draft => {
     const other = drafts.get(name) ?? field.refuse(`there is no active service ${name}`, "Correct the name, or enable its profile with --profile.");
@@ -75,7 +75,7 @@ function edgesOf({ keys, project: { report } }: Draft, drafts: Drafts): Edges {
   keys.list("links", (entry) => {
     const [name = "", alias] = entry.string().split(":");
     const other = add(name, entry);
-    if (alias !== undefined) addAlias(other, entry, alias);
+    if (alias !== undefined) links.set(addAlias(other, entry, alias, []), other.id);
   });
   return edges;
 }

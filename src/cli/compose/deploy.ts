@@ -85,7 +85,9 @@ export function readUpdates(draft: Draft, update: Keys | undefined): void {
     if (parallelism !== undefined) fields["upgradeStrategy"] = parallelism === 0 ? { minimumHealthCapacity: 0 } : { maxUnavailable: parallelism };
     return;
   }
-  const stopsFirst = order === undefined ? isStateful || draft.isExclusive : order === "stop-first";
+  // An agent refuses a second container with the same MAC address.
+  const hasMacAddress = draft.parameters.some(({ key }) => key === "mac-address");
+  const stopsFirst = order === undefined ? isStateful || draft.isExclusive || hasMacAddress : order === "stop-first";
   if (update !== undefined || (!isStateful && stopsFirst)) fields["upgradeStrategy"] = strategyOf(draft, parallelism ?? 1, stopsFirst);
 }
 

@@ -6,11 +6,26 @@ import type { Variables } from "./interpolate.ts";
 import type { LocalImage } from "./local-images.ts";
 import type { Mount } from "./mount.ts";
 import type { ProjectNetwork } from "./network-groups.ts";
+import type { ComposePort } from "./ports.ts";
 import { entriesOf, type Keys, type Report } from "./report.ts";
 import type { LocalFiles } from "./sources.ts";
 import type { Layout, Placement } from "./store-layout.ts";
 import { idPartOf } from "./values.ts";
 import type { VolumeUse } from "./volume-uses.ts";
+
+/** A writable local path whose files `apply` sends, or would send. */
+export interface WritablePath {
+  /** As in `./site`. */
+  readonly name: string;
+  /** Each `service` is the last part of an id. */
+  readonly mounts: readonly { readonly service: string; readonly target: string }[];
+  /** Set if it has a volume already. `next` is a key of `localImages`. */
+  readonly images?: { readonly next: string; readonly deployed: string | undefined };
+  /** Set if it has changed, but is not uploaded. */
+  readonly unsentReason?: string;
+  /** An earlier release has filled its volume, so `--overwrite` would also replace the files that only a container has changed. */
+  readonly hasNoList?: boolean;
+}
 
 export interface Project {
   /** The id of its group, without a slash. */
@@ -24,6 +39,8 @@ export interface Project {
   /** The top-level `networks`, by their keys. */
   readonly networks: ReadonlyMap<string, ProjectNetwork>;
   readonly publishes: boolean;
+  /** Why the cluster does not let `--publish` open port 443. */
+  readonly httpsRefusal?: string | undefined;
   /** The cluster is on loopback, so names below `localhost` lead to its ingress. */
   readonly isLocal: boolean;
   /** The definitions in the cluster, by the last part of their ids. Some of their values may be redacted. */
@@ -35,6 +52,9 @@ export interface Project {
   readonly secrets: Map<string, Uint8Array>;
   /** By their references. */
   readonly localImages: Map<string, LocalImage>;
+  readonly writablePaths: WritablePath[];
+  /** The values of `--overwrite`. */
+  readonly overwrite?: readonly string[] | undefined;
   /** The first service that uses each public port. */
   readonly portUsers: Map<number, string>;
   /** The addresses that services ask for. */
@@ -54,7 +74,10 @@ export class Draft {
   readonly volumes: Volume[] = [];
   files: readonly MountedFile[] = [];
   readonly constraints: string[][] = [];
-  readonly aliases = new Set<string>();
+  /** Each with the groups of the networks for which it was declared. Undefined stands for all networks of the service. */
+  readonly aliases = new Map<string, readonly string[] | undefined>();
+  /** The ids of services, by the names that this one calls them. */
+  readonly links = new Map<string, string>();
   /** Decisions that the user should know of. */
   readonly notes: string[] = [];
   kind: "replicated" | "global" | "step" = "replicated";
@@ -63,6 +86,10 @@ export class Draft {
   network: "project" | "host" | "none" = "project";
   /** An old and a new instance on one host would use the same files or ports. */
   isExclusive = false;
+  /** The entries of `ports`. */
+  ports: readonly ComposePort[] = [];
+  /** Another service that gets the ingress's ports 80 and 443 for all host names with `--publish`. */
+  webRival: string | undefined;
   /** With those of `volumes_from`. */
   mounts: readonly Mount[] = [];
   /** The mounts whose data is kept, and where it is. */

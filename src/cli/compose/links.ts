@@ -1,6 +1,7 @@
 /** Keeps a symbolic link in a project from sending a file of this machine that the Compose file does not name. */
 import { dirname, isAbsolute, join, relative, resolve } from "node:path";
 import type { Field } from "../../frameworks/common/documents/field.ts";
+import { isPrivate } from "./local-access.ts";
 import { attemptRead, type LocalFiles, localPath, type LocalStats, type SourceFile } from "./sources.ts";
 
 const MAX_ENTRIES = 1_000_000;
@@ -8,6 +9,8 @@ const MAX_ENTRIES = 1_000_000;
 export interface TreeEntry extends LocalStats {
   /** Relative to the root of the tree. */
   readonly name: string;
+  /** Whether only its owner may read it, or a directory of the tree around it. */
+  readonly isSecret: boolean;
 }
 
 export function isWithin(directory: string, path: string): boolean {
@@ -41,12 +44,12 @@ function checkedPath(local: LocalFiles, field: Field): string {
   return path;
 }
 
-/** Lists everything below a mounted directory without following links, and refuses a link that leaves it. */
-export function listTree(local: LocalFiles, field: Field, root: string): TreeEntry[] {
+/** Lists everything below a mounted directory without following links, and refuses a link that leaves it. `hidden` directories are not entered. */
+export function listTree(local: LocalFiles, field: Field, root: string, hidden: readonly string[] = []): TreeEntry[] {
   const top = attemptRead(field, root, local.stat);
-  const entries: TreeEntry[] = top === undefined ? [] : [{ ...top, isLink: false, name: "" }];
-  for (const { name: parent, kind, isLink } of entries) {
-    const directory = kind === "directory" && !isLink ? attemptRead(field, join(root, parent), local.read) : undefined;
+  const entries: TreeEntry[] = top === undefined ? [] : [{ ...top, isLink: false, name: "", isSecret: isPrivate(top) }];
+  for (const { name: parent, kind, isLink, isSecret } of entries) {
+    const directory = kind === "directory" && !isLink && !hidden.includes(parent) ? attemptRead(field, join(root, parent), local.read) : undefined;
     for (const child of directory?.kind === "directory" ? directory.names.toSorted() : []) {
       const name = join(parent, child);
       const stats = attemptRead(field, join(root, name), local.stat);
@@ -56,7 +59,7 @@ export function listTree(local: LocalFiles, field: Field, root: string): TreeEnt
           "Remove the link, or replace it with a copy of its target.",
         );
       }
-      if (stats !== undefined) entries.push({ ...stats, name });
+      if (stats !== undefined) entries.push({ ...stats, name, isSecret: isSecret || isPrivate(stats) });
     }
     if (entries.length > MAX_ENTRIES) field.refuse(`${root} has more than ${MAX_ENTRIES} files`, "Mount less of it.");
   }

@@ -5,10 +5,29 @@ export type LocalImage =
   | LocalArchive
   /** The user's docker, podman or buildah has it. */
   | { readonly kind: "stored"; readonly name: string }
-  /** The image has one layer, with the content of the directory at its root. With `isFile`, the layer has only that file, as `/file`. */
-  | { readonly kind: "directory"; readonly path: string; readonly isFile?: boolean | undefined }
+  | DirectoryImage
+  | BuiltImage;
+
+/** Several references can have the same object, which is then built once. */
+export interface BuiltImage {
+  readonly kind: "build";
+  readonly build: Build;
+  /** The names that Docker Compose gives it in the builder's store. */
+  readonly names?: readonly string[];
   /** An optional build is needed only if no registry has the image. */
-  | { readonly kind: "build"; readonly build: Build; readonly isOptional?: boolean };
+  readonly isOptional?: boolean;
+}
+
+/** The image has one layer, with the content of the directory at its root. With `isFile`, the layer has only that file, as `/file`. */
+export interface DirectoryImage {
+  readonly kind: "directory";
+  readonly path: string;
+  readonly isFile?: boolean | undefined;
+  /** The relative paths of subdirectories that are packed empty. */
+  readonly hidden?: readonly string[] | undefined;
+  /** Its edits reach a volume to which a container has written. */
+  readonly overwrites?: boolean | undefined;
+}
 
 export interface LocalArchive {
   readonly kind: "archive";
@@ -24,6 +43,8 @@ export interface Build {
   readonly options: readonly string[];
   /** The variables that its secrets name. They may come from `.env`, which the builder does not read. */
   readonly environment?: NodeJS.ProcessEnv | undefined;
+  /** For each additional context of the form `service:NAME`, the name of that service's image. */
+  readonly serviceContexts?: Readonly<Record<string, string>> | undefined;
   /** The text of `dockerfile_inline`. */
   readonly dockerfile?: string | undefined;
   /** Default: that of the cluster. */

@@ -70,6 +70,11 @@ export function joinNetworks({ keys, project, fields }: Draft, names: readonly s
   if (joined.length > 0 && joined.every(({ isInternal }) => isInternal)) fields["outbound"] = false;
 }
 
+/** Call it after `joinNetworks`. */
+export function groupsOf({ fields, project }: Draft): readonly string[] {
+  return (fields["networkGroups"] ?? [`/${project.name}`]) as readonly string[];
+}
+
 /** `isIsolated` is undefined if the cluster is not known. */
 export function warnUnlessIsolated(keys: Keys, report: Report, isIsolated: boolean | undefined, isClusterNetwork: boolean): void {
   const field = keys.get("networks");

@@ -2,7 +2,7 @@
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import { readAlias } from "../../frameworks/services/definitions/ids.ts";
 import type { Draft, Project } from "./draft.ts";
-import { joinNetworks } from "./network-groups.ts";
+import { groupsOf, joinNetworks } from "./network-groups.ts";
 import { entriesOf, type Keys } from "./report.ts";
 
 const USE_THE_NAME = "Use the service's name: the cluster chooses its address.";
@@ -23,7 +23,7 @@ export function readNetwork(draft: Draft): void {
   if (draft.network === "project") joinNetworks(draft, names);
   for (const [name, network] of networks) {
     if (name !== "default") project.report.attempt(() => draft.declared("networks", network, name));
-    project.report.attempt(() => project.report.object(network, (each) => readAttachment(draft, each)));
+    project.report.attempt(() => project.report.object(network, (each) => readAttachment(draft, name, each)));
   }
   if (keys.get("dns") !== undefined || keys.get("dns_search") !== undefined) {
     project.report.warn(
@@ -43,8 +43,9 @@ function readNetworkMode(draft: Draft, field: Field): string {
   return mode;
 }
 
-function readAttachment(draft: Draft, keys: Keys): void {
-  keys.list("aliases", (entry) => addAlias(draft, entry));
+function readAttachment(draft: Draft, network: string, keys: Keys): void {
+  const group = draft.project.networks.get(network)?.group;
+  keys.list("aliases", (entry) => addAlias(draft, entry, entry.string(), group === undefined ? [] : [group]));
   for (const key of ["ipv4_address", "ipv6_address"])
     keys.read(key, (field) => field.isEmpty || draft.project.fixedAddresses.set(field.string(), field));
   keys.unsupported("link_local_ips", USE_THE_NAME);
@@ -54,10 +55,31 @@ function readAttachment(draft: Draft, keys: Keys): void {
   keys.ignore("priority", "gw_priority");
 }
 
-export function addAlias({ aliases, project }: Draft, field: Field, name: string = field.string()): void {
-  aliases.add(readAlias(field, name));
+/** Returns the alias as it is stored. Without `groups`, it exists in all networks of the service. */
+export function addAlias({ aliases, project }: Draft, field: Field, name: string = field.string(), groups?: readonly string[]): string {
+  const alias = readAlias(field, name);
+  const earlier = aliases.has(alias) ? aliases.get(alias) : [];
+  aliases.set(alias, earlier && groups && [...new Set([...earlier, ...groups])]);
   if (name.includes("."))
     project.report.warn(field, `images with musl, such as Alpine, cannot resolve ${name}`, "Let them use a name without a dot.");
+  return alias;
+}
+
+/** Sets the fields that give each network its own names, and each instance a lasting host name. Call it when stable addresses are chosen. */
+export function scopeNames(draft: Draft): void {
+  const { project, keys, fields, aliases, links, network, deployed } = draft;
+  const groups = groupsOf(draft);
+  const limited = [...aliases].flatMap(([alias, own]) =>
+    own === undefined || groups.every((group) => own.includes(group)) ? [] : [[alias, own.filter((group) => groups.includes(group))] as const],
+  );
+  const field = links.size > 0 ? keys.get("links") : "networkGroups" in fields ? keys.get("networks") : undefined;
+  if (field !== undefined && network === "project" && fields["stableAddresses"] !== true) {
+    const remedy = "Set x-mesarch: { stableAddresses: true } at the top level.";
+    project.report.warn(field, "unlike in Docker, the service resolves the names of all networks and links of the project", remedy);
+  }
+  if (project.hasOldDefaults && deployed?.dockerNames !== true) return;
+  fields["aliasGroups"] = Object.fromEntries(limited);
+  if (network !== "host") Object.assign(fields, { dockerNames: true, links: Object.fromEntries(links) });
 }
 
 /** Many files fix an address only so that a proxy keeps reaching the service. That needs no change, unless a definition has the address. */

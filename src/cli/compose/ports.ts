@@ -24,6 +24,16 @@ export function readPort(field: Field, report: Report): ComposePort {
   return portOf(field, target, published, host.reverse().join(":"), protocol);
 }
 
+/** Whether the entry publishes this TCP port on all addresses of the host. */
+export function publishes({ hostIp, protocol, count, target, published = target, isPublic }: ComposePort, port: number): boolean {
+  return hostIp === "" && protocol === "tcp" && isPublic !== true && port >= published && port < published + count;
+}
+
+/** Such as `53/udp` or `7000-7010`. */
+export function describePort({ target, count, protocol }: ComposePort): string {
+  return `${target}${count > 1 ? `-${target + count - 1}` : ""}${protocol === "tcp" ? "" : `/${protocol}`}`;
+}
+
 function readLongSyntax(keys: Keys): ComposePort {
   keys.ignore("name", "app_protocol");
   const isPublic = keys.object("x-mesarch", (extension) => extension.flag("public")) === true;

@@ -7,7 +7,7 @@ import { readUnlessUnrelated } from "../../frameworks/services/definitions/read-
 import { ANY_HOST, featuresOf, type Route, routeKey } from "../../frameworks/services/definitions/routes.ts";
 import type { Port } from "../../frameworks/services/definitions/app.ts";
 import type { Draft } from "./draft.ts";
-import { type ComposePort, readPort } from "./ports.ts";
+import { type ComposePort, describePort, publishes, readPort } from "./ports.ts";
 import { idPartOf } from "./values.ts";
 
 /** A Compose file does not state which ports carry HTTP. These get an http URL, and on a local cluster a name below `localhost`. */
@@ -16,10 +16,25 @@ const USUAL_HTTP_PORTS: readonly number[] = [80, 3000, 4000, 5000, 8000, 8080];
 const TAKEN_PORTS: Readonly<Record<number, string>> = { 22: "SSH", 5050: "the masters", 5051: "the agents", 8080: "the cluster's API" };
 const TAKEN_PORT_OFFSET = 10_000;
 
+const PASSTHROUGH_ROUTE = "a route such as { host: shop.example, tls: passthrough } in x-mesarch.routes";
+
+interface Obstacle {
+  readonly reason: string;
+  /** It follows "to reach it,". */
+  readonly remedy: string;
+}
+
+/** Reads the `ports` of all services. Only one of them can have the route for all host names, and port 80 decides which. */
+export function planPorts(drafts: readonly Draft[]): void {
+  for (const draft of drafts) draft.ports = draft.check(() => draft.keys.list("ports", (entry) => readPort(entry, draft.project.report))) ?? [];
+  const unrouted = drafts.filter(({ keys }) => fieldAt(keys.self, "x-mesarch.routes") === undefined);
+  const [first] = [80, 443].flatMap((number) => unrouted.filter(({ ports }) => ports.some((port) => publishes(port, number))));
+  for (const draft of drafts) if (draft !== first) draft.webRival = first?.name;
+}
+
 /** Sets the routes, and returns the ports to declare. */
 export function readPorts(draft: Draft): Partial<Port>[] {
-  const { keys, project } = draft;
-  const all = keys.list("ports", (entry) => readPort(entry, project.report));
+  const { keys, project, ports: all } = draft;
   const ports = all.filter(({ isPublic }) => isPublic !== true);
   const direct = all.filter(({ isPublic }) => isPublic === true);
   const exposed = keys.list("expose", (entry) => readPort(entry, project.report));
@@ -42,11 +57,12 @@ export function readPorts(draft: Draft): Partial<Port>[] {
     const parts = [...(route.port === undefined ? [] : [`port ${route.port}`]), describeRoute(route), ...featuresOf(route)];
     draft.notes.push(`public: ${parts.join(", ")}`);
   }
+  if (routes.some(({ tls }) => tls === "passthrough")) {
+    draft.notes.push("its HTTPS connections come from the ingress's address; for clients' addresses, route its HTTP port with tls: auto instead");
+  }
   for (const port of ports) {
-    const { target, count, protocol } = port;
-    if (protocol === "tcp" && routes.some((route) => route.port === target)) continue;
-    const reason = obstacleOf(port) ?? (explicit === undefined ? "add --publish or x-mesarch.routes to publish it" : "x-mesarch.routes omits it");
-    draft.notes.push(`private: port ${target}${count > 1 ? `-${target + count - 1}` : ""}${protocol === "tcp" ? "" : `/${protocol}`} (${reason})`);
+    const isRouted = port.protocol === "tcp" && routes.some((route) => route.port === port.target || route.httpPort === port.target);
+    if (!isRouted) notePrivate(draft, port, explicit !== undefined);
   }
   const mappings = direct.map((port) => publicMapping(draft, port));
   const tcpMappings = numbers.flatMap((containerPort): Partial<Port>[] => {
@@ -62,16 +78,44 @@ function publicMapping({ notes }: Draft, { target, published = 0, protocol }: Co
   return { containerPort: target, hostPort: published, protocol: protocol === "udp" ? "udp" : "tcp", public: true };
 }
 
-/** Returns the reason why `--publish` leaves the port private. */
-function obstacleOf({ hostIp, protocol, count, target, published = target }: ComposePort): string | undefined {
-  if (hostIp !== "") return `the file publishes it only on ${hostIp}`;
-  if (protocol !== "tcp") return "the ingress forwards only TCP";
-  if (count > limits.routes) return `a service can have ${limits.routes} routes`;
-  return published === 443 ? "the ingress serves HTTPS itself; give the HTTP port a route with tls in x-mesarch.routes" : undefined;
+/** It is a warning if the user has asked for a port that the file opens to everyone. */
+function notePrivate(draft: Draft, port: ComposePort, hasRoutes: boolean): void {
+  const { project, notes } = draft;
+  const note = (text: string): void => void notes.push(`private: port ${describePort(port)} (${text})`);
+  const obstacle = obstacleOf(draft, port);
+  if (obstacle === undefined) {
+    const route = publishes(port, 443) ? PASSTHROUGH_ROUTE : "x-mesarch.routes";
+    if (!hasRoutes) return note(`add --publish or ${route} to publish it`);
+    return note(`x-mesarch.routes omits it${publishes(port, 443) ? "; if it serves HTTPS, give its host a route with tls: passthrough" : ""}`);
+  }
+  const { reason, remedy } = obstacle;
+  if (!project.publishes || port.hostIp !== "") return note(`${reason}; to reach it, ${remedy}`);
+  project.report.warn(port.field, `is not published, because ${reason}`, `To reach it, ${remedy}.`);
+  note(reason);
 }
 
-function publishedRoutes({ name, project, notes }: Draft, ports: readonly ComposePort[]): Route[] {
-  const eligible = project.publishes ? ports.filter((port) => obstacleOf(port) === undefined) : [];
+/** Returns why `--publish` leaves the port private. */
+function obstacleOf({ project, id, webRival }: Draft, port: ComposePort): Obstacle | undefined {
+  const { hostIp, protocol, count, target, published = target } = port;
+  const onHost = "give the service network_mode: host";
+  if (hostIp !== "") {
+    const canForward = isLoopback(hostIp) && protocol === "tcp";
+    const remedy = canForward ? `run mesarch service forward ${project.name}/${id} ${published}:${target}` : "remove the address";
+    return { reason: `the file publishes it only on ${hostIp}`, remedy };
+  }
+  if (protocol !== "tcp") {
+    const entry = `{ target: ${target}, protocol: udp, x-mesarch: { public: true } }`;
+    const remedy = protocol === "udp" && count === 1 ? `write ${entry} for a free port of each instance's host, or ${onHost}` : onHost;
+    return { reason: "the ingress forwards only TCP", remedy };
+  }
+  if (count > limits.routes) return { reason: `a service can have ${limits.routes} routes`, remedy: `list fewer ports, or ${onHost}` };
+  const reason = webRival === undefined ? project.httpsRefusal : `${webRival} has the route for all host names`;
+  return publishes(port, 443) && reason !== undefined ? { reason, remedy: `add ${PASSTHROUGH_ROUTE}` } : undefined;
+}
+
+function publishedRoutes(draft: Draft, ports: readonly ComposePort[]): Route[] {
+  const { name, project, notes } = draft;
+  const eligible = project.publishes ? ports.filter((port) => obstacleOf(draft, port) === undefined) : [];
   const routes = eligible.flatMap(({ field, target, count, published = target }) =>
     Array.from({ length: count }, (_, offset): Route => {
       const [port, wanted] = [target + offset, published + offset];
@@ -79,37 +123,56 @@ function publishedRoutes({ name, project, notes }: Draft, ports: readonly Compos
       if (publicPort !== wanted) notes.push(`port ${wanted} of the hosts belongs to ${TAKEN_PORTS[wanted]}, so the ingress uses ${publicPort}`);
       const user = `port ${port} of ${name}`;
       const first = project.portUsers.get(publicPort) ?? user;
+      if (wanted === 443) return { host: ANY_HOST, tls: "passthrough", port };
       project.portUsers.set(publicPort, first);
       if (first !== user) project.report.refuse(field, `the public port ${publicPort} already leads to ${first}`, "Publish it on another port.");
       if (isUsuallyHttp(port, wanted)) project.httpPorts.add(publicPort);
       return publicPort === 80 ? { host: ANY_HOST, port } : { publicPort, port };
     }),
   );
+  const host = `${idPartOf(name)}.${project.name}.localhost`;
+  const https = routes.find(({ tls }) => tls !== undefined);
+  if (https !== undefined) {
+    const httpPort = routes.find((route) => route.host === ANY_HOST && route.port !== https.port && route.tls === undefined)?.port;
+    const web: Route = { ...https, httpPort: httpPort ?? false };
+    return [...(project.isLocal ? [{ ...web, host }] : []), web, ...routes.filter((route) => route.host === undefined)];
+  }
   const web = project.isLocal ? eligible.find(({ target, published = target }) => isUsuallyHttp(target, published)) : undefined;
-  return web === undefined ? routes : [{ host: `${idPartOf(name)}.${project.name}.localhost`, port: web.target }, ...routes];
+  return web === undefined ? routes : [{ host, port: web.target }, ...routes];
 }
 
 function isUsuallyHttp(target: number, published: number): boolean {
   return USUAL_HTTP_PORTS.includes(target) || USUAL_HTTP_PORTS.includes(published);
 }
 
-/** A route without a port leads to the first of `numbers`. */
+/** A route without a port leads to the first of `numbers`. With TLS passthrough, the ports that are published as 443 and 80 come first. */
 function explicitRoutes(field: Field, numbers: readonly number[], ports: readonly ComposePort[]): Route[] {
-  const declared = numbers.map((containerPort): Port => ({ containerPort, protocol: "tcp", labels: {}, servicePort: 0 }));
+  const addressesOf = (port: number): string[] =>
+    ports.flatMap(({ target, count, protocol, hostIp }) => (protocol === "tcp" && port >= target && port < target + count ? [hostIp] : []));
+  const isOnLoopback = (port: number): boolean => addressesOf(port).length > 0 && addressesOf(port).every((address) => isLoopback(address));
+  const declared = numbers.map((containerPort): Port => {
+    const servicePort = [443, 80].find((number) => ports.some((port) => port.target === containerPort && publishes(port, number))) ?? 0;
+    return { containerPort, protocol: "tcp", labels: {}, servicePort };
+  });
   const routes = readUnlessUnrelated(field, { networks: [{ mode: "container" }], ports: declared });
   if (routes === undefined) return field.refuse("is not a list of routes", "Write it like [{ host: shop.example }].");
-  return routes.map(({ portIndex = 0, ...route }) => {
+  const entries = field.list(limits.routes);
+  return routes.map(({ portIndex = 0, ...route }, index): Route => {
     if (route.redirect !== undefined) return route;
     const port = Number(route.port ?? numbers[portIndex]);
-    const entries = ports.filter(({ target, count, protocol }) => protocol === "tcp" && port >= target && port < target + count);
-    if (entries.length > 0 && entries.every(({ hostIp }) => isLoopback(hostIp))) {
-      field.refuse(`would publish port ${port}, which ports restricts to loopback`, "Remove the address from ports, or remove the route.");
+    const restricted = [port, Number(route.httpPort)].find(isOnLoopback);
+    if (restricted !== undefined) {
+      const remedy = `Remove the address from ports, or ${restricted === port ? "remove the route" : "add httpPort: false to the route"}.`;
+      field.refuse(`would publish port ${restricted}, which ports restricts to loopback`, remedy);
     }
-    return { ...route, port };
+    if (route.tls !== "passthrough") return { ...route, port };
+    // Without `httpPort: false`, the framework would choose port 80 even if the file keeps it private.
+    const isOpen = fieldAt(entries[index]!, "httpPort")?.isEmpty === false || addressesOf(Number(route.httpPort)).includes("");
+    return { ...route, port, httpPort: isOpen && route.httpPort };
   });
 }
 
 function describeRoute(route: Route): string {
   if (route.host === undefined) return `on TCP port ${route.publicPort} of the ingress`;
-  return route.host === ANY_HOST ? "on the HTTP port of the ingress" : `at ${routeKey(route)}`;
+  return route.host === ANY_HOST ? `on the ${route.tls === "passthrough" ? "HTTPS" : "HTTP"} port of the ingress` : `at ${routeKey(route)}`;
 }

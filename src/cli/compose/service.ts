@@ -11,7 +11,7 @@ import type { Draft } from "./draft.ts";
 import { readFileReferences } from "./files.ts";
 import { readHealthCheck } from "./health.ts";
 import { merge } from "./merge.ts";
-import { readNetwork } from "./networks.ts";
+import { readNetwork, scopeNames } from "./networks.ts";
 import { readParameters } from "./parameters.ts";
 import { readImage } from "./image.ts";
 import { readProcess } from "./process.ts";
@@ -33,6 +33,8 @@ const COMPOSE_KEYS: Readonly<Record<string, string>> = {
   resourceLimits: "deploy.resources",
   container: "image, volumes and ports",
   networkGroups: "networks",
+  aliasGroups: "networks",
+  links: "links",
   networks: "the top-level x-mesarch.network",
 };
 
@@ -56,6 +58,7 @@ export function translateService(draft: Draft, deploy: Keys | undefined): Json {
   deploy?.object("placement", (placement) => readPlacement(draft, placement));
   readNetwork(draft);
   chooseStableAddresses(draft);
+  scopeNames(draft);
   addVolumes(draft);
   readFileReferences(draft, "configs");
   readFileReferences(draft, "secrets");
@@ -71,7 +74,7 @@ export function translateService(draft: Draft, deploy: Keys | undefined): Json {
       id: draft.id,
       container: withoutEmpty({ docker: withoutEmpty({ ...image, parameters }), volumes, portMappings }),
       ...fields,
-      aliases: [...aliases],
+      aliases: [...aliases.keys()],
       constraints,
       files,
       secrets: Object.fromEntries(files.flatMap(({ secret }) => (secret === undefined ? [] : [[secret, { source: secret }]]))),

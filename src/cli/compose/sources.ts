@@ -4,14 +4,19 @@ import type { Position } from "../../frameworks/common/documents/document.ts";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 
-export type LocalEntry =
-  | { readonly kind: "file"; readonly content: Uint8Array; readonly isExecutable: boolean }
-  | { readonly kind: "directory"; readonly names: readonly string[] };
+export type LocalEntry = { readonly kind: "file"; readonly content: Uint8Array } | { readonly kind: "directory"; readonly names: readonly string[] };
 
 export interface LocalStats {
-  /** For a link, this and `size` describe its target. A link without a target is `other`. */
+  /** For a link, this, the size, the mode and the owner describe its target. A link without a target is `other`. */
   readonly kind: "file" | "directory" | "other";
   readonly size: number;
+  /** The permission bits, with the set-ID and sticky bits. */
+  readonly mode: number;
+  /** Absent where Docker does not show local owners to containers. */
+  readonly uid?: number | undefined;
+  readonly gid?: number | undefined;
+  /** Default: true. */
+  readonly isReadable?: boolean | undefined;
   readonly isLink: boolean;
   /** Absolute, and without links. */
   readonly realPath: string;

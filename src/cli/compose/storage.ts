@@ -7,6 +7,7 @@ import { IDLE_COMMAND } from "../../frameworks/services/definitions/idle-holder.
 import { readDurability } from "../../frameworks/services/definitions/read-durability.ts";
 import type { Json } from "../../frameworks/services/definitions/write-app.ts";
 import type { Draft, Project } from "./draft.ts";
+import { namesPath } from "./local-content.ts";
 import { chooseStores, type Store } from "./sharing.ts";
 import { type Layout, layOut } from "./store-layout.ts";
 import { isGeneratedHolder } from "./stores.ts";
@@ -23,6 +24,9 @@ export function planStorage(project: Project, drafts: readonly Draft[], names: r
   readMounts(drafts);
   const uses = findUses(drafts);
   for (const use of uses) use.draft.uses.set(use.mount, use);
+  for (const given of project.overwrite?.filter((path) => !uses.some((use) => namesPath(path, use))) ?? []) {
+    project.report.refuse(project.keys.require("services"), `--overwrite ${given} names no writable local path`, "Use the source of such a mount.");
+  }
   const stores = chooseStores(project, uses, drafts, names);
   warnOfIdleHolders(project, stores);
   return stores.flatMap((store) => {

@@ -1,11 +1,18 @@
 /** Lays out the volumes of one store: its persistent volumes, its label, and the path of each mount. */
 import { posix } from "node:path";
 import { DEFAULT_VOLUME_MIB } from "../../core/model/default-volumes.ts";
+import {
+  annotationValues,
+  FILL_UPDATES_ANNOTATION,
+  MOUNT_ACCESS_ANNOTATION,
+  parseFillUpdates,
+  parseMountAccess,
+} from "../../core/model/local-mounts.ts";
 import { type PersistentVolume, persistentVolumes } from "../../frameworks/services/definitions/app.ts";
 import { listedVolumesOf, type StoredVolume, VOLUMES_LABEL } from "../../frameworks/services/definitions/default-sizes.ts";
 import { addedVolumeOf, keptImagePaths, pathInAddedVolume } from "../../frameworks/services/definitions/image-volumes.ts";
 import type { Project } from "./draft.ts";
-import { contentOf } from "./local-content.ts";
+import { contentOf, type Fill } from "./local-content.ts";
 import type { Store } from "./sharing.ts";
 import { describeKey, HOLDER_VOLUME, isInside, keysIn, overlaps } from "./stores.ts";
 import type { VolumeUse } from "./volume-uses.ts";
@@ -15,7 +22,7 @@ export interface Placement {
   /** Begins with the name of a persistent volume. */
   readonly path: string;
   readonly isShared: boolean;
-  readonly fillFrom: string | undefined;
+  readonly fill: Fill | undefined;
 }
 
 export interface Layout {
@@ -40,7 +47,9 @@ export function layOut(project: Project, store: Store): Layout {
     const size = Math.max(0, ...same.map((use) => use.size ?? 0)) || undefined;
     const use = { ...(same.find(({ mount }) => !mount.isReadOnly) ?? same[0]!), size };
     const isLocal = use.mount.path !== undefined;
-    const local = isLocal ? use.draft.check(() => contentOf(use, earlier, deployedFill(project, store, sharedPathOf(key)))) : undefined;
+    const local = isLocal
+      ? use.draft.check(() => contentOf(use, { listed: earlier, uses, deployed: deployedFill(project, store, sharedPathOf(key)) }))
+      : undefined;
     const isEstimated = size === undefined ? local?.isEstimated : undefined;
     const volume = { size: size ?? (local ?? earlier.get(key))?.size ?? DEFAULT_VOLUME_MIB, content: local?.content, isEstimated };
     if (use.kind === "named" && size === undefined) {
@@ -51,7 +60,7 @@ export function layOut(project: Project, store: Store): Layout {
     else listed.set(key, volume);
     for (const each of same) {
       const isShared = each.draft !== owner;
-      placements.set(each, { path: isShared ? sharedPathOf(key) : pathOf(key), isShared, fillFrom: local?.fillFrom });
+      placements.set(each, { path: isShared ? sharedPathOf(key) : pathOf(key), isShared, fill: local?.fill });
     }
   }
   warnOfUnused(project, store, deployed === undefined ? [] : keysIn(deployed).filter((key) => earlier.has(key) || names.includes(firstPart(key))));
@@ -88,10 +97,22 @@ function continuedPathOf({ owner, deployed, uses }: Store, key: string): [key: s
   return use && [posix.join(use.key, use.mount.subpath ?? ""), use.mount.target];
 }
 
-function deployedFill({ deployed: all }: Project, { deployed }: Store, path: string): string | undefined {
+function deployedFill({ deployed: all }: Project, { deployed }: Store, path: string): Fill | undefined {
   const users = [...all.values()].filter((app) => deployed !== undefined && (app === deployed || app.volumesFrom === deployed.id));
-  const mounts = users.flatMap(({ container }) => container?.volumes ?? []).filter((volume) => "sharedPath" in volume || "hostPath" in volume);
-  return mounts.find((mount) => ("sharedPath" in mount ? mount.sharedPath : mount.hostPath) === path)?.fillFrom;
+  for (const { container } of users) {
+    const mounts = container?.volumes.filter((volume) => "sharedPath" in volume || "hostPath" in volume);
+    const { fillFrom, containerPath } = mounts?.find((mount) => ("sharedPath" in mount ? mount.sharedPath : mount.hostPath) === path) ?? {};
+    if (fillFrom === undefined) continue;
+    const values = (name: string): string[] => annotationValues(container!.docker?.parameters, name);
+    const access = values(MOUNT_ACCESS_ANNOTATION)
+      .map(parseMountAccess)
+      .find((each) => each?.path === containerPath);
+    const updates = values(FILL_UPDATES_ANNOTATION)
+      .map(parseFillUpdates)
+      .find((each) => each?.target === containerPath);
+    return { from: fillFrom, access, except: updates?.except };
+  }
+  return undefined;
 }
 
 function warnOfUnused({ report, keys, name }: Project, { id, uses }: Store, kept: readonly string[]): void {

@@ -7,11 +7,16 @@ import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import { limits } from "../../frameworks/services/definitions/limits.ts";
 import type { Json } from "../../frameworks/services/definitions/write-app.ts";
 import { readDependencies } from "./dependencies.ts";
+import { describeDifferences } from "./differences.ts";
 import { Draft, type Project } from "./draft.ts";
+import { linkBuilds } from "./image.ts";
 import type { Variables } from "./interpolate.ts";
 import { Loader } from "./load.ts";
+import { withLoopbackPorts } from "./loopback-ports.ts";
+import { reportNameDifferences } from "./name-differences.ts";
 import { readNetworks, warnUnlessIsolated } from "./network-groups.ts";
 import { checkFixedAddresses } from "./networks.ts";
+import { planPorts } from "./publish.ts";
 import { describeProblems, entriesOf, Keys, Report } from "./report.ts";
 import { readDeploy, translateService } from "./service.ts";
 import type { LocalFiles, SourceFile } from "./sources.ts";
@@ -20,7 +25,7 @@ import { holderDefinition, planStorage } from "./storage.ts";
 import { idPartOf } from "./values.ts";
 import { keptImagesOf } from "./kept-images.ts";
 
-export interface ComposeInput extends Pick<Project, "publishes" | "isLocal">, Omit<LocalFiles, "directory"> {
+export interface ComposeInput extends Pick<Project, "publishes" | "httpsRefusal" | "isLocal" | "overwrite">, Omit<LocalFiles, "directory"> {
   /** Later files override earlier ones. Relative paths begin at the directory of the first. */
   readonly files: readonly SourceFile[];
   /** These replace `.env`. */
@@ -36,7 +41,7 @@ export interface ComposeInput extends Pick<Project, "publishes" | "isLocal">, Om
   readonly isIsolated?: boolean | undefined;
 }
 
-export interface Translation extends Pick<Project, "httpPorts" | "localImages"> {
+export interface Translation extends Pick<Project, "httpPorts" | "localImages" | "writablePaths"> {
   /** A group, as `mesarch service apply` reads it from a file. */
   readonly group: { readonly id: string; readonly apps: readonly Json[] };
   /** These must be stored before the group is applied. */
@@ -47,6 +52,8 @@ export interface Translation extends Pick<Project, "httpPorts" | "localImages"> 
   readonly needsClusterNetwork: boolean;
   /** The defaults that were chosen, and what is public and private. */
   readonly notes: readonly string[];
+  /** The intended differences from Docker that `warnings` does not name. */
+  readonly differences: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -86,6 +93,7 @@ export function translateCompose(input: ComposeInput): Translation {
     hasOldDefaults: hasOldDefaults(deployed, settings?.stableAddresses),
     secrets: new Map(),
     localImages: new Map(),
+    writablePaths: [],
     portUsers: new Map(),
     fixedAddresses: new Map(),
     httpPorts: new Set(),
@@ -102,18 +110,23 @@ export function translateCompose(input: ComposeInput): Translation {
     active,
     all.map((draft) => draft.name),
   );
+  planPorts(active);
   const services = active.map((draft, index) => translateService(draft, deploys[index]));
+  reportNameDifferences(active);
+  linkBuilds(project, all, active);
   checkFixedAddresses(project, services);
   report.check();
-  const apps = [...services, ...holders.map((holder) => holderDefinition(holder, settings?.role))];
+  const apps = [...withLoopbackPorts(active, services), ...holders.map((holder) => holderDefinition(holder, settings?.role))];
   return {
     group: { id: `/${name}`, apps },
     secrets: project.secrets,
     httpPorts: project.httpPorts,
     localImages: project.localImages,
+    writablePaths: project.writablePaths,
     keptImages: keptImagesOf(`/${name}`, active, services),
     needsClusterNetwork: settings?.network === undefined && active.some((draft) => draft.network === "project"),
     notes: notesOf(all),
+    differences: describeDifferences(active),
     warnings: describeProblems(report.warnings),
   };
 }

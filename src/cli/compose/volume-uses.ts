@@ -2,6 +2,7 @@
 import { join, relative } from "node:path";
 import type { Field } from "../../frameworks/common/documents/field.ts";
 import type { App } from "../../frameworks/services/definitions/app.ts";
+import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
 import type { Draft } from "./draft.ts";
 import { INIT_DIRECTORY, isCopiedFile, looksLikeFile } from "./files.ts";
 import { checkPath, isWithin } from "./links.ts";
@@ -138,7 +139,9 @@ function isFile({ project }: Draft, mount: Mount, key: string, fileKey: string):
 function readSettings(keys: Keys, report: Report): VolumeSettings {
   const mountIt = "Mount the storage on the agents, and use its absolute path.";
   keys.read("driver", (field) => field.string() === "local" || field.refuse("only the driver local is supported", mountIt));
-  keys.unsupported("driver_opts", mountIt);
+  const device = fieldAt(keys.self, "driver_opts.device")?.node;
+  const localDevice = device?.kind === "scalar" && String(device.value).startsWith(".") ? String(device.value) : undefined;
+  keys.unsupported("driver_opts", localDevice === undefined ? mountIt : `In the services' volumes, write ${localDevice} in place of this name.`);
   keys.read("external", (field) => {
     if (field.node.kind !== "object" && !field.boolean()) return;
     report.warn(

@@ -1,19 +1,23 @@
 /** Adds the mounts of a service to its definition. storage.ts has decided where their data is. */
-import { posix } from "node:path";
+import { posix, relative } from "node:path";
 import { COPY_IMAGE_ANNOTATION } from "../../core/model/docker-annotations.ts";
+import { FILL_UPDATES_ANNOTATION, type FillUpdates, mountAccessAnnotation } from "../../core/model/local-mounts.ts";
 import { addedVolumeOf, keptImagePaths } from "../../frameworks/services/definitions/image-volumes.ts";
 import type { Draft } from "./draft.ts";
 import { addLocalFiles } from "./files.ts";
+import { isWithin } from "./links.ts";
+import { filledTarget } from "./local-content.ts";
 import type { Mount } from "./mount.ts";
+import { addAnonymousVolume, isAnonymous, showImageVolumes } from "./nested-mounts.ts";
 import type { Placement } from "./store-layout.ts";
 import type { VolumeUse } from "./volume-uses.ts";
 
-/** Only a directory can be filled, so the directory of a writable file is mounted too, below this path. */
-const FILES_DIRECTORY = "/.mesarch/files";
-
 export function addVolumes(draft: Draft): void {
   const { project, layout, fields } = draft;
-  for (const mount of draft.mounts) project.report.attempt(() => addMount(draft, mount));
+  const anonymous = draft.mounts.filter(({ target }) => isAnonymous(draft, target));
+  for (const mount of draft.mounts) if (!anonymous.includes(mount)) project.report.attempt(() => addMount(draft, mount));
+  for (const mount of anonymous) project.report.attempt(() => addAnonymousVolume(draft, mount));
+  project.report.attempt(() => showImageVolumes(draft));
   if (layout === undefined) return;
   declareVolumes(draft, layout.volumes.length);
   fields["labels"] = { ...(fields["labels"] as object), ...layout.labels };
@@ -31,11 +35,7 @@ function addMount(draft: Draft, mount: Mount): void {
   if (placement !== undefined) addStoredVolume(draft, use!, placement);
   else if (use?.host !== undefined) addHostVolume(draft, mount, use.host);
   else if (type === "tmpfs") draft.addParameter(field, "mount", ["type=tmpfs", `target=${target}`, ...options, `readonly=${isReadOnly}`].join(","));
-  else if (type === "volume" && source === "") {
-    draft.addParameter(field, "volume", target);
-    if (draft.kind === "replicated" && draft.replicas === 1) return;
-    draft.project.report.warn(field, "an anonymous volume is emptied at each restart", "To keep its data, use a named volume.");
-  } else if (source.startsWith("/")) addHostPath(draft, mount);
+  else if (source.startsWith("/")) addHostPath(draft, mount);
   else if (use === undefined && mount.path !== undefined) addLocalFiles(draft, mount);
 }
 
@@ -46,19 +46,24 @@ function addHostPath(draft: Draft, { field, source, target, options, isReadOnly 
   draft.isExclusive ||= !isReadOnly;
   const isPlaced = draft.kind === "global" || draft.constraints.some(([, operator]) => operator === "IS");
   if (isPlaced || source === "/etc/localtime" || source === "/etc/timezone") return;
-  const remedy = "Use a named volume for data, a relative path for a local file, or choose the host in deploy.placement.";
+  const { directory } = draft.project.local;
+  // Many files write $PWD/FILE for a file of the project.
+  const remedy = isWithin(directory, source)
+    ? `To send it from this machine, write ./${relative(directory, source)} instead.`
+    : "Use a named volume for data, a relative path for a local file, or choose the host in deploy.placement.";
   draft.project.report.warn(field, `${source} is a path on whichever host runs the instance`, remedy);
 }
 
-function addStoredVolume(draft: Draft, { mount, kind }: VolumeUse, { path, isShared, fillFrom }: Placement): void {
+function addStoredVolume(draft: Draft, use: VolumeUse, { path, isShared, fill }: Placement): void {
+  const { mount, kind } = use;
   const { field, target, subpath = "", options, isReadOnly } = mount;
-  const add = (containerPath: string, source: string, fill?: string): void => {
+  const add = (containerPath: string, source: string, fillFrom?: string): void => {
     const mode = isReadOnly ? "RO" : "RW";
     draft.volumes.push({
       containerPath,
       ...(isShared ? { sharedPath: source } : { hostPath: source }),
       mode,
-      ...(fill !== undefined && { fillFrom: fill }),
+      ...(fillFrom !== undefined && { fillFrom }),
     });
   };
   declareVolumes(draft, (draft.layout?.volumes.findIndex(({ containerPath }) => path.startsWith(`${containerPath}/`)) ?? -1) + 1);
@@ -67,12 +72,21 @@ function addStoredVolume(draft: Draft, { mount, kind }: VolumeUse, { path, isSha
     project.report.warn(field, `hides the data that the service has kept at ${target}`, "If you need it, copy it out before this change.");
   }
   draft.isExclusive ||= isShared && !isReadOnly;
+  const filled = filledTarget(use);
+  if (fill?.access !== undefined) draft.addParameter(field, "annotation", mountAccessAnnotation({ ...fill.access, path: filled }));
+  if (fill?.except !== undefined) {
+    const updates: FillUpdates = { target: filled, service: draft.id, except: fill.except };
+    draft.addParameter(field, "annotation", `${FILL_UPDATES_ANNOTATION}=${JSON.stringify(updates)}`);
+  }
   if (kind === "file") {
-    add(posix.join(FILES_DIRECTORY, target), path, fillFrom);
+    add(filled, path, fill?.from);
     return add(target, `${path}/file`);
   }
   // The subdirectory takes the image's owner and mode, while the volume itself stays closed to the host's other users.
-  add(target, posix.join(path, subpath), fillFrom);
+  add(target, posix.join(path, subpath), fill?.from);
+  if (options.includes("nocopy")) {
+    draft.notes.push(`unlike in Docker, the new volume at ${target} belongs to the container's user. Without nocopy, it gets the image's owner`);
+  }
   // As in Docker, a local directory hides the image's files.
   if (kind !== "directory" && !options.includes("nocopy")) draft.addParameter(field, "annotation", `${COPY_IMAGE_ANNOTATION}=${target}`);
 }

@@ -98,6 +98,6 @@ function scriptOf(text: string, shell: string): string {
   return shell === "/bin/sh" ? command : inShell;
 }
 
-function quote(arg: string): string {
+export function quote(arg: string): string {
   return /^[\w@/.-][\w@/.:=,+-]*$/.test(arg) ? arg : `'${arg.replaceAll("'", "'\\''")}'`;
 }

@@ -1,5 +1,5 @@
 /** Finds what this host cannot do for lack of a program or a privilege. */
-import { findUnbound } from "../../agent/dns/unbound.ts";
+import { findUnbound } from "../../agent/names/unbound.ts";
 import { findPlugin } from "../../agent/networks/plugins.ts";
 import { isRoutable, parseAddress } from "../../core/model/cluster-network.ts";
 import { searchPath } from "../../util/programs/environment.ts";

@@ -1,12 +1,12 @@
 /** Checks that the names of services resolve in this host's containers, and on the host itself. */
 import { resolve } from "node:path";
 import { workPaths } from "../../agent/checkpoint/paths.ts";
-import { forwarderAddresses } from "../../agent/dns/addresses.ts";
-import { type ForwarderState, type Problem, readForwarderState } from "../../agent/dns/forwarder-state.ts";
-import { hostResolves, manualRemedy } from "../../agent/dns/host-resolver.ts";
-import { INSTALL_UNBOUND } from "../../agent/dns/unbound-process.ts";
-import { findUnbound } from "../../agent/dns/unbound.ts";
-import { probeZone } from "../../agent/dns/upstreams.ts";
+import { forwarderAddresses } from "../../agent/names/addresses.ts";
+import { type ForwarderState, type Problem, readForwarderState } from "../../agent/names/forwarder-state.ts";
+import { hostResolves, manualRemedy } from "../../agent/names/host-resolver.ts";
+import { INSTALL_UNBOUND } from "../../agent/names/unbound-process.ts";
+import { findUnbound } from "../../agent/names/unbound.ts";
+import { probeZone } from "../../agent/names/upstreams.ts";
 import { hostPort } from "../../core/model/host-port.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import type { AgentConfig } from "../config/agent-options.ts";

@@ -196,7 +196,9 @@ function recordStep(host: Host): Step {
       for (const daemon of HOST_DAEMONS.filter((each) => before.includes(each) && !record.daemons.includes(each))) {
         await supervisor.disable(daemon);
         await supervisor.stop(daemon);
-        if (daemon === "ingress") await stopProxy(host);
+        if (daemon !== "ingress") continue;
+        await stopProxy(host);
+        host.note("  To release the ports and addresses that are held for the ingress, run mesarch host remove-ingress.");
       }
       await host.writeRecord();
     },

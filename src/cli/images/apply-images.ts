@@ -8,7 +8,7 @@ import { addLocalImage, localArchiveOf, type LocalImage } from "../compose/local
 import { frameworkApi } from "../framework-api.ts";
 import { stopSignal } from "../io.ts";
 import { Builder, type BuilderName } from "./builder.ts";
-import { deployedUpload, provideImages } from "./provide.ts";
+import { deployedUpload, provideImages, type ProvideOptions } from "./provide.ts";
 import { imageUses, replaceImages } from "./references.ts";
 
 export interface ImageFlags {
@@ -25,9 +25,8 @@ export interface ProjectImages {
 }
 
 export async function withProjectImages<T>(client: Client, group: T, project: ProjectImages, flags: ImageFlags): Promise<T> {
-  const images = new Map(project.localImages);
-  if (flags.build !== true) for (const name of await imagesToPull(client, group, project, flags)) images.delete(name);
-  return withImages(client, group, images, project.deployed, flags);
+  const pulled = new Set(flags.build === true ? [] : await imagesToPull(client, group, project, flags));
+  return withImages(client, group, project.localImages, { deployed: project.deployed, pulled }, flags);
 }
 
 /** For a file of definitions. Returns the same object if it names no archive on this machine. */
@@ -37,10 +36,16 @@ export function withLocalArchives(client: Client, document: unknown, path: strin
     const archive = localArchiveOf(reference);
     return archive && addLocalImage(images, service, { ...archive, path: resolve(dirname(path), archive.path) });
   });
-  return withImages(client, images.size === 0 ? document : replaced, images, [], flags);
+  return withImages(client, images.size === 0 ? document : replaced, images, { deployed: [] }, flags);
 }
 
-async function withImages<T>(client: Client, document: T, images: ProjectImages["localImages"], deployed: unknown, flags: ImageFlags): Promise<T> {
+async function withImages<T>(
+  client: Client,
+  document: T,
+  images: ProjectImages["localImages"],
+  known: Pick<ProvideOptions, "deployed" | "pulled">,
+  flags: ImageFlags,
+): Promise<T> {
   for (const reference of new Set(imageUses(document).map((use) => use.reference))) {
     if (!reference.startsWith("file:/") || !existsSync(reference.slice("file:".length))) continue;
     client.note(`${reference} is read on each agent's host. To upload it from here instead, name it by a relative path.`);
@@ -48,16 +53,18 @@ async function withImages<T>(client: Client, document: T, images: ProjectImages[
   if (images.size === 0) return document;
   using stop = stopSignal(client.io);
   const api = frameworkApi(client, "services");
-  const options = { api, io: client.io, signal: stop.signal, deployed, isDryRun: flags.dryRun === true, builder: flags.builder };
+  const options = { api, io: client.io, signal: stop.signal, ...known, isDryRun: flags.dryRun === true, builder: flags.builder };
   return await provideImages(document, images, options);
 }
 
 /** As in Docker Compose, a service with both `image` and `build` is built if no registry has its image, and stays a built one. */
 async function imagesToPull(client: Client, group: unknown, project: ProjectImages, { builder }: ImageFlags): Promise<string[]> {
   const { localImages, deployed } = project;
-  const isUndecided = (name: string, image: LocalImage): boolean =>
-    image.kind === "build" && image.isOptional === true && deployedUpload(deployed, name) === undefined;
-  const names = [...localImages].flatMap(([name, image]) => (isUndecided(name, image) ? [name] : []));
+  // All names of one image share the decision.
+  const uploaded = new Set([...localImages].flatMap(([name, image]) => (deployedUpload(deployed, name) === undefined ? [] : [image])));
+  const names = [...localImages].flatMap(([name, image]) =>
+    image.kind === "build" && image.isOptional === true && !uploaded.has(image) ? [name] : [],
+  );
   if (names.length === 0) return [];
   // An image with a digest came from a registry, which may only be down.
   const known = new Set(deployed.flatMap(({ container, imageDigest }) => (imageDigest === undefined ? [] : [container?.docker?.image])));
@@ -65,7 +72,8 @@ async function imagesToPull(client: Client, group: unknown, project: ProjectImag
   const missing = new Set(
     imageUses(group).flatMap(({ service, reference }) => (unresolved.has(service) && !known.has(reference) ? [reference] : [])),
   );
-  const pulled = names.filter((name) => !missing.has(name));
+  const built = new Set(Array.from(missing, (name) => localImages.get(name)));
+  const pulled = names.filter((name) => !built.has(localImages.get(name)));
   for (const name of pulled) client.note(`${name} is pulled from its registry. To build it here instead, add --build.`);
   if (pulled.length === names.length) return pulled;
   try {

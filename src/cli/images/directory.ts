@@ -1,11 +1,13 @@
 /** Packs a local directory or file as an image with one layer. */
-import { createHash } from "node:crypto";
+import { createHash, scryptSync } from "node:crypto";
 import { createReadStream, type Stats } from "node:fs";
 import { lstat, readdir, readlink, stat } from "node:fs/promises";
 import { join, posix } from "node:path";
 import { type Descriptor, digestOf } from "../../agent/images/manifest.ts";
+import { ACCOUNT_ID } from "../../frameworks/services/definitions/read-files.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
+import { isPrivate } from "../compose/local-access.ts";
 import { END_OF_TAR, tarHeader, tarPadding } from "../tar.ts";
 import type { ImageFile } from "./image-file.ts";
 
@@ -20,11 +22,16 @@ export interface LocalFile {
 
 const MAX_FILES = 1_000_000;
 
-/** Sockets, pipes and devices are left out. Links below `root` are not followed. */
-export async function listFiles(root: string, isFile: boolean): Promise<LocalFile[]> {
+/** On other systems, Docker runs in a virtual machine, and lets the container's user use the files whoever owns them. */
+export function ownerOf({ uid, gid }: Stats): { readonly uid: number; readonly gid: number } | undefined {
+  return process.platform === "linux" && Math.max(uid, gid) <= ACCOUNT_ID.max ? { uid, gid } : undefined;
+}
+
+/** Sockets, pipes, devices and the entries of `hidden` directories are left out. Links below `root` are not followed. */
+export async function listFiles(root: string, isFile: boolean, hidden: readonly string[] = []): Promise<LocalFile[]> {
   const files: LocalFile[] = [{ path: root, name: isFile ? "file" : ".", stats: await readable(root, stat(root)) }];
   for (const { path: directory, name: parent, stats } of files) {
-    if (!stats.isDirectory()) continue;
+    if (!stats.isDirectory() || hidden.includes(parent)) continue;
     for (const entry of (await readable(directory, readdir(directory))).sort()) {
       const path = join(directory, entry);
       // An image uses such names to delete the files of its lower layers.
@@ -38,15 +45,23 @@ export async function listFiles(root: string, isFile: boolean): Promise<LocalFil
   return files;
 }
 
-/** Identifies the names, modes and contents, so that a fresh checkout of the same files has the same hash. */
+/** Identifies the names, owners, modes and contents, so that a fresh checkout of the same files has the same hash. */
 export async function contentHash(files: readonly LocalFile[]): Promise<string> {
-  return (await describeLayer(files, new Date(0))).digest.slice("sha256:".length, "sha256:".length + 16);
+  const { digest } = await describeLayer(files, new Date(0));
+  return (slowHash(files, digest) ?? digest.slice("sha256:".length)).slice(0, 16);
+}
+
+/** Everyone who may view a service sees the tags and digests of its images. Guessing a private file from them must be expensive. */
+function slowHash(files: readonly LocalFile[], digest: string): string | undefined {
+  return files.some(({ stats }) => isPrivate(stats)) ? scryptSync(digest, "mesarch", 16).toString("hex") : undefined;
 }
 
 /** All files get the modification time `time`, or keep their own without it. They are read again for the upload. */
 export async function packFiles(files: readonly LocalFile[], time: Date | undefined): Promise<ImageFile> {
   const layer = await describeLayer(files, time);
-  const configBytes = Buffer.from(JSON.stringify({ os: "linux", config: {}, rootfs: { type: "layers", diff_ids: [layer.digest] } }));
+  const configBytes = Buffer.from(
+    JSON.stringify({ os: "linux", author: slowHash(files, layer.digest), config: {}, rootfs: { type: "layers", diff_ids: [layer.digest] } }),
+  );
   const config = { mediaType: "application/vnd.oci.image.config.v1+json", digest: digestOf(configBytes), size: configBytes.length };
   return {
     manifest: Buffer.from(JSON.stringify({ schemaVersion: 2, config, layers: [layer] })),
@@ -72,8 +87,8 @@ async function* layerOf(files: readonly LocalFile[], time: Date | undefined): As
     const type = stats.isDirectory() ? "Directory" : target === undefined ? "File" : "SymbolicLink";
     const size = stats.isFile() ? stats.size : 0;
     // /dev/null stands for an empty file.
-    const mode = stats.isCharacterDevice() ? 0o644 : stats.mode & 0o1777;
-    yield tarHeader({ path: name, type, size, mode, mtime: time ?? stats.mtime, linkpath: target });
+    const mode = stats.isCharacterDevice() ? 0o644 : stats.mode & (stats.isDirectory() ? 0o3777 : 0o1777);
+    yield tarHeader({ path: name, type, size, mode, ...ownerOf(stats), mtime: time ?? stats.mtime, linkpath: target });
     if (size > 0) yield* contentOf(path, size);
     yield tarPadding(size);
   }

@@ -8,8 +8,8 @@ import type { AllowedClient } from "../../frameworks/services/definitions/app.ts
 import { parentOf, ROOT } from "../../frameworks/services/definitions/ids.ts";
 import { withGroups } from "../../frameworks/services/definitions/isolation.ts";
 import { parseOneOffTaskId, parseStepTaskId, parseTaskId } from "../../frameworks/services/machine/instances/task-ids.ts";
-import { backupClientOf, foreignDependenciesOf, textsOfApp } from "../../frameworks/services/network/mentions.ts";
-import { admits, identityOfMember, networkPolicies } from "../../frameworks/services/network/policies.ts";
+import { backupClientOf, foreignDependenciesOf, textsOfApp } from "../../frameworks/services/features/isolation/mentions.ts";
+import { admits, identityOfMember, networkPolicies } from "../../frameworks/services/features/isolation/policies.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import { someOf } from "../diagnostics/finding.ts";
 import { ServiceNames, textsOfJob } from "./service-mentions.ts";
@@ -105,7 +105,7 @@ function partyOfTask({ taskId, framework, policy, address }: NetworkedTask, part
 function addMentions(found: BlockedPaths, parties: ReadonlyMap<string, Party>, jobs: readonly Job[]): void {
   const names = new ServiceNames(parties.values().map(({ service }) => service!.app));
   const add = (client: Party, project: string | undefined, texts: readonly string[]): void => {
-    for (const { id, isShortName } of names.mentionedIn(texts, project)) {
+    for (const { id, isShortName } of names.mentionedIn(texts, project, client.service?.app)) {
       const server = parties.get(id)!;
       // Short names resolve only within a tenant.
       if (!isShortName || tenantOf(server) === tenantOf(client)) found.judge(client, server, "named");

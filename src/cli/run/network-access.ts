@@ -4,8 +4,9 @@ import { MAX_GROUPS } from "../../core/model/network-policy.ts";
 import { DNS_SEARCH_VARIABLE } from "../../core/model/service-dns.ts";
 import { GROUP_NAME_REMEDY, isGroupName } from "../../frameworks/common/network-groups.ts";
 import { NETWORK_ACCESS_PATH, type ServiceAccess } from "../../frameworks/common/service-access.ts";
-import { type ApiClient, MesarchError, type TaskInfo } from "../../sdk/index.ts";
+import type { ApiClient, TaskInfo } from "../../sdk/index.ts";
 import { UsageError } from "../config/usage-error.ts";
+import { explainMissing } from "../framework-features.ts";
 
 export type NetworkAccess = Omit<ServiceAccess, "secrets">;
 
@@ -27,16 +28,8 @@ export function joinsGroups({ serviceGroup, networkGroup = [] }: NetworkFlags): 
 export async function requestAccess(services: Pick<ApiClient, "call">, { serviceGroup: group, networkGroup }: NetworkFlags): Promise<NetworkAccess> {
   const networkGroups = networkGroup && [...new Set(networkGroup)];
   if (group === undefined && (networkGroups?.length ?? 0) < 2) return { networkGroups };
-  try {
-    const { body } = await services.call({ method: "POST", path: NETWORK_ACCESS_PATH, body: { group, networkGroups }, isIdempotent: true });
-    return body as NetworkAccess;
-  } catch (error) {
-    if (!(error instanceof MesarchError) || error.code !== "not_found") throw error;
-    throw new MesarchError("refused", "--service-group and --network-group need a services framework of this release", {
-      remedy: "Start or upgrade it; see docs/upgrade.md.",
-      cause: error,
-    });
-  }
+  const request = { method: "POST", path: NETWORK_ACCESS_PATH, body: { group, networkGroups }, isIdempotent: true };
+  return (await services.call(request).catch(explainMissing(services, "networkAccess"))).body as NetworkAccess;
 }
 
 export function addAccess(task: TaskInfo, { networkGroups = [], searchDomain, hasStableAddresses }: NetworkAccess): void {

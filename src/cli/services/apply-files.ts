@@ -13,7 +13,10 @@ import type { Io } from "../io.ts";
 import { type ComposeFiles, readDefinitionFiles } from "./definition-files.ts";
 import { deployedServices, withoutForbiddenGroups } from "./deployed-project.ts";
 import type { FileFlags } from "./file-options.ts";
+import { withHttpsIfAccepted } from "./https-fallback.ts";
+import { noteLocalEdits } from "./local-edits.ts";
 import { API, call, pathOf } from "./requests.ts";
+import { withRequiredMemoryLimits } from "./required-memory-limits.ts";
 
 const NEW_SECRET = "(a new secret)";
 
@@ -23,6 +26,8 @@ export interface PreparedFiles {
   readonly dryRunBody?: Uint8Array;
   /** Call this when a dry run has succeeded, and before the change. */
   readonly storeSecrets?: () => Promise<void>;
+  /** Call this last. `isRolledOut`: the instances of the new versions have started. */
+  readonly noteLocalEdits?: (isRolledOut: boolean) => Promise<void>;
   /** Set for a Compose project. */
   readonly isCompose?: boolean;
   /** A framework that does not know `durability` must not get this request. */
@@ -36,7 +41,7 @@ export interface PreparedFiles {
 
 export async function prepareFiles(client: Client, paths: readonly string[], flags: FileFlags & ImageFlags): Promise<PreparedFiles> {
   const files = await readDefinitionFiles(paths, flags, client.io);
-  if (files.kind === "compose") return prepareCompose(client, files, flags);
+  if (files.kind === "compose") return prepareCompose(client, files, paths, flags);
   printNotes(client.io, files);
   const document = await withLocalArchives(client, files.document, paths[0]!, flags);
   const original = document === files.document ? files.original : undefined;
@@ -53,18 +58,29 @@ export async function convertFiles(io: Io, paths: readonly string[], flags: File
   io.stdout.write(flags.output === "json" ? `${JSON.stringify(document, undefined, 2)}\n` : stringify(document, { lineWidth: 0 }));
 }
 
-async function prepareCompose(client: Client, { groupId, translate }: ComposeFiles, flags: ImageFlags): Promise<PreparedFiles> {
+async function prepareCompose(
+  client: Client,
+  { groupId, translate }: ComposeFiles,
+  paths: readonly string[],
+  flags: FileFlags & ImageFlags,
+): Promise<PreparedFiles> {
   const id = groupId();
   const readCluster = async () => ({ ...(await client.operator.status()), deployed: id === undefined ? [] : await deployedServices(client, id) });
-  const { leaderAddress, network, deployed } = await readCluster().catch((error: unknown) => {
+  const { leaderAddress, network, requiresMemoryLimit, deployed } = await readCluster().catch((error: unknown) => {
     // The files' problems are reported even if the cluster cannot be reached.
     translate(false);
     throw error;
   });
   const isLocal = isLoopback(parseHostPort(leaderAddress)?.host ?? "");
   const isIsolated = network?.settings?.isIsolated === true;
-  const translated = translate(isLocal, deployed, isIsolated);
-  const translation = client.bearer === undefined || isIsolated ? translated : withoutForbiddenGroups(translated, deployed);
+  const translateFor = (httpsRefusal?: string): Translation => {
+    const translated = withRequiredMemoryLimits(translate(isLocal, deployed, isIsolated, httpsRefusal), requiresMemoryLimit);
+    return client.bearer === undefined || isIsolated ? translated : withoutForbiddenGroups(translated, deployed);
+  };
+  const translation = await withHttpsIfAccepted(translateFor, (each) => {
+    const body = encode(withoutSecrets(withSecretsDigests(each), new Set(each.secrets.keys())));
+    return call(client, { method: "PUT", path: `${API}/services?dryRun=true&force=true`, body }) as Promise<ChangeReport>;
+  });
   if (translation.needsClusterNetwork && !isLocal && network?.settings === undefined) {
     throw new MesarchError("refused", "a Compose project needs the cluster network, which is not enabled", {
       remedy: "An admin can run: mesarch network enable. To use a CNI network of your own, add x-mesarch: { network: NAME } to the file.",
@@ -77,7 +93,15 @@ async function prepareCompose(client: Client, { groupId, translate }: ComposeFil
   const draft = withSecretsDigests(translation);
   const findUnresolved = (): Promise<readonly string[]> => unresolvedServices(client, withoutSecrets(draft, missing));
   const group = await withProjectImages(client, draft, { localImages, deployed, findUnresolved }, flags);
-  const common = { body: encode(group), httpPorts, keptImages, isCompose: true, needsDurability: hasDurability(group) };
+  const applied = { group, writablePaths: translation.writablePaths, paths, flags };
+  const common = {
+    body: encode(group),
+    noteLocalEdits: (isRolledOut: boolean) => noteLocalEdits(client, applied, isRolledOut),
+    httpPorts,
+    keptImages,
+    isCompose: true,
+    needsDurability: hasDurability(group),
+  };
   if (secrets.size === 0) return common;
   const storeSecrets = async (): Promise<void> => {
     for (const [name, body] of secrets) {
@@ -117,8 +141,9 @@ function hasDurability(document: unknown): boolean {
   return [app, apps, groups].some((part) => part !== undefined && hasDurability(part));
 }
 
-function printNotes(io: Io, { warnings, notes = [] }: { readonly warnings: readonly string[]; readonly notes?: readonly string[] }): void {
-  for (const line of [...warnings.map((warning) => `warning: ${warning}`), ...notes]) io.stderr.write(`${printable(line)}\n`);
+function printNotes(io: Io, remarks: Pick<Translation, "warnings"> & Partial<Pick<Translation, "notes" | "differences">>): void {
+  const { warnings, notes = [], differences = [] } = remarks;
+  for (const line of [...differences, ...warnings.map((warning) => `warning: ${warning}`), ...notes]) io.stderr.write(`${printable(line)}\n`);
 }
 
 function encode(document: unknown): Uint8Array {

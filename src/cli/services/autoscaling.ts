@@ -1,6 +1,6 @@
 /** Shows the range and the load of an autoscaled service. */
 import type { App } from "../../frameworks/services/definitions/app.ts";
-import { describeLoad } from "../../frameworks/services/machine/autoscale/autoscale-views.ts";
+import { describeLoad } from "../../frameworks/services/features/autoscale/machine/autoscale-views.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import { age } from "../output/render.ts";
 

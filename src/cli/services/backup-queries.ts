@@ -2,7 +2,7 @@
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import type { IndexBackupsView } from "../../frameworks/services/backup-views.ts";
 import { type BackupChoice, isBackupId } from "../../frameworks/services/definitions/backup.ts";
-import { backupProblemOf } from "../../frameworks/services/launch/backup-script.ts";
+import { backupProblemOf } from "../../frameworks/services/features/backups/backup-script.ts";
 import type { OneOffView } from "../../frameworks/services/views.ts";
 import { exitStatus, isTerminal } from "../../sdk/tasks/tasks.ts";
 import { delay } from "../../util/async/abort.ts";
@@ -93,14 +93,6 @@ export function restoreError(id: string, { index, problem }: Pick<IndexBackupsVi
     remedy:
       `The restore is repeated until it succeeds. mesarch service backups ${id} lists the backups. ` +
       `To choose another, run ${command} --from ID. To start empty, run ${command} --cancel.`,
-  });
-}
-
-/** Returns any other error as it is. */
-export function explainOldFramework(error: unknown): unknown {
-  if (!(error instanceof MesarchError) || !/^there is no endpoint \S*backup/.test(error.message)) return error;
-  return new MesarchError("refused", "the services framework is of an earlier release, which has no backups; nothing was changed", {
-    remedy: "Upgrade all hosts first; see docs/upgrade.md.",
   });
 }
 

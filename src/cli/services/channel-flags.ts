@@ -1,5 +1,5 @@
 /** Turns the options of `mesarch notify add` into a request. The framework validates the values. */
-import { CHANNEL_KINDS, MAX_CA_BYTES } from "../../frameworks/services/notifications/channel.ts";
+import { CHANNEL_KINDS, MAX_CA_BYTES } from "../../frameworks/services/features/notifications/channels/channel.ts";
 import { cleanText } from "../../util/base/clean-text.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { readInput } from "../input-file.ts";

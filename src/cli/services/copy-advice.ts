@@ -4,7 +4,6 @@ import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import { type CopyRecommendation, copyRecommendation, wantsCopy } from "../../frameworks/services/definitions/durability.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import { delay } from "../../util/async/abort.ts";
-import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import type { Client } from "../client.ts";
 import { sizeText } from "../resources/views.ts";
@@ -15,14 +14,6 @@ const POLL_MS = 250;
 /** The first copy of a new volume takes about this long at most. A later one is reported as incomplete. */
 const FIRST_COPY_MS = 8_000;
 const MAX_REPORTED = 20;
-
-/** `report` is that of a dry run. */
-export function requireCopySupport({ uncopied }: ChangeReport): void {
-  if (uncopied !== undefined) return;
-  throw new MesarchError("refused", "the services framework is of an earlier release, which would ignore durability; nothing was changed", {
-    remedy: "Upgrade all hosts first (see docs/upgrade.md), or remove the field.",
-  });
-}
 
 export function noteUncopied({ note }: Client, uncopied: readonly CopyRecommendation[], isCompose: boolean): void {
   if (uncopied.length === 0) return;

@@ -25,7 +25,7 @@ import { fillVariables } from "./variables.ts";
 export interface ComposeFiles {
   readonly kind: "compose";
   readonly groupId: () => string | undefined;
-  readonly translate: (isLocal: boolean, deployed?: readonly App[], isIsolated?: boolean) => Translation;
+  readonly translate: (isLocal: boolean, deployed?: readonly App[], isIsolated?: boolean, httpsRefusal?: string) => Translation;
 }
 
 export interface DefinitionFile {
@@ -58,16 +58,20 @@ export async function readDefinitionFiles(paths: readonly string[], flags: FileF
       projectName: flags.projectName,
       directoryName: basename(resolve(dirname(first.path))),
       profiles: flags.profile ?? [],
+      overwrite: flags.overwrite,
       publishes: flags.publish === true,
     };
     return {
       kind: "compose",
       groupId: () => groupIdOf({ ...input, isLocal: false }),
-      translate: (isLocal, deployed, isIsolated) => withOverrideNote(translateCompose({ ...input, isLocal, deployed, isIsolated }), paths),
+      translate: (isLocal, deployed, isIsolated, httpsRefusal) =>
+        withOverrideNote(translateCompose({ ...input, isLocal, deployed, isIsolated, httpsRefusal }), paths),
     };
   }
-  if (files.length > 1 || (flags.publish ?? flags.profile ?? flags.projectName) !== undefined) {
-    throw new UsageError(`several files, --publish, --profile and --project-name are only for Compose files, and ${first.path} has no key services`);
+  if (files.length > 1 || (flags.publish ?? flags.profile ?? flags.projectName ?? flags.overwrite) !== undefined) {
+    throw new UsageError(
+      `several files, --publish, --profile, --overwrite and --project-name are only for Compose files, and ${first.path} has no key services`,
+    );
   }
   if (given.size > 0 || envFiles.length > 0) return withVariables(first.path, document, given, envFiles);
   const { used } = fillVariables(document, first.path, given, new Report());

@@ -1,7 +1,6 @@
 /** `mesarch service events`: the history of a service. */
 import type { Command } from "commander";
 import type { HistoryEvent } from "../../frameworks/services/views.ts";
-import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
 import { timeText } from "../cron/views.ts";
 import type { Io } from "../io.ts";
@@ -26,12 +25,5 @@ export function defineEventsCommand(parent: Command, io: Io): void {
 }
 
 export async function readEvents(client: Client, id: string): Promise<HistoryEvent[]> {
-  try {
-    return (await call(client, { path: pathOf("events", id) })) as HistoryEvent[];
-  } catch (error) {
-    if (!toMesarchError(error).message.startsWith("there is no endpoint")) throw error;
-    throw new MesarchError("not_found", "the framework services is of an earlier release, which keeps no events", {
-      remedy: "Upgrade it, or see mesarch service status.",
-    });
-  }
+  return (await call(client, { path: pathOf("events", id) }, "events")) as HistoryEvent[];
 }

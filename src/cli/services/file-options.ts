@@ -7,6 +7,8 @@ export interface FileFlags {
   readonly profile?: readonly string[];
   readonly projectName?: string;
   readonly publish?: boolean;
+  /** Only for `apply`. */
+  readonly overwrite?: readonly string[];
 }
 
 export function withFileOptions(command: Command): Command {

@@ -1,8 +1,7 @@
 /** `mesarch service images`. */
 import type { Command } from "commander";
 import { IMAGES_PATH, UPLOADS_HOST } from "../../core/model/uploaded-images.ts";
-import type { ImageList, ImageView } from "../../frameworks/services/images/views.ts";
-import { MesarchError } from "../../util/base/errors.ts";
+import type { ImageList, ImageView } from "../../frameworks/services/features/images/views.ts";
 import { printable } from "../../util/base/printable.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
 import type { Io } from "../io.ts";
@@ -30,7 +29,7 @@ export function defineImagesCommand(command: Command, io: Io): void {
 }
 
 async function listImages(client: Client): Promise<void> {
-  const found = (await call(client, { path: IMAGES_PATH }).catch(explainOldFramework)) as ImageList;
+  const found = (await call(client, { path: IMAGES_PATH }, "images")) as ImageList;
   if (client.config.output !== "table" && client.config.output !== "wide") {
     return client.document({ kind: "ImageList", items: found.images, usage: found.usage });
   }
@@ -38,11 +37,6 @@ async function listImages(client: Client): Promise<void> {
   for (const { owner, bytes, limitBytes } of found.usage) {
     client.note(`${owner === "" ? "" : `${printable(owner)}: `}${measuredSize(bytes)} of ${measuredSize(limitBytes)} used`);
   }
-}
-
-function explainOldFramework(error: unknown): never {
-  if (!(error instanceof MesarchError) || error.code !== "not_found") throw error;
-  throw new MesarchError("refused", "the services framework is of a release without uploaded images", { remedy: "Upgrade it." });
 }
 
 /** Names each service or job once, with the most important of its uses. */

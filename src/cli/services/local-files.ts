@@ -1,7 +1,8 @@
 /** Reads the files that a Compose file names. */
-import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from "node:fs";
+import { accessSync, constants, lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import type { LocalEntry, LocalStats } from "../compose/sources.ts";
+import { ownerOf } from "../images/directory.ts";
 
 export const MAX_FILE_BYTES = 1024 * 1024;
 
@@ -11,7 +12,7 @@ export function readLocal(path: string): LocalEntry | undefined {
   if (stats.isDirectory()) return { kind: "directory", names: readdirSync(path) };
   if (!stats.isFile() && path !== "/dev/null") throw new Error("it is not a regular file");
   if (stats.size > MAX_FILE_BYTES) throw new Error(`it is larger than ${MAX_FILE_BYTES / 1024} KiB`);
-  return { kind: "file", content: readFileSync(path), isExecutable: (stats.mode & 0o100) !== 0 };
+  return { kind: "file", content: readFileSync(path) };
 }
 
 export function statLocal(path: string): LocalStats | undefined {
@@ -21,7 +22,24 @@ export function statLocal(path: string): LocalStats | undefined {
   const isLink = own.isSymbolicLink();
   const stats = isLink ? statSync(path, { throwIfNoEntry: false }) : own;
   if (stats === undefined)
-    return { kind: "other", size: 0, isLink, realPath: resolve(realpathSync.native(dirname(path)), readlinkSync(resolve(path))) };
+    return { kind: "other", size: 0, mode: 0o777, isLink, realPath: resolve(realpathSync.native(dirname(path)), readlinkSync(resolve(path))) };
   const kind = stats.isDirectory() ? "directory" : stats.isFile() ? "file" : "other";
-  return { kind, size: stats.size, isLink, realPath: realpathSync.native(path) };
+  return {
+    kind,
+    size: stats.size,
+    mode: stats.mode & 0o7777,
+    ...ownerOf(stats),
+    isReadable: isReadable(path),
+    isLink,
+    realPath: realpathSync.native(path),
+  };
+}
+
+function isReadable(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }

@@ -1,11 +1,13 @@
 /** Finds the instances whose output `mesarch service logs` prints, and explains why the output of some is missing. */
 import type { ServiceDetails } from "../../frameworks/services/api/native.ts";
 import { isStep } from "../../frameworks/services/definitions/app.ts";
-import type { PastInstances } from "../../frameworks/services/machine/views/past-instances.ts";
+import type { PastInstances } from "../../frameworks/services/machine/history/past-instances.ts";
 import type { LogLocation } from "../../sdk/operator/logs.ts";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import type { AgentView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { Client } from "../client.ts";
+import { frameworkApi } from "../framework-api.ts";
+import { lacksFeature } from "../framework-features.ts";
 import { call, pathOf } from "./requests.ts";
 
 export interface LogSource {
@@ -46,7 +48,8 @@ export async function readPastInstances(client: Client, id: string, sinceMs: num
   try {
     return (await call(client, { path: `${pathOf("past-instances", id)}?since=${Math.floor(sinceMs)}` })) as PastInstances;
   } catch (error) {
-    if (toMesarchError(error).code === "not_found") return undefined;
+    const { code, cause } = toMesarchError(error);
+    if (code === "not_found" && (await lacksFeature(frameworkApi(client, "services"), "pastInstances", cause))) return undefined;
     throw error;
   }
 }

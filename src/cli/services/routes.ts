@@ -2,7 +2,6 @@
 import type { Command } from "commander";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import type { AcmeView, GrantView, RenewalView, RouteView } from "../../frameworks/services/views.ts";
-import { MesarchError } from "../../util/base/errors.ts";
 import { certificatesIn } from "../../util/base/pem.ts";
 import { printable } from "../../util/base/printable.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
@@ -120,11 +119,7 @@ function defineAcme(command: Command, io: Io): void {
   const renew = command.command("renew <name>").description("order a host name's certificate now, as far as its owner's budget allows");
   clientCommand(renew).action((name: string) =>
     withClient(renew, io, async (client) => {
-      const response = await call(client, { method: "POST", path: pathOf("acme/renew", name) }).catch((error: unknown) => {
-        if (!(error instanceof MesarchError) || !error.message.includes("there is no endpoint")) throw error;
-        throw new MesarchError("refused", "the services framework is of a release that cannot renew on request", { remedy: "Upgrade it." });
-      });
-      const { nextOrderAt, obstacle } = response as RenewalView;
+      const { nextOrderAt, obstacle } = (await call(client, { method: "POST", path: pathOf("acme/renew", name) }, "renewal")) as RenewalView;
       const when = obstacle === undefined ? "now" : `at ${new Date(nextOrderAt).toISOString()}, because ${obstacle}`;
       await client.done("renew", name, printable(`the certificate of ${name} is ordered ${when}; mesarch service routes shows the result`));
     }),

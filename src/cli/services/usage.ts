@@ -1,8 +1,7 @@
 /** `mesarch service usage`: a summary of a service's usage history. */
 import type { Command } from "commander";
-import type { UsageSeries, UsageView } from "../../frameworks/services/usage/usage-view.ts";
-import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
-import { type Client, clientCommand, withClient } from "../client.ts";
+import type { UsageSeries, UsageView } from "../../frameworks/services/features/usage/usage-view.ts";
+import { clientCommand, withClient } from "../client.ts";
 import type { Io } from "../io.ts";
 import { age, type Column, measuredSize, table } from "../output/render.ts";
 import { call, pathOf } from "./requests.ts";
@@ -25,7 +24,7 @@ export function defineUsageCommand(parent: Command, io: Io): void {
   const command = parent.command("usage <id>").description("show a service's CPU, memory, requests and errors during the last day");
   clientCommand(command).action((id: string) =>
     withClient(command, io, async (client) => {
-      const view = await readUsage(client, id);
+      const view = (await call(client, { path: pathOf("usage", id) }, "usage")) as UsageView;
       if (client.config.output !== "table" && client.config.output !== "wide") return client.document({ kind: "ServiceUsage", ...view });
       io.stdout.write(table(columns, rowsOf(view)));
       client.note(`Totals over all instances in the last ${age(view.instances.length * view.stepMs)}, in intervals of ${age(view.stepMs)}.`);
@@ -33,17 +32,6 @@ export function defineUsageCommand(parent: Command, io: Io): void {
       if (measured(view.requestsPerSecond).length === 0) client.note("Requests are counted by the ingresses, for a service with HTTP routes.");
     }),
   );
-}
-
-async function readUsage(client: Client, id: string): Promise<UsageView> {
-  try {
-    return (await call(client, { path: pathOf("usage", id) })) as UsageView;
-  } catch (error) {
-    if (!toMesarchError(error).message.startsWith("there is no endpoint")) throw error;
-    throw new MesarchError("not_found", "the framework services is of an earlier release, which records no usage", {
-      remedy: "Upgrade it, or see mesarch task stats.",
-    });
-  }
 }
 
 function rowsOf(view: UsageView): Row[] {

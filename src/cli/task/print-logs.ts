@@ -1,7 +1,8 @@
 /** The options that select and date the output of tasks, and the printing of that output. */
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import type { OutputStream } from "../../core/model/last-output.ts";
 import type { LogOptions, LogPart } from "../../sdk/operator/logs.ts";
+import { scaled } from "../../util/async/timeout.ts";
 import { parseDuration } from "../../util/base/units.ts";
 import type { Client } from "../client.ts";
 import { text } from "../config/declare.ts";
@@ -29,6 +30,7 @@ export interface LogSelection {
 export type ReadLog = (options: LogOptions) => AsyncIterable<LogPart>;
 
 export const ALL_OUTPUT: Tail = { bytes: 0 };
+const PROBE_TIMEOUT_MS = 3_000;
 const DATE_AND_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d[\d:.]*(?:Z|[+-]\d\d:\d\d)?))?$/;
 const TIME_OF_DAY = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?$/;
 
@@ -41,6 +43,12 @@ export const selectionOptions = {
       parseSince(since, Date.now()) === undefined ? `"${since}" must be a duration such as 10m, or a time such as 2030-01-31T22:00Z` : undefined,
   }),
 };
+
+export function withStreamOptions(command: Command): Command {
+  return command
+    .addOption(new Option("--stdout", "print standard output, without a note that standard error is left out").conflicts("stderr"))
+    .option("--stderr", "print standard error instead of standard output");
+}
 
 export function withTimestampsOption(command: Command): Command {
   return command.option("-t, --timestamps", "begin each line with the time at which it was written, to about a second");
@@ -74,6 +82,26 @@ export function selectionOf(
 
 export function needsTimes({ sinceMs, timestamps }: LogSelection): boolean {
   return timestamps || sinceMs !== undefined;
+}
+
+/** For `task logs` and `cron logs`. Without a flag it prints standard output, and notes if that leaves anything out. */
+export async function printChosenLog(client: Client, taskId: string, flags: LogFlags, selection: LogSelection): Promise<void> {
+  const isDefault = flags.stdout !== true && flags.stderr !== true;
+  const note = "standard error is left out; --stderr prints it, and --stdout hides this note";
+  if (isDefault && selection.follow) client.note(note);
+  await printTaskLog(client, taskId, flags.stderr === true ? "stderr" : "stdout", selection);
+  if (!isDefault || selection.follow) return;
+  if (await hasOutput((options) => client.operator.logs(taskId, { ...options, stream: "stderr", signal: selection.signal }))) client.note(note);
+}
+
+/** Never rejects: it is false for a stream that cannot be read. */
+export async function hasOutput(read: ReadLog): Promise<boolean> {
+  try {
+    for await (const { data } of read({ offset: -1, timeoutMs: scaled(PROBE_TIMEOUT_MS) })) if (data.length > 0) return true;
+  } catch {
+    // The command has printed what was asked for.
+  }
+  return false;
 }
 
 /** Prints one stream of one task. Unless times are needed, its bytes are printed as they are. */

@@ -9,6 +9,8 @@ import type { Launch } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 import { taskSupportError } from "../validation/task-support.ts";
+import { heldMessage } from "../model/address-holds.ts";
+import { heldPort } from "./address-holds.ts";
 import { instructionError } from "./copy-label.ts";
 import { guestRefusalOf } from "./guests.ts";
 import type { AgentState } from "./state.ts";
@@ -30,6 +32,8 @@ export function refusalOf(state: AgentState, launch: Launch): Verdict | undefine
   if (free === undefined || remainderAfter(free, wanted.value) === undefined) {
     return dropped(Reason.REASON_RESOURCES_UNKNOWN, "The agent does not have these resources free");
   }
+  const port = heldPort(state, launch);
+  if (port !== undefined) return { ...dropped(Reason.REASON_RESOURCES_UNKNOWN, heldMessage(`Port ${port}`)), isPortHeld: true };
   return guestRefusalOf(state, launch);
 }
 

@@ -24,6 +24,8 @@ export type Input =
   | { readonly kind: "networksJoined"; readonly runId: string; readonly networks: readonly NetworkInfo[] }
   /** The run of a service's instance has its image, and is about to be started or is found again. */
   | { readonly kind: "imageRead"; readonly runId: string; readonly facts: ImageFacts }
+  /** The pull of a run's image waits for other pulls. */
+  | { readonly kind: "imageAwaited"; readonly runId: string; readonly message: string }
   /** The report of a task with a copy instruction. `send`: whether it causes an update of its own, or waits for the next one (21.9). */
   | { readonly kind: "copyReported"; readonly runId: string; readonly report: CopyReport; readonly send: "never" | "ifChanged" | "always" }
   /** Something in the run listens on ports of the host that its tasks do not hold, for which it is to end. */

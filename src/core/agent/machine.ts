@@ -14,6 +14,7 @@ import { attachFailed, completeResizes, propagateTerminations, executorDue } fro
 import { deferBehindReplay } from "./executor/replay.ts";
 import { handleExecutorCall, closed, replayDue, subscribed } from "./executor/session.ts";
 import { fold, snapshot } from "./fold.ts";
+import { imageAwaited } from "./image-wait.ts";
 import type { Input } from "./input.ts";
 import { killer, resumeLaunches } from "./launches.ts";
 import { startVolumeChanges, volumesChanged } from "./operations.ts";
@@ -40,6 +41,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   runChanged: (state, step, input) => runChanged(state, step, input.runId, input.state),
   networksJoined: (state, _, { runId, networks }) => void Object.assign(state.runs.get(runId) ?? {}, { networks }),
   imageRead: (state, step, { runId, facts }) => handleImageFacts(state, step, runId, facts),
+  imageAwaited,
   copyReported,
   portsTaken: (state, step, { runId, ports }) => portsTaken(state, step, runId, ports),
   daemonPortTaken,

@@ -1,6 +1,7 @@
 /** What is seen of a run, the process behind one or more tasks, and what time makes of it (8.4, 8.9). */
 import type { RunState } from "../interfaces/containers.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
+import { isHolding } from "./address-holds.ts";
 import { beginChecks, reportAddress } from "./checks.ts";
 import { graceOf, killGuests, orderKill } from "./launches.ts";
 import { recoverDefault } from "./executor/members.ts";
@@ -16,6 +17,8 @@ const FINAL: ReadonlySet<RunState["kind"]> = new Set(["cancelled", "exited", "ne
 
 /** What an earlier process left behind (8.4): the journal says what was promised, the runs what became of it. */
 export function recover(state: AgentState, step: Step, seen: ReadonlyMap<string, RunState>): void {
+  // The earlier process may not have finished their removal.
+  for (const { run, accepted } of state.tasks.values()) if (isHolding(run)) step.output({ kind: "collect", runId: run.id, last: accepted });
   for (const run of [...state.runs.values()].sort((a, b) => byProcess(a, b) || Number(hasGuests(a)) - Number(hasGuests(b)))) {
     if (!hasProcess(run)) {
       recoverDefault(state, step, run);

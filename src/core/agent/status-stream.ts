@@ -7,6 +7,7 @@ import { isTerminal } from "../model/task-state.ts";
 import type { Acknowledge } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { UpdateMade } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { TaskState, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
+import { isHolding, withHold } from "./address-holds.ts";
 import { supersededBy } from "./backlog.ts";
 import { withCopyReport } from "./copy-label.ts";
 import { hasNetworks } from "./networks.ts";
@@ -27,7 +28,7 @@ export function makeUpdate(state: AgentState, step: Step, task: AgentTask, verdi
 /** The same of a whole status, which has a uuid of its own. */
 export function addUpdate(state: AgentState, step: Step, task: AgentTask, given: TaskStatus): void {
   if (task.ended) return;
-  const status = withCopyReport(task, given);
+  const status = withHold(task, withCopyReport(task, given));
   const launchId = idOf(task);
   const seq = (latestUpdate(task)?.seq ?? 0) + 1;
   step.journal({ $case: "update", value: { launchId, seq, status, replaces: supersededBy(status, task.updates) } });
@@ -38,6 +39,7 @@ export function addUpdate(state: AgentState, step: Step, task: AgentTask, given:
     task.run.cancelling = false;
     // Before anybody hears that its resources are free.
     if (hasNetworks(task.accepted)) step.output({ kind: "freeNetworks", runId: task.run.id });
+    if (isHolding(task.run)) step.output({ kind: "collect", runId: task.run.id, last: task.accepted });
   }
   if (task.updates.length === 1) sayHead(state, step, task);
   // An end behind an unacknowledged head frees resources as soon as the head is said again with it.
@@ -101,12 +103,13 @@ export function acknowledge(state: AgentState, step: Step, { launchId, uuid }: A
 export function forget(state: AgentState, step: Step, task: AgentTask): void {
   const launchId = idOf(task);
   const { run } = task;
+  const isCollected = isHolding(run);
   step.journal({ $case: "forgotten", value: { launchId } });
   state.deadlines.clear(`retry/${launchId}`);
   sayForgotten(state, step, launchId);
   if (state.runs.has(run.id)) return;
   for (const kind of ["run", "executor"] as const) state.deadlines.clear(`${kind}/${run.id}`);
-  step.output({ kind: "collect", runId: run.id, last: task.accepted });
+  if (!isCollected) step.output({ kind: "collect", runId: run.id, last: task.accepted });
 }
 
 export function sayForgotten({ leader }: AgentState, step: Step, launchId: string): void {

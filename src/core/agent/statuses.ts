@@ -2,7 +2,8 @@
 import type { Random } from "../../util/base/random.ts";
 import { containerIdError, containerName } from "../model/container-ids.ts";
 import { exactMillisecondsOf } from "../model/duration.ts";
-import { EXIT_STATUS_LABEL, HELD_LABEL, IMAGE_LABEL, labelOf } from "../model/labels.ts";
+import { PORT_HELD_LABEL } from "../model/address-holds.ts";
+import { EXIT_STATUS_LABEL, HELD_LABEL, IMAGE_LABEL, labelOf, MEMORY_SHORTAGE_LABEL } from "../model/labels.ts";
 import { HOLDER_GONE_LABEL } from "../model/shared-volumes.ts";
 import { isTerminal } from "../model/task-state.ts";
 import type { RunState } from "../interfaces/containers.ts";
@@ -34,6 +35,9 @@ export interface Verdict {
   readonly takenPorts?: readonly number[];
   /** A guest ended because of its holder, without a kill by this agent. */
   readonly isHolderGone?: boolean;
+  /** The launch has a port that is held for another service (28.1). */
+  readonly isPortHeld?: boolean;
+  readonly isMemoryShort?: boolean;
 }
 
 /** The reason for the kill of a guest. Journals contain this text, and it decides about `HOLDER_GONE_LABEL`. */
@@ -61,6 +65,8 @@ export function statusOf(state: AgentState, task: AgentTask, verdict: Verdict, w
   const labels = verdict.exitStatus === undefined ? [] : [exitLabel(verdict.exitStatus)];
   const wasKilledForHolder = task.killReason === HOLDER_ENDED && verdict.state !== TaskState.TASK_FINISHED && isTerminal(verdict.state);
   if (verdict.isHolderGone === true || wasKilledForHolder) labels.push({ key: HOLDER_GONE_LABEL, value: "true" });
+  if (verdict.isPortHeld === true) labels.push({ key: PORT_HELD_LABEL, value: "true" });
+  if (verdict.isMemoryShort === true) labels.push({ key: MEMORY_SHORTAGE_LABEL, value: "true" });
   if (isUnannounced(task) && task.run.image !== undefined) labels.push({ key: IMAGE_LABEL, value: JSON.stringify(task.run.image) });
   if (verdict.state === TaskState.TASK_RUNNING && labelOf(accepted.task, HELD_LABEL) !== undefined) {
     labels.push({ key: HELD_LABEL, value: labelOf(last, HELD_LABEL) ?? "true" });
@@ -239,6 +245,9 @@ function exitOf(task: AgentTask, run: Exited): Verdict {
   };
   // Whatever its status, unless a kill that was ordered ended it.
   if (exceeded !== undefined && (task.killGraceMs === undefined || !killed)) return failed;
+  if (run.memoryShortage === true && task.killGraceMs === undefined) {
+    return { ...failed, message: `Killed, because its host ran short of memory. ${text}`, isMemoryShort: true };
+  }
   if (killed && task.takenPorts.length > 0) {
     const message = `Killed, because ${task.killReason}. ${text}`;
     return { ...common, state: TaskState.TASK_FAILED, reason: Reason.REASON_CONTAINER_LIMITATION, message, takenPorts: task.takenPorts };

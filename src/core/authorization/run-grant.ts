@@ -75,7 +75,7 @@ export function memoryLimitDenial(
 ): string | undefined {
   const hasMemoryLimit = resources.scalar("mem") > 0 && limits?.["mem"]?.value !== Infinity;
   if (grant === undefined || policy.requiresMemoryLimit !== true || hasMemoryLimit) return undefined;
-  return "this cluster requires a memory limit (--require-memory-limit): request mem, and set no infinite limit for it";
+  return "this cluster requires a memory limit (--require-memory-limit): request mem, and set no infinite limit for it. In a Compose file, set mem_limit";
 }
 
 function volumeBoundError(container: ContainerInfo): string | undefined {

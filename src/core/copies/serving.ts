@@ -40,7 +40,8 @@ export function parentFor(set: VolumeSet, { snapshots, needsAll = false }: Pick<
 
 /** The record of a writer that offers `snapshot` to a copy. */
 export function afterRound(state: SetRecord, request: FetchRequest, snapshot: SnapshotId, parent: SnapshotId | undefined): SetRecord {
-  const follower: Follower = { id: followerId(request.target), snapshots: parent === undefined ? [snapshot] : [parent, snapshot] };
+  const snapshots = parent === undefined ? [snapshot] : [parent, snapshot];
+  const follower: Follower = { id: followerId(request.target), snapshots, ...(request.caller !== undefined && { principal: request.caller }) };
   const followers = [...(state.followers ?? []).filter(({ id }) => id !== follower.id), follower].slice(-MAX_FOLLOWERS);
   return { ...state, followers, leaseSerial: request.leaseSerial ?? state.leaseSerial };
 }

@@ -18,6 +18,8 @@ const MAX_TIME = 1e14;
 /** For each copy, a writer keeps the newest common snapshot, and the one that it has offered since. */
 export interface Follower {
   readonly id: string;
+  /** That of its agent, if callers are authenticated. */
+  readonly principal?: string | undefined;
   readonly snapshots: readonly SnapshotId[];
 }
 

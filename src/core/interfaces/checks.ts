@@ -1,4 +1,5 @@
 /** Runs one check of a running task (7.7). */
+import type { NetworkIdentity } from "../model/network-policy.ts";
 import type { InnerCommand } from "./containers.ts";
 
 /** The network namespace from which a check connects. */
@@ -9,11 +10,18 @@ export interface ProbedNetwork {
   readonly addresses: readonly string[];
 }
 
+/** A restricted task on the host's network. Its checks have its owner's identity (25.7). */
+export interface ProbedTenant {
+  readonly identity: NetworkIdentity;
+  /** The port of the check, if it is allocated to the task. */
+  readonly ownPort?: number;
+}
+
 /** A probe without a `network` connects from the host's network namespace. */
 export type Probe =
   | { readonly kind: "command"; readonly command: InnerCommand }
-  | { readonly kind: "http"; readonly url: string; readonly network?: ProbedNetwork }
-  | { readonly kind: "tcp"; readonly host: string; readonly port: number; readonly network?: ProbedNetwork };
+  | { readonly kind: "http"; readonly url: string; readonly network?: ProbedNetwork; readonly tenant?: ProbedTenant }
+  | { readonly kind: "tcp"; readonly host: string; readonly port: number; readonly network?: ProbedNetwork; readonly tenant?: ProbedTenant };
 
 export type ProbeResult =
   | { readonly kind: "exited"; readonly status: number }

@@ -5,6 +5,7 @@
  * A run id is 32 lower-case hex digits, like that of a launch, and used for one run only (rule 1.5).
  */
 
+import type { NetworkIdentity } from "../model/network-policy.ts";
 import type { RunContainer } from "./run-container.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { ResourceStatistics } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -29,6 +30,10 @@ export interface RunSpec {
   readonly grant?: RunGrant;
   /** The principal that it runs for (6.11), or else that of its framework. Absent if there is neither. */
   readonly owner?: string;
+  /** The identity of the connections that the agent opens for this run (25.7). Absent if it is that of the host. */
+  readonly tenant?: NetworkIdentity;
+  /** See `ImageRequest.project`. */
+  readonly project?: string;
   /** Absolute path of the working directory; created if missing. Output is appended to `stdout` and `stderr` in it. */
   readonly sandbox: string;
   /** Kept only by hosts with control groups and an agent that may use them; else `cpuLimit` is refused, the rest ignored. */
@@ -68,6 +73,11 @@ export interface RunLimits {
   readonly gpus?: number;
   /** The run yields processor time and I/O to all others, and is the first to be killed if its host runs out of memory. */
   readonly isBatch?: boolean;
+}
+
+export interface MemoryClaim extends RunLimits {
+  /** The task has chosen its `oom_score_adj`, which therefore stays as it is. */
+  readonly hasOwnOomScore?: boolean;
 }
 
 /** A command beside those of a run that is running: with its limits, and where there are control groups ended with it. */
@@ -118,6 +128,8 @@ export type RunState =
       readonly killed: boolean;
       readonly endedAtMs: number;
       readonly memoryLimit?: number;
+      /** The agent or the kernel killed it, because its host ran short of memory. */
+      readonly memoryShortage?: true;
       readonly diskLimit?: number;
       /** The disk limit was enforced because the host's disk was nearly full. */
       readonly filledDisk?: true;
@@ -216,6 +228,9 @@ export interface Containers extends AsyncDisposable {
 
   /** From now on ends runs whose sandboxes take more bytes than `limitOf` says, where that is enforced. Absent: it is not here. */
   limitDisk?(limitOf: (runId: string) => number | undefined): void;
+
+  /** From now on, runs without a memory limit give way when the host runs short of memory. */
+  guardMemory?(claimOf: (runId: string) => MemoryClaim | undefined): void;
 
   /** Kills a running run because it has exceeded a disk limit of this many bytes, which its final state then reports. */
   killForDisk?(runId: string, limitBytes: number): Promise<void>;

@@ -1,5 +1,5 @@
 /** How one agent asks another for snapshots and renews its lease (section 21). Implemented with gRPC and, for the simulation, in memory. */
-import type { CopyProblem, SetAddress, SetState, SnapshotId } from "../model/copy-tasks.ts";
+import type { CopyProblem, SetAddress, SetState, SnapshotId, TransferWait } from "../model/copy-tasks.ts";
 
 /** To whom a volume belongs, according to its reservation (21.1). Absent values are empty. */
 export interface Ownership {
@@ -28,6 +28,10 @@ export interface FetchRequest extends SourceRequest {
   readonly leaseSerial?: number | undefined;
   /** The target could not apply the last difference. */
   readonly needsAll?: boolean | undefined;
+  /** The project of the fetching task, whose share of the slots the transfer uses. Release 0.4.0 does not send it. */
+  readonly project?: string | undefined;
+  /** The principal of the calling agent, which the answering transport sets. Absent if callers are not authenticated. */
+  readonly caller?: string | undefined;
 }
 
 export interface SourceSet {
@@ -47,6 +51,8 @@ export interface FetchAnswer {
   readonly snapshot?: SnapshotId | undefined;
   /** The snapshot to which the data is the difference. */
   readonly parent?: SnapshotId | undefined;
+  /** Set if the data waits for a slot on the source. Release 0.4.0 does not send it. */
+  readonly waitsFor?: TransferWait["cause"] | undefined;
 }
 
 /**
@@ -74,6 +80,12 @@ export interface CopySource {
   fetch<T>(request: FetchRequest, receive: Receiver<T>, signal: AbortSignal): Promise<T>;
   renew(request: RenewRequest, signal: AbortSignal): Promise<RenewAnswer>;
 }
+
+/**
+ * Asks the masters whether the request's caller has a task that needs the snapshot (21.1). Resolves with undefined if none answers.
+ * Never rejects.
+ */
+export type CheckFetch = (request: FetchRequest, signal: AbortSignal) => Promise<boolean | undefined>;
 
 /**
  * The calling side, which reaches the `CopySource` at `request.source.address`. Calls reject with `unavailable` if that fails, and

@@ -2,7 +2,7 @@
 import type { CommandInfo_URI } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { RunSpec } from "./containers.ts";
 
-export interface FetchRequest extends Pick<RunSpec, "runId" | "sandbox" | "user" | "grant"> {
+export interface FetchRequest extends Pick<RunSpec, "runId" | "sandbox" | "user" | "grant" | "tenant"> {
   readonly uris: readonly CommandInfo_URI[];
   /** Fetches the URIs if the host has no account for `user`. */
   readonly fallbackUser?: string;

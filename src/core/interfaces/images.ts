@@ -1,6 +1,7 @@
 /** Root file systems from container images. An image is pulled and unpacked once, and each run gets its own root on top of it. */
 import type { CheckCommand, DockerCheckSettings } from "../model/docker-health.ts";
 import type { UserIds } from "../model/run-user.ts";
+import type { NetworkIdentity } from "../model/network-policy.ts";
 import type { ImagePin } from "../model/image-pins.ts";
 
 export interface ImageRequest {
@@ -16,6 +17,12 @@ export interface ImageRequest {
   readonly user?: UserIds | undefined;
   /** The principal that the run belongs to. It gets only the uploaded images of that owner. Default: the owner of an open cluster. */
   readonly owner?: string | undefined;
+  /** The identity of the connections to image registries (25.7). Absent if it is that of the host. */
+  readonly tenant?: NetworkIdentity | undefined;
+  /** The group of the run's service, such as `/shop`, or the id of a top-level service. Absent for a service without an owner, and for any other run. */
+  readonly project?: string | undefined;
+  /** Called with a message for the task's status if the pull must wait for other pulls. */
+  readonly onWait?: ((message: string) => void) | undefined;
   /** Set for the tasks of services. Their images are also stored under their digests, and are served to other agents. */
   readonly pin?: ImagePin | undefined;
   /** If the host has restic, an image of that is used instead. */
@@ -69,7 +76,7 @@ export interface ImageConfig {
 /**
  * Images and root file systems outlive the agent. Methods reject with a `MesarchError`: `invalid` for a permanent error such as a
  * malformed reference, `not_found` for a missing image, `refused` for insufficient credentials or a missing host feature,
- * `exhausted` for a full disk, and `unavailable` otherwise.
+ * `exhausted` for a full disk or an exceeded share of it, and `unavailable` otherwise.
  */
 export interface Images extends AsyncDisposable {
   /**
@@ -82,7 +89,10 @@ export interface Images extends AsyncDisposable {
   /** Like `RootFileSystem.digest`, for a run that already has the image of this reference. Returns undefined if it is not known. */
   digestOf(runId: string, reference: string): Promise<string | undefined>;
   /** Asks the image registry for the digest of a tag, without retries. Returns undefined for an archive. */
-  resolve(request: { readonly reference: string; readonly credentials?: string | undefined }, signal: AbortSignal): Promise<string | undefined>;
+  resolve(
+    request: { readonly reference: string; readonly credentials?: string | undefined } & Pick<ImageRequest, "tenant">,
+    signal: AbortSignal,
+  ): Promise<string | undefined>;
   /** Serves another agent. Throws `not_found` if the blob is not kept, or if the proof does not give access to it. */
   readBlob(request: BlobRequest, signal: AbortSignal): AsyncIterable<Uint8Array>;
   /** Releases all root file systems of the run. Does nothing for an unknown run. */

@@ -17,6 +17,8 @@ export interface NetworkRequest {
   readonly ports: readonly PortMappingRequest[];
   /** The requested IP addresses, if the network lets runs choose. Default: any. */
   readonly addresses?: readonly string[];
+  /** Addresses that the run should not get. A network may ignore them. */
+  readonly excluded?: readonly string[];
   readonly mac?: string;
   /** As the task named them. They are reported in its status. */
   readonly groups?: readonly string[];

@@ -1,6 +1,7 @@
 /** The isolation of a run, apart from resource limits. A run with these settings is a container; without them it is a plain process. */
 import type { FileAccess } from "../model/docker-annotations.ts";
 import type { DeviceMapping, NamedVolume, TmpfsMount } from "../model/docker-mounts.ts";
+import type { FillUpdates } from "../model/local-mounts.ts";
 import type { ResourceOverrides } from "../model/resource-overrides.ts";
 import type { UnknownUser } from "../model/run-user.ts";
 import type { SharedIpc } from "./group-ipc.ts";
@@ -27,6 +28,10 @@ export interface RunContainer {
   readonly secrets?: readonly { readonly target: string; readonly data: Uint8Array; readonly isReadOnly: boolean }[];
   /** Other owners and modes for some of the secrets. */
   readonly fileAccess?: readonly FileAccess[];
+  /** The owners and modes of directories; see `MOUNT_ACCESS_ANNOTATION`. */
+  readonly mountAccess?: readonly FileAccess[];
+  /** The filled directories that follow the changes of their images. */
+  readonly fillUpdates?: readonly FillUpdates[];
   /** The targets of the volumes that get the image's files if they are empty. Host paths never do. */
   readonly imageCopies?: readonly string[];
   readonly hostname?: string;
@@ -35,6 +40,8 @@ export interface RunContainer {
   readonly nameFiles?: Readonly<Record<string, string>>;
   /** The path of the network namespace. Default: the host's network. */
   readonly network?: { readonly namespace: string };
+  /** Only on the host's network. */
+  readonly loopbackRelay?: LoopbackRelay;
   /** Runs the program under an init process; with `optional`, only if the host provides one. By default the program is PID 1. */
   readonly init?: "optional" | "required" | undefined;
   /** The number of the stop signal. Default: SIGTERM. */
@@ -60,11 +67,15 @@ export interface RunContainer {
   readonly filtersCalls?: boolean;
   /** `type` is the kernel name, such as RLIMIT_NOFILE. Infinity means unlimited. */
   readonly rlimits?: readonly { readonly type: string; readonly soft: number; readonly hard: number }[];
+  /** Unless `rlimits` limits its open files, it may have as many as the agent. */
+  readonly raisesOpenFileLimit?: boolean;
   readonly isReadOnly?: boolean;
   readonly tmpfs?: readonly TmpfsMount[];
   readonly namedVolumes?: readonly NamedVolume[];
   /** Directories that start with the image's files, stay writable if the root is read-only, and are removed with the run. */
   readonly anonymousVolumes?: readonly string[];
+  /** Another mount hides the anonymous volumes inside it, unless this has its target or theirs. */
+  readonly nestedVolumes?: readonly string[];
   readonly devices?: readonly DeviceMapping[];
   /** Devices that the container may create and open. An absent number matches any. */
   readonly deviceRules?: readonly { readonly type: "b" | "c"; readonly major?: number; readonly minor?: number; readonly access: string }[];
@@ -72,7 +83,7 @@ export interface RunContainer {
   /** Supplementary groups, by name or gid. */
   readonly addedGroups?: readonly string[];
   readonly resources?: ResourceOverrides;
-  /** Keeps the host's UTS namespace, even with a separate network. */
+  /** Whether it keeps the host's UTS namespace. Default: only on the host's network. */
   readonly sharesHostname?: boolean;
   /** Default: private with cgroups v2, and the host's with v1. */
   readonly cgroupNamespace?: "host" | "private";
@@ -104,8 +115,24 @@ export interface RunVolume {
   readonly isReadOnly: boolean;
   /** Other tasks can change the path to the source while the container starts. */
   readonly isShared?: boolean;
+  /** Only this mount is read-only, so mount points may be created in its source. */
+  readonly isInWritableVolume?: boolean;
   /** Creates a missing host path as a directory. */
   readonly isMade?: boolean;
   /** Propagates later mounts from the host into the container (`rslave`). */
   readonly followsHost?: boolean;
+}
+
+/** Forwards TCP from loopback ports to the addresses of DNS names. */
+export interface LoopbackRelay {
+  readonly ports: readonly {
+    readonly address: string;
+    readonly port: number;
+    readonly name: string;
+    readonly targetPort: number;
+    /** The container starts even if another program has the port. */
+    readonly optional: boolean;
+  }[];
+  /** If empty, those of the host. */
+  readonly nameservers: readonly string[];
 }

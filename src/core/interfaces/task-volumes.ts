@@ -1,4 +1,5 @@
 /** Gives runs access to persistent volumes. Every call is idempotent, because a restarted agent repeats it. */
+import type { LeftOutEdits } from "../model/local-mounts.ts";
 import type { GuestMount } from "../model/shared-volumes.ts";
 import type { VolumeMount, VolumeSpec } from "../model/volume-spec.ts";
 import type { RunSpec } from "./containers.ts";
@@ -18,6 +19,10 @@ export interface RunVolumes {
 export interface Fills {
   /** By mount point. A call provides the image, and pulls it if necessary. */
   readonly images: ReadonlyMap<string, () => Promise<readonly RootMount[]>>;
+  /** The names of those images. */
+  readonly references: ReadonlyMap<string, string>;
+  /** Receives the changes of an image that its directory does not get (24.9). */
+  readonly onLeftOut?: (edits: LeftOutEdits) => void;
   readonly signal: AbortSignal;
 }
 

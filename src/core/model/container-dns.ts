@@ -75,3 +75,12 @@ export function defaultDnsFor(defaults: readonly DnsDefault[], network: string, 
   const isFallback = (entry: DnsDefault): boolean => entry.network === undefined && !(entry.isDocker === true && network === BRIDGE);
   return (applicable.find((entry) => entry.network === network) ?? applicable.find(isFallback))?.dns;
 }
+
+/** Reads a resolv.conf. */
+export function parseResolver(text: string): DnsSettings {
+  const lines = text.split("\n").map((line) => line.split(/[#;]/, 1)[0]!.trim().split(/\s+/));
+  const values = (keyword: string): string[][] => lines.filter(([first]) => first === keyword).map((fields) => fields.slice(1));
+  // The resolver uses only the last `domain` or `search` line.
+  const search = lines.findLast(([first]) => first === "search" || first === "domain")?.slice(1) ?? [];
+  return { nameservers: values("nameserver").flatMap((fields) => fields.slice(0, 1)), search, options: values("options").flat() };
+}

@@ -106,6 +106,8 @@ const problem = fields({
   message,
 });
 
+const waitCause = oneOf("project", "share", "host");
+
 const REPORT = fields({
   address,
   state: optional(state),
@@ -115,6 +117,7 @@ const REPORT = fields({
   snapshot: optional(snapshot),
   leaseSeconds: optional(seconds),
   progress: optional(fields({ bytes: count, totalBytes: optional(count) })),
+  wait: optional(fields({ side: oneOf("source", "target"), cause: waitCause })),
   problem: optional(problem),
   images: optional(fields({ state: oneOf("fetching", "present", "failed", "unknown"), message: optional(message) })),
 });
@@ -135,12 +138,14 @@ export const COPY_MESSAGES: Readonly<Record<"fetchRequest" | "fetchAnswer" | "re
     snapshots,
     snapshot: optional(snapshot),
     leaseSerial: optional(count),
+    project: optional(shortText),
   }),
   fetchAnswer: fields({
     set: optional(fields({ state, snapshots, began: optional(snapshot), growingBytes: optional(count) })),
     problem: optional(problem),
     snapshot: optional(snapshot),
     parent: optional(snapshot),
+    waitsFor: optional(waitCause),
   }),
   renewRequest: fields({ ...request, leaseSerial: count, token: shortText }),
   renewAnswer: fields({ token: shortText, againMs: integer(COPY_LIMITS.seconds * 1000) }),

@@ -123,6 +123,16 @@ export interface CopyProblem {
   readonly message: string;
 }
 
+/** Why a transfer has no slot yet (21.3). */
+export interface TransferWait {
+  readonly side: "source" | "target";
+  /**
+   * `project`: the owner's remaining slots on that host are kept for its other projects.
+   * `share`: the owner's other transfers use its share of the slots. `host`: other owners have all the slots.
+   */
+  readonly cause: "project" | "share" | "host";
+}
+
 export interface CopyReport {
   /** `HOST:PORT` at which other agents reach this one. */
   readonly address: string;
@@ -140,6 +150,8 @@ export interface CopyReport {
   readonly leaseSeconds?: number | undefined;
   /** Set while a conversion or a transfer takes long. */
   readonly progress?: { readonly bytes: number; readonly totalBytes?: number | undefined } | undefined;
+  /** Set while a transfer waits long for a slot. */
+  readonly wait?: TransferWait | undefined;
   readonly problem?: CopyProblem | undefined;
   /** For a `follow` task with `images`. An agent of release 0.4.0 sends none. */
   readonly images?: ImagesReport | undefined;

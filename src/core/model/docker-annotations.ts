@@ -6,6 +6,9 @@ export const COPY_IMAGE_ANNOTATION = "mesarch.copy_image";
 /** The value is `MODE:UID:GID:PATH`, for the secret that is mounted at PATH. MODE is octal, and the ids may be empty. */
 export const FILE_ACCESS_ANNOTATION = "mesarch.file_access";
 
+/** Without a `ulimit` for open files, the container's soft limit is as high as the agent's hard one. */
+export const RAISE_OPEN_FILES_ANNOTATION = "mesarch.raise_open_file_limit";
+
 /** The ids default to those of the container's user. */
 export interface FileAccess {
   readonly path: string;

@@ -28,6 +28,8 @@ export interface FetchPlan {
 }
 
 const REMOTE = /^(?:https?|ftps?):\/\//i;
+/** Has only characters that every parser of URLs reads in the same way. */
+const PLAIN_SERVER = /^(https?):\/\/(?:[\w.~%!$&'()*+,;=:-]*@)?([\w.-]+|\[[\da-f:.]+\])(?::(\d+))?(?:\/|$)/i;
 const LOCAL = /^file:(?:\/\/(?:localhost)?(?=\/)|(?=\/[^/]))/i;
 const HAS_SCHEME = /^(?:file:\/|[a-z][a-z0-9+.-]*:\/\/)/i;
 const ARCHIVES: readonly (readonly [Archive, RegExp])[] = [
@@ -64,6 +66,17 @@ export function readUri({ value = "", executable, extract, cache, outputFile }: 
   // As in Mesos, a cached archive is not copied. But if only output_file makes it an archive, the task expects that file.
   const dropsArchive = isCached && archive !== undefined && archiveOf([pathName, mesosName]) !== undefined;
   return { source, name, link, isExecutable, archive, gunzipped: gzName?.slice(0, -".gz".length) ?? "", dropsArchive, isCached };
+}
+
+/**
+ * Returns the scheme, host and port to which curl(1) connects for an HTTP URI, or undefined if that is not certain.
+ * Do not use `URL` for this. It reads a backslash as a slash, whereas curl reads it as part of a user name.
+ */
+export function serverOf(uri: string): string | undefined {
+  const [, scheme, host, port] = PLAIN_SERVER.exec(uri) ?? [];
+  if (scheme === undefined) return undefined;
+  const isDefault = port === undefined || port === (scheme.toLowerCase() === "http" ? "80" : "443");
+  return `${scheme}://${host}${isDefault ? "" : `:${port}`}`.toLowerCase();
 }
 
 function lastSegment(text: string): string {

@@ -9,6 +9,9 @@
  */
 export const STABLE_ADDRESSES_LABEL = "mesarch.stable_addresses";
 
+/** The id of the task's service. It selects the container's entry in the `scopes` of its table. */
+export const NAMES_OF_LABEL = "mesarch.names_of";
+
 /** RFC 2544 reserves this range, so no real server has it. Its addresses are translated before a packet leaves its container. */
 export const STABLE_ADDRESS_RANGE = "198.18.0.0/15";
 
@@ -16,6 +19,20 @@ export interface GroupTable {
   /** The IPv4 addresses of each name, such as `app`, `tasks.app` or `shop-app-1`. Names are in lower case, and no list is empty. */
   readonly names: readonly { readonly name: string; readonly addresses: readonly string[] }[];
   readonly targets: readonly StableTarget[];
+  /** Absent if all containers resolve all names. Agents of 0.4.0 ignore it. */
+  readonly scopes?: NameScopes | undefined;
+}
+
+/** Network groups are numbered within one table. */
+export interface NameScopes {
+  /** The services that resolve only some names. Each of their links replaces the name's addresses. */
+  readonly clients: readonly {
+    readonly service: string;
+    readonly groups: readonly number[];
+    readonly links: readonly { readonly name: string; readonly address: string }[];
+  }[];
+  /** Such a service gets the name, or only this address of it, if it is in one of the groups. */
+  readonly limits: readonly { readonly name: string; readonly address?: string | undefined; readonly groups: readonly number[] }[];
 }
 
 export interface StableTarget {

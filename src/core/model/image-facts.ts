@@ -5,6 +5,7 @@
 import type { CheckCommand, CheckTiming } from "./docker-health.ts";
 import { isDigest } from "./image-reference.ts";
 import { IMAGE_LABEL, type Labelled, labelOf } from "./labels.ts";
+import type { LeftOutEdits } from "./local-mounts.ts";
 
 export interface ImageFacts {
   /** The paths of `VOLUME` and of anonymous volumes at which nothing is mounted, so that their data ends with the task. */
@@ -16,16 +17,19 @@ export interface ImageFacts {
   /** For an image from a registry: the digest of its index or manifest, and the address at which this agent serves its blobs. */
   readonly digest?: string | undefined;
   readonly address?: string | undefined;
+  /** Set if the task has annotations of local-mounts.ts, and its agent knows them. It is complete once the task runs. */
+  readonly leftOutEdits?: readonly LeftOutEdits[] | undefined;
 }
 
 /** An image chooses these sizes, and every status of its task repeats the facts. */
-export const FACT_LIMITS = { entries: 16, pathLength: 200, commandLength: 4_096 } as const;
+export const FACT_LIMITS = { entries: 16, pathLength: 200, commandLength: 4_096, directories: 8 } as const;
 
 /** Only for the status of a command task, which its agent has written. Returns undefined if it has no facts. */
 export function imageFactsIn(status: Labelled | undefined): ImageFacts | undefined {
-  const { volumes, ports, healthCheck, digest, address } = jsonLabelOf(status, IMAGE_LABEL) ?? {};
+  const { volumes, ports, healthCheck, digest, address, leftOutEdits } = jsonLabelOf(status, IMAGE_LABEL) ?? {};
   const identity = typeof digest === "string" && isDigest(digest) && { digest, ...(typeof address === "string" && { address }) };
-  return Array.isArray(volumes) && Array.isArray(ports) ? ({ volumes, ports, healthCheck, ...identity } as ImageFacts) : undefined;
+  const edits = Array.isArray(leftOutEdits) && { leftOutEdits };
+  return Array.isArray(volumes) && Array.isArray(ports) ? ({ volumes, ports, healthCheck, ...identity, ...edits } as ImageFacts) : undefined;
 }
 
 /** Returns undefined unless the label holds a JSON object. */

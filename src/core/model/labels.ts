@@ -10,6 +10,9 @@ export const DETACHED_LABEL = "mesarch.detached";
 /** On a last status: the exit status, a number, or `128 + n` for signal n. */
 export const EXIT_STATUS_LABEL = "mesarch.exit_status";
 
+/** On a last status, with any value: the task was killed because its host ran short of memory, and not at a limit of its own. */
+export const MEMORY_SHORTAGE_LABEL = "mesarch.memory_shortage";
+
 /** A task label with TCP ports in the task's own network, separated by commas. It asks the agent for `LOOPBACK_ONLY_LABEL`. */
 export const PUBLISHED_PORTS_LABEL = "mesarch.published_ports";
 

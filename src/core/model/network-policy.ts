@@ -44,6 +44,11 @@ export function projectGroup(searchDomain: string | undefined): string {
   return `/${labels.slice(0, Math.max(ownerAt, 0)).reverse().join("/")}`;
 }
 
+/** The group of the project that directly contains a service: `/shop` for `/shop/db`, and `/` for `/db`. */
+export function projectOfService(id: string): string {
+  return `/${id.split("/").slice(1, -1).join("/")}`;
+}
+
 export function identityOf(owner: string, groups: readonly string[]): NetworkIdentity {
   return { owner, groups: [...new Set(groups)].sort() };
 }

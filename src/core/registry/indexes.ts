@@ -3,6 +3,7 @@ import { assert } from "../../util/base/assert.ts";
 import { Digest } from "../model/digest.ts";
 import { ResourceUse } from "../model/resources/resource-use.ts";
 import { Resources } from "../model/resources/resources.ts";
+import { isServiceInstance } from "../model/task-name.ts";
 import { isTerminal } from "../model/task-state.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
@@ -36,9 +37,10 @@ export class AgentIndex {
   readonly digest = new Digest();
   /** Number of its tasks by their newest state; never 0. */
   readonly states = new Map<number, number>();
-  // Most agents need none of these four, and an empty collection takes 200 bytes. Each is created on first use.
+  // Most agents need none of these five, and an empty collection takes 200 bytes. Each is created on first use.
   #executors: Set<string> | undefined;
   #settled: Set<string> | undefined;
+  #endedInstances: Set<string> | undefined;
   #runningIn: Map<string, number> | undefined;
   /** Launch ids of the tasks of each executor, by that of the executor, and of each task group, by its id; never empty. */
   #members: Map<string, Set<string>> | undefined;
@@ -59,6 +61,11 @@ export class AgentIndex {
   /** The launch ids of the rows that the master has terminated (4.5). */
   get settled(): ReadonlySet<string> {
     return this.#settled ?? NO_IDS;
+  }
+
+  /** The launch ids of the instances of services that have ended, and whose rows remain (28.3). */
+  get endedInstances(): ReadonlySet<string> {
+    return this.#endedInstances ?? NO_IDS;
   }
 
   /** Number of the tasks of each executor whose newest state is not terminal, by the launch id of the executor; never 0. */
@@ -122,8 +129,8 @@ export class AgentIndex {
       count(this.#terms, before.agentTerm, -1);
       count(this.#terms, after.agentTerm, 1);
     }
-    this.#countState(after, 1);
     this.#countState(before, -1);
+    this.#countState(after, 1);
     const change = changeOfUse(before, after);
     if (change === 1) this.#use(after, resources);
     else if (change === -1) this.#release(before, resources);
@@ -142,6 +149,9 @@ export class AgentIndex {
   #countState(task: TaskRecord, difference: 1 | -1): void {
     if (isOrder(task)) this.#orders += difference;
     if (!isExecutor(task)) count(this.states, task.latestState, difference);
+    if (!isTerminal(task.latestState) || !isServiceInstance(task.info)) return;
+    if (difference === 1) (this.#endedInstances ??= new Set()).add(task.launchId);
+    else this.#endedInstances?.delete(task.launchId);
   }
 
   #use(task: TaskRecord, resources: Resources): void {

@@ -45,6 +45,7 @@ const SPECIFICATION_FIELDS = Object.keys({
   sealedDefinition: true,
   needsEncryption: true,
   priority: true,
+  adopted: true,
 } satisfies Record<SpecificationField, true>) as SpecificationField[];
 
 export function stateKey(launchId: string): string {

@@ -165,7 +165,7 @@ export function read(tables: Tables, call: OperatorCall, { policy, caller }: Ask
         refusal(denial(policy, caller, "viewMaintenanceStatus")) ?? { $case: "agentMaintenance", value: agentMaintenancePage(tables, call.value, sight, live) }
       );
     case "getStatus":
-      return { $case: "status", value: { ...status(tables, live, call.value.overview === true), tenantUser: assignedUser(policy, caller) } };
+      return { $case: "status", value: { ...status(tables, live, call.value.overview === true), ...policyStatus(policy, caller) } };
     case "listMasters":
       return { $case: "masters", value: { masters: [] } };
     default:
@@ -238,6 +238,10 @@ export function notFound(found: Exclude<find.Found, { kind: "found" }>, id: stri
   if (cleanText(id) === "") return { refused: "invalid", message: EMPTY_ID };
   if (found.kind === "none") return { refused: "notFound", message: `'${id}' matches no task` };
   return { refused: "invalid", message: `'${id}' matches several tasks: ${found.examples.join(", ")}` };
+}
+
+function policyStatus(policy: Policy, caller: Caller): Pick<Status, "tenantUser" | "requiresMemoryLimit"> {
+  return { tenantUser: assignedUser(policy, caller), requiresMemoryLimit: policy.requiresMemoryLimit === true };
 }
 
 export function status(tables: Tables, live: LiveFacts | undefined, withOverview: boolean): Status {

@@ -59,7 +59,7 @@ export function agentView(tables: Tables, id: string, record: AgentRecord, live?
     total: (total.ok ? total.value.resources : Resources.none).toMesos(),
     used: index.used.toMesos(),
     offered: offered(live, live?.offersByAgent.get(id)).toMesos(),
-    tasks: index.launches.size - index.executors.size,
+    tasks: index.launches.size - index.executors.size - index.endedInstances.size,
     certificateDoubt: live?.agents.certificateWarnings.get(id),
     ...(silence && { silence }),
     ...(network && { network: networkView(network, tables.meta!.network!.settings!) }),

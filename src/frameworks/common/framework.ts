@@ -66,6 +66,7 @@ export interface Framework {
   /** It subscribes under this name, and clients find it by that. */
   readonly name: string;
   readonly capabilities?: readonly FrameworkCapability[];
+  readonly features: readonly string[];
   readonly labels?: Readonly<Record<string, string>>;
   /** It limits the holder of a deploy token to its project. */
   readonly acceptsDeployers?: boolean;

@@ -85,6 +85,7 @@ export async function hostFramework(framework: Framework, options: HostOptions):
     ...options,
     users,
     origins,
+    features: framework.features,
     agents: { users, hasPath: (path) => agentEndpoint(path) !== undefined },
     handlePublic: (path, headers, query) => probeResponse(path, query, readiness) ?? publicResponse(path, headers, active),
     forwardTo: ({ path }) => (active !== undefined || isLocal(path) || instance?.activeAddress === server.url ? undefined : instance?.activeAddress),

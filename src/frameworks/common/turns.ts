@@ -7,6 +7,7 @@
  * The current request is kept in an `AsyncLocalStorage`, so that routes and commands need not pass it on.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
+import { shareKeyOf } from "../../core/model/share-key.ts";
 import { type ApiRequest, type ApiResponse, type Clock, MesarchError } from "../../sdk/index.ts";
 import { runToEnd, type Steps, TURN_MS } from "./steps.ts";
 import { WriteBudget } from "./write-budget.ts";
@@ -117,7 +118,7 @@ export class Turns {
 
   #callerOf(request: ApiRequest): Caller {
     const { principal } = request.user;
-    const key = JSON.stringify([principal || request.address, isRead(request)]);
+    const key = JSON.stringify([principal === "" ? request.address : shareKeyOf(request.user), isRead(request)]);
     const known = this.#callers.get(key);
     if (known !== undefined) return known;
     this.#forgetIdleCallers();

@@ -1,4 +1,5 @@
 /** Decides when one caller may write again. The size of a change is known only afterwards, so a large one delays the caller's next. */
+import { takeTokens } from "../../util/base/token-bucket.ts";
 
 const MIB = 1024 * 1024;
 /** All callers share one ordered queue of writes. This bounds how much of one caller is ahead of another's change. */
@@ -28,7 +29,7 @@ export class WriteBudget {
 
   queued(bytes: number, now: number): void {
     this.#pendingBytes += bytes;
-    if (this.#hasRateLimit) this.#fullAt = Math.max(this.#fullAt, now) + bytes / BYTES_PER_MS;
+    if (this.#hasRateLimit) this.#fullAt = takeTokens(this.#fullAt, bytes / BYTES_PER_MS, now);
   }
 
   stored(bytes: number): void {

@@ -32,6 +32,7 @@ export interface CronOptions {
 
 export const cronInfo: Omit<Framework, "start"> = {
   name: "cron",
+  features: ["health"],
   capabilities: ["GPU_RESOURCES", "REGION_AWARE", "RESERVATION_REFINEMENT", "REVOCABLE_RESOURCES"],
 };
 

@@ -1,6 +1,7 @@
 /** Reports the failing jobs to the services framework, which sends the notifications. */
 import { type ApiClient, type Clock, MesarchError, systemClock, type Term } from "../../sdk/index.ts";
-import { delay } from "../../util/async/abort.ts";
+import { repeat } from "../../util/async/abort.ts";
+import { reserveFor } from "../../util/base/reserve.ts";
 import { digestOf, FAILING_JOBS_PATH, type FailingJob, type JobReportRequest, MAX_FAILING_JOBS, MAX_REASON_LENGTH } from "../common/failing-jobs.ts";
 import { pacer } from "../common/machine-runner.ts";
 import { CLIENT_HEADER } from "../common/service-access.ts";
@@ -28,11 +29,11 @@ export async function reportFailures(
     // A standby may have taken over from an instance that is cut off.
     if (digestOf(failing) !== digest && session.leader !== undefined) await services.call({ ...request, method: "POST", body: { jobs: failing } });
   };
-  while (!signal.aborted) {
+  await repeat(signal, clock, async () => {
     // The framework may be down, absent or of an earlier release.
     const error = await report().catch((cause: unknown) => cause);
-    await delay(error instanceof MesarchError && error.code === "refused" ? AFTER_REFUSAL_MS : REPORT_MS, signal, clock).catch(() => {});
-  }
+    return error instanceof MesarchError && error.code === "refused" ? AFTER_REFUSAL_MS : REPORT_MS;
+  });
 }
 
 export async function failingJobs(jobs: Jobs, watched: ReadonlySet<string>, clock: Clock): Promise<FailingJob[]> {
@@ -49,7 +50,7 @@ export async function failingJobs(jobs: Jobs, watched: ReadonlySet<string>, cloc
     // The health of a job whose next run waits does not show that its last one has failed.
     const isReported = watched.has(name)
       ? isFailing || (health.state === "waiting" && errorsSinceLastSuccess > 0)
-      : isFailing && count < MAX_PER_OWNER;
+      : isFailing && count < MAX_PER_OWNER && result.length < MAX_FAILING_JOBS - reserveFor(count, MAX_FAILING_JOBS);
     if (!isReported) continue;
     countByOwner.set(owner.principal, count + 1);
     result.push({ name, owner: owner.principal, reason: health.reason.slice(0, MAX_REASON_LENGTH).toWellFormed(), host: last?.host?.slice(0, 255) });

@@ -23,6 +23,9 @@ export interface FeedPosition {
   readonly snapshotRevision: number;
 }
 
+/** Stands for a table of which the position is not known. */
+export const UNKNOWN_POSITION: FeedPosition = { feed: "unknown", revision: 0, snapshotRevision: 0 };
+
 export interface FeedRequest extends IngressStatus {
   /** Identifies the process. */
   readonly id: string;
@@ -31,6 +34,8 @@ export interface FeedRequest extends IngressStatus {
   readonly received?: FeedPosition | undefined;
   /** The position of the table that is in effect. */
   readonly applied?: FeedPosition | undefined;
+  /** The position of the table on its disk. Releases up to 0.4.0 do not send it, and `applied` then counts. */
+  readonly saved?: FeedPosition | undefined;
 }
 
 /** An entry without a value or `sameAs` is deleted. */

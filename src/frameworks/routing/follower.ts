@@ -8,6 +8,8 @@ import { FeedCopy, type ReceivedTable } from "./feed-copy.ts";
 import { FEED_PATH, type FeedPage, type FeedPosition, type FeedRequest, MAX_REPORTED } from "./feed.ts";
 import type { IngressStatus } from "./table.ts";
 
+type Status = IngressStatus & Pick<FeedRequest, "saved">;
+
 export interface FollowerOptions {
   /** A client for the framework `services`. Its timeout must exceed `POLL_MS`, as the default does. */
   readonly client: Pick<ApiClient, "call">;
@@ -15,9 +17,9 @@ export interface FollowerOptions {
    * Puts a complete table into effect. Calls never overlap, and are repeated after a rejection. The table is a copy, in which
    * unchanged entries are the same objects as before. When it resolves, `status` must list the backends that it began to drain.
    */
-  readonly apply: (table: ReceivedTable) => Promise<void>;
+  readonly apply: (table: ReceivedTable, position: FeedPosition) => Promise<void>;
   /** Called several times a second. A change is reported immediately. */
-  readonly status: () => IngressStatus;
+  readonly status: () => Status;
   /** Called when a request or `apply` has failed. The follower tries again. */
   readonly onError: (error: unknown) => void;
   /** Called whenever the framework has confirmed that the table in effect is current. */
@@ -45,7 +47,7 @@ export async function followRoutingTable(options: FollowerOptions): Promise<void
       copy.add(page);
       received = page.position;
       if (!page.isComplete) continue;
-      if (!sameContent(applied, received)) await options.apply(copy.table());
+      if (!sameContent(applied, received)) await options.apply(copy.table(), received);
       applied = received;
       options.onCurrent?.();
     } catch (error) {
@@ -57,7 +59,7 @@ export async function followRoutingTable(options: FollowerOptions): Promise<void
 }
 
 /** Returns undefined if the status changed before the framework responded. */
-async function poll(options: FollowerOptions, progress: Omit<FeedRequest, keyof IngressStatus>): Promise<FeedPage | undefined> {
+async function poll(options: FollowerOptions, progress: Omit<FeedRequest, keyof Status>): Promise<FeedPage | undefined> {
   const status = bounded(options.status());
   const path = `${FEED_PATH}?request=${encodeURIComponent(JSON.stringify({ ...status, ...progress }))}`;
   const outdated = new AbortController();
@@ -79,6 +81,6 @@ async function poll(options: FollowerOptions, progress: Omit<FeedRequest, keyof 
   }
 }
 
-function bounded(status: IngressStatus): IngressStatus {
+function bounded(status: Status): Status {
   return { ...status, failedPorts: status.failedPorts?.slice(0, MAX_REPORTED), ...drainingReport(status.draining) };
 }

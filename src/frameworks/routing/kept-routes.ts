@@ -75,7 +75,7 @@ export function tableToServe(previous: ServedTable | undefined, received: Receiv
 /** Returns undefined if the framework's table has all routes and certificates that are served. */
 export function summaryOf(kept: Kept | undefined): KeptSummary | undefined {
   const pools = [...(kept?.services.values() ?? [])].flatMap((service) => service.pools);
-  const routes = pools.flatMap(({ httpRoutes, tcpPorts }) => [...httpRoutes.map(httpKey), ...tcpPorts.map(tcpKey)]);
+  const routes = [...new Set(pools.flatMap(({ httpRoutes, tcpPorts }) => [...httpRoutes.map(httpKey), ...tcpPorts.map(tcpKey)]))];
   const hosts = [...(kept?.certificates.keys() ?? [])];
   if (routes.length + hosts.length === 0) return undefined;
   return { routes: routes.length, certificates: hosts.length, examples: [...new Set([...routes, ...hosts])].slice(0, MAX_EXAMPLES) };
@@ -109,14 +109,21 @@ function withoutOpenedRoutes(services: RoutingTable["services"], before: Kept): 
   ];
   const owners = new Map(before.services.values().flatMap(({ owner, pools }) => pools.flatMap(protectedKeys).map((key) => [key, owner])));
   if (owners.size === 0) return services;
+  // The ingress cannot check a password or a path in a connection that it passes through.
+  const inspected = new Map<string, string | undefined>();
+  for (const { owner, pools } of before.services.values()) {
+    for (const route of pools.flatMap(({ httpRoutes }) => httpRoutes)) if (isProtected(route) && !route.passthrough) inspected.set(route.host, owner);
+  }
   const withoutOpened = (service: RoutedService): RoutedService => {
+    const isBypass = ({ host, passthrough }: HttpRoute): boolean =>
+      passthrough !== undefined && inspected.has(host) && inspected.get(host) === service.owner;
     const stillProtected = service.pools.flatMap(protectedKeys);
     // A framework of release 0.3.0 sends no owners.
     const stays = (key: string): boolean =>
       !owners.has(key) || stillProtected.includes(key) || (service.owner ?? owners.get(key)) !== owners.get(key);
     const pools = service.pools.map((pool) => ({
       ...pool,
-      httpRoutes: pool.httpRoutes.filter((route) => stays(httpKey(route))),
+      httpRoutes: pool.httpRoutes.filter((route) => stays(httpKey(route)) && !isBypass(route)),
       tcpPorts: pool.tcpPorts.filter((port) => stays(tcpKey(port))),
     }));
     return { ...service, pools };

@@ -7,7 +7,7 @@ export const INGRESS_PRINCIPAL = "mesarch-ingress";
 export const MAX_USERS = 100;
 export const DIGEST_BYTES = 12;
 
-/** No two routes of a table have the same host and path, or the same public port. */
+/** No two routes of a table have the same public port, or the same host, path and `passthrough`. */
 export interface RoutingTable {
   /** By service id. Only services with routes are listed. */
   readonly services: ReadonlyMap<string, RoutedService>;
@@ -46,12 +46,19 @@ export interface HttpRoute {
   readonly path: string;
   /** The route is served over HTTPS, and HTTP redirects to that. All routes of a host have the same value. */
   readonly tls: boolean;
+  /**
+   * The instances have the certificate. The host then has a route with `tls`, which gets its encrypted connections, and whose pool has
+   * only such routes. A route with `http` gets its plain requests. Without that one, they are redirected to HTTPS.
+   */
+  readonly passthrough?: "tls" | "http" | undefined;
   /** The address ranges of the clients that may use it. An empty list closes the route. */
   readonly allow?: readonly string[] | undefined;
   readonly users?: Users | undefined;
   /** A host, or an origin such as `https://shop.example:8443`. The route then needs no backends. */
   readonly redirect?: string | undefined;
   readonly stripPrefix?: true | undefined;
+  /** With `stripPrefix`: the paths of redirects and cookies get the prefix. Releases up to 0.4.0 ignore it. */
+  readonly rewritesResponses?: true | undefined;
   readonly sticky?: true | undefined;
   /** The instances speak HTTP/2 without TLS. All routes of a pool have the same value. */
   readonly h2c?: true | undefined;
@@ -79,6 +86,10 @@ export function wildcardFor(name: string): string {
   return name.replace(/^[^.]+/, "*");
 }
 
+export function passesTls({ httpRoutes }: Pool): boolean {
+  return httpRoutes.some(({ passthrough }) => passthrough === "tls");
+}
+
 export function isProtected({ allow, users }: HttpRoute): boolean {
   return allow !== undefined || users !== undefined;
 }
@@ -104,6 +115,8 @@ export interface IngressStatus {
   /** Undefined if it does not listen for that protocol. */
   readonly httpPort?: number | undefined;
   readonly httpsPort?: number | undefined;
+  /** Releases up to 0.4.0 do not send it. */
+  readonly knowsPassthrough?: boolean | undefined;
   /** The public ports of routes on which it cannot listen. */
   readonly failedPorts?: readonly number[] | undefined;
   /** The ids of backends that have left the table and still have requests or connections. Their kills wait, for a limited time. */

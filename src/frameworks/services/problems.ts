@@ -18,7 +18,13 @@ type NextStep = Pick<Problem, "remedy" | "commands">;
 /** A service may have thousands of instances or routes with the same problem. */
 const MAX_OF_A_KIND = 10;
 const CERTIFICATE_CODES: ReadonlySet<RouteProblem["code"]> = new Set(["certificate_failed", "certificate_not_valid", "certificate_expiring"]);
-const CLOSED_ROUTE_CODES: ReadonlySet<RouteProblem["code"]> = new Set(["no_ingress", "port_unavailable", "conflict", "passwords_unusable"]);
+const CLOSED_ROUTE_CODES: ReadonlySet<RouteProblem["code"]> = new Set([
+  "no_ingress",
+  "ingress_outdated",
+  "port_unavailable",
+  "conflict",
+  "passwords_unusable",
+]);
 const EXPIRY_WARNING_MS = 14 * 86_400_000;
 const RECOVERY_LISTED_MS = 3_600_000;
 

@@ -1,6 +1,7 @@
 /** Runs the services machine during one term. It knows no transport and checks no permissions: the APIs on top of it do. */
 import type { MoveRequest, RecoverRequest, TransferView } from "./copy-views.ts";
-import { move, recover } from "./machine/copies/copy-commands.ts";
+import { type MachineAccess, notifyWatchers } from "./machine-access.ts";
+import { move, recover } from "./machine/commands/copy-commands.ts";
 import { randomUUID } from "node:crypto";
 import { type Clock, type PipelineChange, type SchedulerEvent, systemClock, type TaskView, type Term } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
@@ -8,32 +9,29 @@ import { loadStore } from "../common/load-store.ts";
 import { MachineRunner, type Output } from "../common/machine-runner.ts";
 import { withRecordFormat } from "../common/record-format.ts";
 import { LINEAGE_LENGTH } from "../routing/feed.ts";
-import type { BackupChoice } from "./definitions/backup.ts";
 import type { Definitions } from "./definitions/read-definitions.ts";
+import { CAPABILITIES } from "./api/capabilities.ts";
 import { confirmTerm, FIRST_GENERATION, lineageOf } from "./lineage.ts";
-import { applyFromBackup, cancelRestore, requestBackup, restoreBackup } from "./machine/backups/backup-commands.ts";
-import { apply, type ApplyOptions } from "./machine/changes/apply.ts";
-import * as commands from "./machine/commands.ts";
-import { LOAD_ORDER } from "./machine/load.ts";
+import { apply, type ApplyOptions } from "./machine/commands/apply.ts";
+import * as commands from "./machine/commands/commands.ts";
+import type { Feature } from "./machine/feature.ts";
 import { ServicesMachine } from "./machine/machine.ts";
-import { killOneOff, type OneOffRequest, renewOneOff, startOneOff } from "./machine/instances/one-offs.ts";
+import { killOneOff, type OneOffRequest, renewOneOff, startOneOff } from "./machine/tasks/one-offs.ts";
 import type { Queries } from "./machine/views/queries.ts";
 import { COPIES_FORMAT, RECORD_FORMAT } from "./machine/records.ts";
-import { putSecret, removeSecret } from "./machine/changes/secrets.ts";
+import { putSecret, removeSecret } from "./machine/secrets/secrets.ts";
 import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { State } from "./machine/state.ts";
 import { describeOrphan } from "./machine/instances/orphans.ts";
-import { accept, beginImport, purge, restore, switchVolumes, wipe } from "./machine/volumes/volume-commands.ts";
-import { PolicyFeed } from "./network/policy-feed.ts";
-import { Routing } from "./routing.ts";
-import { TableFeed } from "./table-feed.ts";
+import { accept, beginImport, purge, restore, switchVolumes, wipe } from "./machine/commands/volume-commands.ts";
 import { TaskLookups } from "./task-lookups.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, OneOffView, RemovalView, ServicesEvent } from "./views.ts";
 
-export type { ApplyOptions } from "./machine/changes/apply.ts";
+export type { ApplyOptions } from "./machine/commands/apply.ts";
 export { DeploymentConflictError } from "./machine/changes/proposal.ts";
 
 export interface ServicesOptions {
+  readonly features: readonly Feature[];
   readonly log: { warn(message: string, fields?: Readonly<Record<string, unknown>>): void };
   /** Asks the masters for a task. After a restore of etcd, discovery lists the instances that the store lacks only with its result. */
   readonly findTask?: ((taskId: string) => Promise<TaskView>) | undefined;
@@ -56,6 +54,7 @@ const FULL_SHARE_OF_STORE = 0.95;
 
 export const servicesInfo: Omit<Framework, "start"> = {
   name: "services",
+  features: CAPABILITIES,
   capabilities: ["GPU_RESOURCES", "REGION_AWARE", "RESERVATION_REFINEMENT"],
   // A safe drain then never kills an instance, even while this framework is down.
   labels: { "mesarch.moves_tasks": "true" },
@@ -70,9 +69,7 @@ export const servicesInfo: Omit<Framework, "start"> = {
 export class Services {
   /** Shows the newest state, which includes commands that are still being stored. */
   readonly queries: Queries;
-  readonly routing: Routing;
-  readonly tables: TableFeed;
-  readonly policies: PolicyFeed;
+  readonly machine: MachineAccess;
   /** Settles when the framework has stopped: it resolves if the term has ended, and rejects after a failure. */
   readonly done: Promise<void>;
   /** When the store was created, or restored with etcd. */
@@ -101,8 +98,8 @@ export class Services {
       term: { generation: term.generation, frameworkId: term.session.frameworkId },
       ...options.settings,
     };
-    const machine = new ServicesMachine(settings, now());
-    await loadStore(term.store, LOAD_ORDER, machine, clock);
+    const machine = new ServicesMachine(settings, options.features, now());
+    await loadStore(term.store, machine.loadOrder, machine, clock);
     machine.finishLoading();
     // An earlier release may have been the first to run after a restore, at an unknown time.
     const lineageSince = lineage.since ?? (term.generation > FIRST_GENERATION ? now() : 0);
@@ -119,13 +116,12 @@ export class Services {
     this.#machine = machine;
     this.queries = machine.queries;
     this.#term = term;
-    this.routing = new Routing({
+    this.machine = {
       clock: guardedClock(this.#clock, (run) => this.#runner.guard(run)),
       read: (run) => machine.command(now(), run),
       command: (run, needsSpace) => this.#command(run, needsSpace),
-    });
-    this.tables = new TableFeed(this.routing.machine);
-    this.policies = new PolicyFeed(this.routing.machine);
+      watchers: new Set(),
+    };
     this.#lookups = new TaskLookups({
       findTask: options.findTask ?? ((): Promise<never> => Promise.reject(new Error("this instance cannot ask the masters"))),
       frameworkId: term.session.frameworkId,
@@ -158,12 +154,9 @@ export class Services {
     await confirmTerm(this.#term);
   }
 
-  /** Creates or updates services and groups. Applying the same definitions again changes nothing. With `from`, new ones start with a backup. */
-  apply(definitions: Definitions, options: ApplyOptions, from?: BackupChoice): Promise<ChangeResult> {
-    return this.#command(
-      (state) => (from === undefined ? apply(state, definitions, options) : applyFromBackup(state, definitions, from, options)),
-      true,
-    );
+  /** Creates or updates services and groups. Applying the same definitions again changes nothing. */
+  apply(definitions: Definitions, options: ApplyOptions, run: typeof apply = apply): Promise<ChangeResult> {
+    return this.#command((state) => run(state, definitions, options), true);
   }
 
   scale(id: string, instances: number, options: ChangeOptions = {}): Promise<ChangeResult> {
@@ -213,20 +206,6 @@ export class Services {
   /** Begins to recover an instance from a snapshot. With `as`, the new service shows the progress. */
   recover(id: string, request: RecoverRequest, options: ChangeOptions = {}): Promise<TransferView> {
     return this.#command((state) => recover(state, id, request, options), request.as !== undefined);
-  }
-
-  /** Returns the time of the request. The first attempt that starts at or after it is its result. */
-  requestBackup(id: string, index: number): Promise<number> {
-    return this.#command((state) => requestBackup(state, id, index));
-  }
-
-  /** Gives an index new volumes with the data of a backup, and keeps its present ones. */
-  restoreBackup(id: string, index: number, from: BackupChoice, options: ChangeOptions): Promise<void> {
-    return this.#command((state) => restoreBackup(state, id, index, from, options), true);
-  }
-
-  cancelRestore(id: string, index: number, options: ChangeOptions): Promise<void> {
-    return this.#command((state) => cancelRestore(state, id, index, options));
   }
 
   /** Stops the instance of the index that has this volume, until `accept`. */
@@ -305,9 +284,7 @@ export class Services {
     const { writes, calls, events, abandoned, lookups, wakeAt } = this.#machine.take(this.#now());
     this.#options.onWrites?.(writes, this.queries);
     if (this.#machine.isReconciled) this.#reconciled.resolve();
-    this.routing.notify();
-    this.tables.notify();
-    this.policies.notify();
+    notifyWatchers(this.machine);
     for (const taskId of abandoned) this.#options.log.warn("a task belongs to no service, and is left running", { taskId });
     for (const taskId of lookups) void this.#lookups.lookUp(taskId);
     return { writes: [writes], calls, events, wakeAt: wakeAt === undefined ? undefined : this.#clock.now() + Math.ceil(wakeAt - this.#now()) };

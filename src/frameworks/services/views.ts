@@ -1,6 +1,7 @@
 /** The views and events of the services framework. Times are milliseconds since 1970; versions are ISO 8601 times, as in Marathon. */
+import type { LeftOutEdits } from "../../core/model/local-mounts.ts";
 import type { Health, HealthState } from "../../core/model/workload-health.ts";
-import type { Owner, Silence, TaskStateName } from "../../sdk/index.ts";
+import type { Owner, Project, Silence, TaskStateName } from "../../sdk/index.ts";
 import type { Cause } from "../common/waiting/explanation.ts";
 import type { KeptSummary } from "../routing/table.ts";
 import type { IndexBackupsView } from "./backup-views.ts";
@@ -42,6 +43,8 @@ export interface ServiceView {
   readonly volumeBackups?: readonly IndexBackupsView[] | undefined;
   /** The volumes that have been measured. Absent before the first measurement, and in the responses of releases up to 0.4.0. */
   readonly volumeUsage?: readonly VolumeUsageView[];
+  /** The local edits that its writable directories did not get. Absent unless a running instance of this version has reported them. */
+  readonly leftOutEdits?: readonly LeftOutEdits[] | undefined;
   /** Only for a guest, and for a holder that has some. */
   readonly sharing?: SharingView | undefined;
   /** Undefined if it has none. */
@@ -148,6 +151,7 @@ export interface RouteView {
 export interface RouteProblem {
   readonly code:
     | "no_ingress"
+    | "ingress_outdated"
     | "port_unavailable"
     | "reload_waiting"
     | "conflict"
@@ -222,6 +226,8 @@ export interface Notice {
     | "listed_while_silent"
     | "listed_while_failing"
     | "image_at_risk"
+    | "edits_left_out"
+    | "image_waiting"
     | "image_volume"
     | "image_volume_kept"
     | "orphans"
@@ -467,6 +473,8 @@ export interface ChangeOptions {
   readonly withoutImageVolumes?: ReadonlySet<string> | undefined;
   /** Receives the changes before they are made, and throws to refuse them. */
   readonly admit?: ((proposal: ChangeResult) => void) | undefined;
+  /** The project of the caller's deploy token. The change must keep all protections of that project. */
+  readonly project?: Project | undefined;
   /** The caller needs no grant to claim host names and public ports. */
   readonly isAdmin?: boolean | undefined;
 }

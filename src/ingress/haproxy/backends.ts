@@ -1,5 +1,5 @@
 /** The backends of HAProxy's configuration: how requests and connections reach instances. */
-import { isLastResort, type Plan, type PlannedBackend, slotBackend, tcpBackend } from "../plan.ts";
+import { isLastResort, type Plan, type PlannedBackend, slotBackend, tcpBackend, tlsBackend } from "../plan.ts";
 import type { IngressSettings } from "../settings.ts";
 import { tcpShareRules } from "./connection-shares.ts";
 import { portRules, STICKY_RULE } from "./feature-rules.ts";
@@ -11,7 +11,7 @@ export function serverOptions(server: string, { isH2c }: PlannedBackend): string
   return `${isLastResort(server) ? "backup" : PASSIVE_CHECK}${isH2c ? " proto h2" : ""}`;
 }
 
-export function* pools({ backends, slotCount, tcpPorts }: Plan, settings: IngressSettings): Generator<string> {
+export function* pools({ backends, slotCount, slots, tcpPorts, hasPassthrough }: Plan, settings: IngressSettings): Generator<string> {
   const backend = (name: string): string[] => [
     `backend ${name}`,
     ...Array.from(
@@ -24,11 +24,14 @@ export function* pools({ backends, slotCount, tcpPorts }: Plan, settings: Ingres
       frontend(port, settings),
       "  mode tcp",
       ...portRules(port),
-      tcpShareRules(tcpBackend(port), settings),
+      tcpShareRules(`str(${tcpBackend(port)})`, settings),
       "  no option idle-close-on-response",
       `  default_backend ${tcpBackend(port)}`,
     ];
     yield* [...backend(tcpBackend(port)), "  mode tcp"];
   }
   for (let slot = 0; slot < slotCount; slot++) yield* [...backend(slotBackend(slot)), "  option http-server-close", STICKY_RULE];
+  for (let slot = 0; hasPassthrough && slot < slotCount; slot++) {
+    if (slot >= slots.size || backends.has(tlsBackend(slot))) yield* [...backend(tlsBackend(slot)), "  mode tcp"];
+  }
 }

@@ -1,4 +1,5 @@
 /** The files from which an HAProxy worker starts. */
+import { USABLE_DESCRIPTORS } from "../capacity.ts";
 import type { KeepAliveServers } from "../keep-alive.ts";
 import { MAPS, type Plan } from "../plan.ts";
 import type { IngressSettings } from "../settings.ts";
@@ -8,6 +9,7 @@ import { ownFrontends, successor } from "./frontends.ts";
 import { keepAliveSections } from "./keep-alive-config.ts";
 import { maxConnections } from "./max-connections.ts";
 import { CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
+import { maxFirstSteps } from "./passthrough-config.ts";
 import { PASSWORD_ENGINE, PASSWORD_ENGINE_FILE, PASSWORD_SECTIONS } from "./password-rules.ts";
 
 /** With the default connect timeout, the attempts last longer than the cluster takes to notice a silent host. */
@@ -25,10 +27,13 @@ const SMALL_BUFFER_BYTES = 4_096;
 export function* configFiles(
   plan: Plan,
   keepAlive: KeepAliveServers,
-  settings: IngressSettings,
+  given: IngressSettings,
   hasTable: boolean,
   readiness: string,
 ): Generator<[string, string]> {
+  // The owners' shares must run out before the HTTPS port's connections do.
+  const limit = plan.hasPassthrough ? Math.floor(USABLE_DESCRIPTORS * maxFirstSteps(plan.ports.size)) : Infinity;
+  const settings = { ...given, connectionCapacity: Math.min(given.connectionCapacity, limit) };
   for (const name of MAPS) yield [mapFile(name), lines(Array.from(plan.maps[name], ([key, value]) => `${key} ${value}`))];
   yield [KEEP_ALIVE_MAP, lines(Array.from(keepAlive.mapEntries(), ([key, value]) => `${key} ${value}`))];
   yield [PASSWORD_ENGINE_FILE, PASSWORD_ENGINE];

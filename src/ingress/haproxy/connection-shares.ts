@@ -28,6 +28,7 @@ export function httpShareRules(settings: IngressSettings): string {
   return shareRules("http-request", "var(txn.backend)", refusal, settings);
 }
 
+/** `backend` is an expression, as for `shareRules`. */
 export function tcpShareRules(backend: string, settings: IngressSettings): string {
-  return shareRules("tcp-request content", `str(${backend})`, "reject", settings);
+  return shareRules("tcp-request content", backend, "reject", settings);
 }

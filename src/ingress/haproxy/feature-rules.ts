@@ -3,15 +3,25 @@ import { DIGEST_BYTES } from "../../frameworks/routing/table.ts";
 import { CLOSED, ROUTE_FIELDS } from "../route-maps.ts";
 import { mapFile } from "./names.ts";
 import { CHALLENGE, FITS_CHECK, IS_VERIFIED, PASSWORD_BACKEND } from "./password-rules.ts";
+import { PREFIX_RESPONSE_RULES } from "./prefix-responses.ts";
 import { respond } from "./responses.ts";
 
 /** It bounds the work of finding a path's usual spelling. */
 const MAX_CHECKED_PATH = 4_096;
+/** Writes an address as its family and its hexadecimal digits. 10.70.0.1 and ::ffff:10.70.0.1 both become `4-0A460001`. */
 const HEX_ADDRESS = String.raw`hex,regsub("^(0{20}FFFF)?(.{8})$","4-\2"),regsub("^(.{32})$","6-\1")`;
-/** Matches `ADDRESS|RANGES` if the address begins with the digits of a range, and continues with one of those that may follow them. */
+/**
+ * Matches `ADDRESS|RANGES` if the address begins with the digits of a range, and continues with one of those that may follow them.
+ *
+ * Example: 10.70.0.1 and the range 10.64.0.0/10 give `4-0A460001|,4-0A:4567`. The first group takes `4-0A`, and the second `4`. After
+ * the bar, `,4-0A:` repeats the first group, and `4567` contains the second. For 10.128.0.1 the second group is `8`, which is not listed.
+ */
 const IS_ALLOWED = isListed("address", "allow", String.raw`([46]-[0-9A-F]*)([0-9A-F])[0-9A-F]*[|].*,\1:[0-9A-F]*\2`);
 
-/** No ACL compares with a list in a variable, and only `regsub` supports back references. */
+/**
+ * No ACL compares with a list in a variable, and only `regsub` supports back references. The list is part of the route's value, and
+ * not in a map of its own, so that one command changes a route together with its protection.
+ */
 function isListed(item: string, list: string, pattern: string): string {
   return `{ 'var(txn.${item}),concat(|,txn.${list}),regsub("^${pattern}.*","listed")' -m str listed }`;
 }
@@ -36,6 +46,7 @@ export function featureRules(responseTimeoutMs: number): string {
     `${respond(503, "this route is closed")} if { var(txn.backend) -m str ${CLOSED} }`,
     ...prefixRules(),
     ...stickyRules(),
+    ...PREFIX_RESPONSE_RULES,
   ];
   return rules.map((rule) => `  ${rule}`).join("\n");
 }
@@ -43,10 +54,11 @@ export function featureRules(responseTimeoutMs: number): string {
 /** A service may read //admin, /%61dmin or /admin;x as /admin. If that path has a protected route, no shorter route may pass it on. */
 function spellingRules(): string[] {
   const refuse = `${respond(400, "the path is ambiguous; write it without empty segments, parameters or needless escapes")} if ${has("length")}`;
+  // Example: /%41dmin;x//./users is decoded to /admin;x//./users/. The first expression removes ;x and the second joins //./ into one slash.
   const normalize = String.raw`url_dec,lower,concat(/),regsub("[;#[:cntrl:]][^/\x5c]*","",g),regsub("[/\x5c][/\x5c.]*[/\x5c]|\x5c","/",g)`;
   return [
     `${respond(414, "the path is too long")} if ${has("length")} { path_len gt ${MAX_CHECKED_PATH} }`,
-    // URL parsers take the segment after two slashes for a host name.
+    // URL parsers take the segment after two slashes for a host name. So /a and http://shop/a pass, but //a and http://shop//a do not.
     String.raw`${refuse} !{ url_reg -i '^(https?://[^/?#]*)?/([^/]|$)' }`,
     String.raw`${refuse} { path_reg '\x5c|%00' }`,
     // Services differ in whether an escaped slash ends a parameter.
@@ -68,6 +80,7 @@ function addressRules(): string[] {
 /** The client cannot compute the digest, so it learns nothing from the time of the comparison. */
 function passwordRules(): string[] {
   const digest = `http_auth_user,concat(:,txn.password),hmac(sha256,txn.key),bytes(0,${DIGEST_BYTES}),hex`;
+  // Example: in `3F09|A17C,3F09`, the group takes the request's digest and finds it again in the list. All digests have the same length.
   const isUnknown = `${has("key")} ! ${isListed("digest", "digests", String.raw`([0-9A-F]+)[|].*\1`)} ! ${IS_VERIFIED}`;
   return [
     `http-request set-var(txn.password) http_auth_pass,sha1,hex if ${has("key")}`,
@@ -81,6 +94,7 @@ function passwordRules(): string[] {
 
 /** Without a scheme, the client keeps its scheme and port. */
 function redirectRules(): string[] {
+  // Example: shop.example:8080 becomes :8080, and shop.example becomes empty.
   const port = String.raw`req.fhdr(host),regsub("^.*?(:[0-9]{1,5})?$","\1")`;
   return [
     "http-request redirect code 308 location %[var(txn.redirect)]%[pathq] if { var(txn.redirect) -m sub :// }",
@@ -94,12 +108,17 @@ function redirectRules(): string[] {
 function prefixRules(): string[] {
   return [
     `http-request set-header x-forwarded-prefix %[var(txn.prefix)] if ${has("prefix")}`,
+    // Example: in `/app|/app/cart`, the group takes the prefix. It is removed on both sides of the bar, which leaves /cart.
     String.raw`http-request set-path '%[var(txn.prefix),concat(|,txn.path),regsub("^([^|]+)[|]\1/*","/")]' if ${has("prefix")}`,
+    `http-request set-var(txn.stripped) path if ${has("rewrites")}`,
+    `http-request set-var(txn.authority) req.fhdr(host),lower if ${has("rewrites")}`,
   ];
 }
 
 /** The cookie has the id of an instance. */
 function stickyRules(): string[] {
+  // `req.cook` needs a constant name, so the name is put before the header. Example: in `mesarch-1a=theme=dark; mesarch-1a=ID`, the first
+  // group takes `mesarch-1a=`, and the third the ID after its next occurrence. Without that cookie, the result is empty.
   const value = String.raw`regsub("^([^=]+=)(.*?\1([0-9a-f]{32}))?.*$","\3")`;
   const served = "srv_name,field(1,_)";
   const changed = `if ${has("cookie")} !{ ${served},strcmp(txn.instance) eq 0 }`;
@@ -119,9 +138,9 @@ export const STICKY_RULE = `  use-server %[var(txn.sticky)] if ${has("sticky")}`
 
 /** For the frontend of a public port. */
 export function portRules(port: number): string[] {
-  return [
-    `  tcp-request content set-var(txn.allow) str(${port}),map_str(${mapFile("ports")})`,
-    `  tcp-request content set-var(txn.address) 'src,${HEX_ADDRESS}' if ${has("allow")}`,
-    `  tcp-request content reject if ${has("allow")} ! ${IS_ALLOWED}`,
-  ];
+  return [`  tcp-request content set-var(txn.allow) str(${port}),map_str(${mapFile("ports")})`, TCP_ADDRESS_RULES];
 }
+
+/** They close the connection if `txn.allow` is set, and lacks the client's address. */
+export const TCP_ADDRESS_RULES = `  tcp-request content set-var(txn.address) 'src,${HEX_ADDRESS}' if ${has("allow")}
+  tcp-request content reject if ${has("allow")} ! ${IS_ALLOWED}`;

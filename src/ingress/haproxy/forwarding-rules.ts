@@ -31,7 +31,7 @@ export function forwardingRules(scheme: "http" | "https", { trustedProxies }: In
  * An entry that is no address ends the search too, and the proxy then counts as the client.
  */
 function clientRules(): string[] {
-  // Some proxies add the client's port.
+  // Some proxies add the client's port. 192.0.2.1:4711 becomes 192.0.2.1, and [2001:db8::1]:4711 becomes 2001:db8::1.
   const withoutPort = String.raw`regsub("^([0-9.]+):[0-9]+$","\1"),regsub("^\[([^]]+)\](:[0-9]+)?$","\1")`;
   const hop = (position: number): string => `http-request set-var(txn.hop) 'req.hdr(x-forwarded-for,-${position}),${withoutPort}'`;
   return [

@@ -4,6 +4,7 @@ import type { Plan } from "../plan.ts";
 import { ALL_ADDRESSES, type IngressSettings, ownPorts } from "../settings.ts";
 import { forwardingRules } from "./forwarding-rules.ts";
 import { CERTIFICATE_LIST, FLAGS_FILE, FRONTEND_PREFIX, mapFile, READY, SUCCESSOR } from "./names.ts";
+import { MISDIRECTED_RULE, passthroughRules, TERMINATION_SOCKET } from "./passthrough-config.ts";
 import { respond } from "./responses.ts";
 import { routingRules } from "./routing-rules.ts";
 
@@ -44,10 +45,22 @@ export function frontend(port: number, settings: IngressSettings, mode: "http" |
 export function* ownFrontends(plan: Plan, settings: IngressSettings, hasTable: boolean): Generator<string> {
   const { httpPort, httpsPort, healthPort } = settings;
   const { ports } = plan;
-  const tls = ` ssl crt-list ${CERTIFICATE_LIST} strict-sni alpn h2,http/1.1`;
   if (ports.has(httpPort)) yield* [frontend(httpPort, settings, "http"), ...forwardingRules("http", settings), routingRules(settings)];
-  if (ports.has(httpsPort)) yield* [frontend(httpsPort, settings, "http", tls), ...forwardingRules("https", settings), routingRules(settings)];
+  if (ports.has(httpsPort)) yield* httpsFrontends(plan, settings);
   if (ports.has(healthPort)) yield healthFrontend(plan, settings, hasTable);
+}
+
+function* httpsFrontends({ hasPassthrough, ports }: Plan, settings: IngressSettings): Generator<string> {
+  const { httpsPort, accessLog, followsPassthrough } = settings;
+  const tls = ` ssl crt-list ${CERTIFICATE_LIST} strict-sni alpn h2,http/1.1`;
+  const innerBind = `  bind ${TERMINATION_SOCKET} mode 600 accept-proxy${tls}`;
+  if (hasPassthrough) {
+    yield* [frontend(httpsPort, settings), passthroughRules(ports.size, settings)];
+    yield* [`\nfrontend https-${httpsPort}`, innerBind, ...(accessLog === undefined ? [] : LOG_RULES.http)];
+  } else {
+    yield* [frontend(httpsPort, settings, "http", tls), ...(followsPassthrough === true ? [innerBind] : [])];
+  }
+  yield* [...forwardingRules("https", settings), routingRules(settings, hasPassthrough ? [MISDIRECTED_RULE] : [])];
 }
 
 function healthFrontend({ ports }: Plan, settings: IngressSettings, hasTable: boolean): string {

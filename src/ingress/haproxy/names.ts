@@ -8,6 +8,8 @@ export const FRONTEND_PREFIX = "port-";
 export const KEEP_ALIVE_PREFIX = "keepalive-";
 export const KEEP_ALIVE_MAP = `${CONFIG_DIRECTORY}/keepalive.map`;
 export const SUCCESSOR = "successor";
+/** The backend for the connections of the HTTPS port that are not passed through. */
+export const TERMINATION = "termination";
 /** This map has the key `readiness`, and gets the key `last` in a worker that stops without a successor. */
 export const FLAGS_FILE = `${CONFIG_DIRECTORY}/flags.map`;
 /** Any other value of `readiness` is the reason why the ingress is not ready. */

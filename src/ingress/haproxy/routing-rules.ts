@@ -4,10 +4,17 @@ import { httpShareRules } from "./connection-shares.ts";
 import { featureRules } from "./feature-rules.ts";
 import { BACKEND_CHOICE, SERVER_CHOICE } from "./keep-alive-config.ts";
 import { FLAGS_FILE, mapFile, SUCCESSOR } from "./names.ts";
+import { MISDIRECTED_RULE } from "./passthrough-config.ts";
 import { respond } from "./responses.ts";
 
-/** `txn.site` is the host of the routes that apply: the request's own, its wildcard, or else `*`. `map_beg` finds the longest prefix. */
-export function routingRules(settings: IngressSettings): string {
+/**
+ * `txn.site` is the host of the routes that apply: the request's own, its wildcard, or else `*`. `map_beg` finds the longest prefix.
+ * `siteRules` run as soon as the site is known.
+ *
+ * Example: the host `WWW.Shop.example.:8080` becomes `www.shop.example`, whose wildcard is `*.shop.example`. The paths `/a/../b` and
+ * `/a%2f%2e%2e;x` are refused, because they have two dots between separators. `/a/..b` is not.
+ */
+export function routingRules(settings: IngressSettings, siteRules: readonly string[] = []): string {
   const { httpPort, httpsPort } = settings;
   const trySite = `set-var(txn.site),map_str(${mapFile("hosts")})`;
   const challenge = `path,map_str(${mapFile("challenges")})`;
@@ -23,9 +30,11 @@ export function routingRules(settings: IngressSettings): string {
   http-request set-var(txn.scheme) var(txn.host),${trySite}
   http-request set-var(txn.scheme) 'var(txn.host),regsub("^[a-z0-9_-]+","*"),${trySite}' unless { var(txn.scheme) -m found }
   http-request set-var(txn.scheme) str(*),${trySite} unless { var(txn.scheme) -m found }
-  ${redirects.join("\n  ")}
+  ${[...siteRules, ...redirects].join("\n  ")}
   http-request set-var(txn.path) path
   http-request set-var(txn.backend) var(txn.site),concat(,txn.path,/),map_beg(${mapFile("routes")}) if { var(txn.scheme) -m found }
+  # A connection from before the host's TLS passthrough.
+  ${MISDIRECTED_RULE} !{ var(txn.backend) -m found }
   ${respond(404, "no service has a route for this host and path")} unless { var(txn.backend) -m found }
 ${httpShareRules(settings)}
 ${SERVER_CHOICE}

@@ -7,7 +7,7 @@ import type { EtcdMember } from "../../wire/gen/mesarch/v1/overview.ts";
 import { ANSWER_MAX_MS, Endpoint } from "./endpoint.ts";
 import { expiryWarnings, validities } from "./expiry.ts";
 import { storeError } from "./faults.ts";
-import { doubtsOf, isAgreed, refusalOf, storeCluster } from "./membership.ts";
+import { doubtsOf, isAgreed, isSetAside, refusalOf, storeCluster } from "./membership.ts";
 import type { EtcdConfig, EtcdTls } from "./options.ts";
 import type { MemberSize } from "./size.ts";
 import type { MemberStatus } from "./status.ts";
@@ -189,7 +189,7 @@ export class EtcdClient {
       version: status?.version ?? "",
       usedBytes: status?.inUseBytes ?? 0,
       error: healthy ? "" : (trouble?.message ?? ""),
-      ...(!healthy && { downMs: Math.round(performance.now() - servedAt) }),
+      ...(!healthy && !isSetAside(status, this.#cluster) && { downMs: Math.round(performance.now() - servedAt) }),
     }));
   }
 

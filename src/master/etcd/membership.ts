@@ -35,6 +35,11 @@ export function refusalOf(members: readonly Member[], cluster: string): MesarchE
   });
 }
 
+/** A learner or a member of another cluster is not used, although it is not down. `doubtsOf` has a warning for each. */
+export function isSetAside(status: MemberStatus | undefined, cluster: string | undefined): boolean {
+  return status !== undefined && cluster !== undefined && (status.isLearner || status.clusterId !== cluster);
+}
+
 /** For operators: members that are set aside, or will do harm. */
 export function doubtsOf(members: readonly Member[], cluster: string): string[] {
   if (!isAgreed(members, cluster)) {

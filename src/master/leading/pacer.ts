@@ -3,6 +3,7 @@
  * as for twenty, so a busy leader spaces small transactions and lets them fill. This is a token bucket with exemptions.
  */
 import type { Input } from "../../core/master/step/input.ts";
+import { nextTokenAt, takeTokens } from "../../util/base/token-bucket.ts";
 
 export interface PacingSettings {
   /** The time between the starts of paced transactions. The bucket gains one token in this time. */
@@ -53,13 +54,13 @@ export class Pacer {
   get dueAt(): number {
     if (this.#isUrgent || this.#concurrentUntil.size === 0) return -Infinity;
     const { intervalMs, burst } = this.#settings;
-    return this.#fullAt - (burst - 1) * intervalMs;
+    return nextTokenAt(this.#fullAt, burst, intervalMs);
   }
 
   started(now: number): void {
     const { intervalMs, burst } = this.#settings;
     // The bucket never goes into debt, so that no pause is longer than one interval.
-    this.#fullAt = Math.min(Math.max(this.#fullAt, now) + intervalMs, now + burst * intervalMs);
+    this.#fullAt = Math.min(takeTokens(this.#fullAt, intervalMs, now), now + burst * intervalMs);
     this.#isUrgent = false;
     this.#inFlightCallers = this.#queuedCallers;
     this.#queuedCallers = new Set();

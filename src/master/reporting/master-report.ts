@@ -257,9 +257,7 @@ export class MasterReport {
     const all = [...faults.warnings, ...this.#warnings(), ...warningsOf("missingMaster", describeMissing(missing))];
     // The same may be known in several ways.
     const warnings = all.filter(({ message }, position) => all.findIndex((each) => each.message === message) === position);
-    // A learner and a member of another cluster already have a warning.
-    const isUnused = ({ endpoint }: EtcdMember): boolean => this.#size.doubts?.some((doubt) => doubt.includes(`${endpoint} is not used`)) === true;
-    const stoppedMembers = etcdMembers?.().filter((member) => (member.downMs ?? 0) >= MEMBER_DOWN_MS && !isUnused(member)) ?? [];
+    const stoppedMembers = etcdMembers?.().filter((member) => (member.downMs ?? 0) >= MEMBER_DOWN_MS) ?? [];
     const reports = [{ master: options.name, fillingDisks: this.ownDisks() }, ...this.#livePeers()];
     const disks = reports.flatMap(({ master, fillingDisks: own }) => fillingDisks(own?.disks ?? []).map((disk) => ({ ...disk, host: master })));
     return withDisks({ ...faults, warnings, stoppedMembers }, disks);

@@ -10,8 +10,9 @@ import { errorTable, MesarchError, toMesarchError } from "../../util/base/errors
 import { type Consumer, Shares } from "../../util/base/shares.ts";
 import { foreignHostName, isCrossOriginChange } from "../../core/model/cross-site.ts";
 import { hostPort, isLoopback } from "../../core/model/host-port.ts";
+import { shareKeyOf } from "../../core/model/share-key.ts";
 import { StoredIdentity } from "../../security/stored-identity.ts";
-import { NotConnected, readMessage, sendRequest } from "../../security/api-connection.ts";
+import { FEATURES_HEADER, NotConnected, readMessage, sendRequest } from "../../security/api-connection.ts";
 import { credentialsOf, FORWARDED_HEADER, forwardedHeaders } from "./api-credentials.ts";
 import type { User, UserCredentials, Users } from "./users.ts";
 
@@ -54,6 +55,8 @@ export interface ApiServerOptions {
   readonly origins?: { has(origin: string): boolean | Promise<boolean> } | undefined;
   /** A `MesarchError` that it throws is sent as `{message, code, remedy}`, with the status of its code. */
   readonly handle: (request: ApiRequest) => Promise<ApiResponse>;
+  /** Listed in the header `mesarch-features` of the results and errors of `handle`. A forwarded response keeps its own list. */
+  readonly features?: readonly string[] | undefined;
   /** Answers a GET without authentication, for load balancers. Returns undefined for all other paths. */
   readonly handlePublic?: (path: string, headers: IncomingHttpHeaders, query: URLSearchParams) => ApiResponse | undefined;
   /** Returns the URL of the instance that must handle this request, or undefined to handle it here. */
@@ -179,7 +182,7 @@ class RequestHandler {
     end: AbortController,
     held: DisposableStack,
   ): Promise<ApiResponse> {
-    const { ip, advertiseHost = ip, users, agents, handle, handlePublic, forwardTo } = this.#options;
+    const { ip, advertiseHost = ip, users, agents, handle, handlePublic, forwardTo, features } = this.#options;
     const { method = "GET", url: target = "/", headers, socket } = incoming;
     const foreign = isLoopback(ip) ? foreignHostName(headers.host, advertiseHost) : undefined;
     if (foreign !== undefined) throw new MesarchError("refused", `this loopback address does not serve the host name ${foreign}: use localhost`);
@@ -198,7 +201,7 @@ class RequestHandler {
     const isForAgents = agents?.hasPath(path) === true;
     const authenticate = (): Promise<User> => (isForAgents ? agents.users.authenticateAgent(credentials) : users.authenticate(credentials));
     let user = await authenticate().finally(authenticating);
-    const consumer: Consumer = user.principal === "" ? { key: address, tier: "open" } : { key: `user ${user.principal}`, tier: "user" };
+    const consumer: Consumer = user.principal === "" ? { key: address, tier: "open" } : { key: shareKeyOf(user), tier: "user" };
     held.defer(acquire(isForAgents ? this.#agentRequests : this.#requests, consumer, 1, "requests"));
     // The pool of agents' requests now bounds this connection, so it must end with its request.
     if (isForAgents) {
@@ -220,7 +223,9 @@ class RequestHandler {
       },
     };
     const active = FORWARDED_HEADER in headers ? undefined : forwardTo?.(request);
-    return active === undefined ? handle(request) : this.#forward(active, target, request, credentials);
+    if (active !== undefined) return this.#forward(active, target, request, credentials);
+    if (features !== undefined) outgoing.setHeader(FEATURES_HEADER, features.join(","));
+    return handle(request);
   }
 
   /** Ends the response when the credentials become invalid. An outage of the masters does not end it. */

@@ -8,8 +8,9 @@ import { type QuotaChange, updateQuotaRequest } from "./quota.ts";
 import type { Grant } from "../../core/model/caller.ts";
 import { AgentOperatorServiceClient } from "../../wire/gen/mesarch/v1/agent_operator.ts";
 import type { OperatorResponse } from "../../wire/gen/mesarch/v1/operator.ts";
-import type { AuthorizeRequest, AuthorizeResponse } from "../../wire/gen/mesarch/v1/delegation.ts";
+import type { AuthorizeRequest, AuthorizeResponse, UploadedImages } from "../../wire/gen/mesarch/v1/delegation.ts";
 import { authorizeUser } from "./authorize-user.ts";
+import { checkAssignment } from "./check-assignment.ts";
 import { AgentContainers } from "./agent-containers.ts";
 import { idOf, invalidArgument, numberOf, objectOf, optionsOf, stringOf, stringsOf } from "../arguments.ts";
 import { grpcError } from "../errors.ts";
@@ -360,6 +361,15 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     return this.connection.retry("authorize", { ...options, allowStale }, (address, signal, timeoutMs) =>
       authorizeUser(this.connection.masters, address, request, timeoutMs, signal),
     );
+  }
+
+  /** @internal For trusted frameworks: whether the agent has a task with one of the images. A standby may lag, so the leader confirms a "no". */
+  async agentNeedsImage(agentPrincipal: string, images: UploadedImages, options: CallOptions = {}): Promise<boolean> {
+    const ask = (allowStale: boolean): Promise<boolean> =>
+      this.connection.retry("check an agent's tasks", { ...options, allowStale }, (address, signal, timeoutMs) =>
+        checkAssignment(this.connection.masters, address, { agentPrincipal, data: { $case: "images", value: images } }, timeoutMs, signal),
+      );
+    return (await ask(true)) || ask(false);
   }
 
   /** @internal For a process that ends then: its user's certificate may just be renewed. */

@@ -20,7 +20,7 @@ export function useOffer(state: TrackerState, offer: Offer): void {
     return void state.outbox.calls.push({ type: "decline", offerId, refuseSeconds: IDLE_REFUSE_SECONDS });
   }
   agents?.noteOffer(offer, offeredRole(offer));
-  const plan: OfferPlan = new OfferPlan(offer, state.nextPort);
+  const plan: OfferPlan = new OfferPlan(offer, state.nextPort, state.options.avoidedPorts(offer.agentId?.value ?? ""));
   try {
     fill(state, plan);
   } finally {

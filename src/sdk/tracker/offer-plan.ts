@@ -38,9 +38,9 @@ export class OfferPlan {
   #spent: number = 0;
   #pauseSeconds: number = Infinity;
 
-  constructor(offer: Offer, firstPort: number) {
+  constructor(offer: Offer, firstPort: number, avoidedPorts: readonly number[]) {
     this.offer = offer;
-    this.pool = new OfferPool(offer, firstPort);
+    this.pool = new OfferPool(offer, firstPort, avoidedPorts);
     this.executorIds = new Set(offer.executorIds?.map(({ value }) => value ?? ""));
   }
 

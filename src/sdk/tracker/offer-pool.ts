@@ -51,16 +51,21 @@ export class OfferPool {
   /** The role that the offer is for. */
   readonly role: string | undefined;
   readonly #form: MesosForm;
+  readonly #avoidedPorts: ReadonlySet<number>;
   #left: Remainder;
   #nextPort: number;
 
-  /** @param firstPort free ports are assigned upwards from this one, and then from the lowest. */
-  constructor(offer: Offer, firstPort: number = 0) {
+  /**
+   * @param firstPort free ports are assigned upwards from this one, and then from the lowest.
+   * @param avoidedPorts are assigned only if a request names them, or no other port is free.
+   */
+  constructor(offer: Offer, firstPort: number = 0, avoidedPorts: readonly number[] = []) {
     const offered = objectOf("offer", offer).resources;
     this.role = offeredRole(offer);
     this.#form = { ...formOf(offered), allocationRole: this.role };
     this.#left = { resources: readable(offered) };
     this.#nextPort = firstPort;
+    this.#avoidedPorts = new Set(avoidedPorts);
   }
 
   get nextPort(): number {
@@ -79,7 +84,7 @@ export class OfferPool {
     const taken = takeRequest(left, request);
     if (typeof taken === "string") return taken;
     const count = request.ports.filter((port) => port === 0).length;
-    const free = count === 0 ? [] : freePorts(left.resources, this.#nextPort, count);
+    const free = count === 0 ? [] : freePorts(left.resources, this.#nextPort, count, this.#avoidedPorts);
     if (free.length < count) return "ports";
     if (count > 0) taken.push(...(takeGeneral(left, parse(portResources(free))) as Resources).entries);
     const nextPort = count === 0 ? this.#nextPort : free.at(-1)! + 1;

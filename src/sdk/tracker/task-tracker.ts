@@ -35,7 +35,8 @@ export class TaskTracker {
     const { refuseSeconds = 5, suppress = true, orphans = "ignore", retainEnded = false, retryMs = 15_000 } = objectOf("options", options);
     if (!["ignore", "report", "kill"].includes(orphans)) throw invalidArgument("orphans", "ignore, report or kill", orphans);
     const durations = { refuseSeconds: numberOf("refuseSeconds", refuseSeconds), retryMs: Math.max(1, numberOf("retryMs", retryMs)) };
-    this.#state = new TrackerState({ claims: options.claims ?? true, suppress, orphans, retainEnded, ...durations });
+    const { claims = true, avoidedPorts = () => [] } = options;
+    this.#state = new TrackerState({ claims, avoidedPorts, suppress, orphans, retainEnded, ...durations });
   }
 
   /** The number of tasks that were added or adopted, and have not ended or are retained. */

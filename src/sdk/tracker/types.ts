@@ -218,4 +218,6 @@ export interface TaskTrackerOptions {
   readonly retainEnded?: boolean;
   /** The first pause before a kill or an unanswered reconciliation is repeated. It doubles four times. Default 15,000. */
   readonly retryMs?: number;
+  /** Returns ports of this agent that a task gets only if it names them, or if no other is free. Default: none. */
+  readonly avoidedPorts?: (agentId: string) => readonly number[];
 }

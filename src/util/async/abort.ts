@@ -45,6 +45,11 @@ export function delay(ms: number, signal?: AbortSignal, clock: Clock = systemClo
   return promise;
 }
 
+/** Runs `step`, pauses for the milliseconds that it returns, and starts again. Resolves after the signal has fired; rejects if a step does. */
+export async function repeat(signal: AbortSignal, clock: Clock, step: () => Promise<number>): Promise<void> {
+  while (!signal.aborted) await delay(await step(), signal, clock).catch(() => {});
+}
+
 /** A signal with a lifetime: `using scope = withDeadline(...)`. After disposal it never fires. */
 export interface ScopedSignal extends Disposable {
   readonly signal: AbortSignal;

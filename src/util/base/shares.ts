@@ -60,13 +60,17 @@ export class Shares {
 
   /** Returns false, and changes nothing, if the amount exceeds the consumer's share. */
   tryAcquire(consumer: Consumer, amount: number = 1): boolean {
-    const { key, tier, isGroup = false } = consumer;
     if (amount === 0) return true;
-    const held = (this.#byKey.get(key) ?? 0) + amount;
-    const free = this.#freeFor(tier) - amount;
-    if (held > (tier === "open" ? OPEN_WEIGHT * free : Math.min(free, isGroup ? Infinity : this.#maxPerConsumer))) return false;
+    if (!this.hasRoom(consumer, amount)) return false;
     this.acquire(consumer, amount);
     return true;
+  }
+
+  /** Returns whether the consumer's share has room for the amount. */
+  hasRoom({ key, tier, isGroup = false }: Consumer, amount: number = 1): boolean {
+    const held = (this.#byKey.get(key) ?? 0) + amount;
+    const free = this.#freeFor(tier) - amount;
+    return held <= (tier === "open" ? OPEN_WEIGHT * free : Math.min(free, isGroup ? Infinity : this.#maxPerConsumer));
   }
 
   /** Counts an amount that is already in use, even if it exceeds the consumer's share. */

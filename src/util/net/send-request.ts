@@ -5,6 +5,7 @@ import { connect, isIP, type Socket } from "node:net";
 import { unescape } from "node:querystring";
 import { connect as connectTls, createSecureContext, type SecureContext } from "node:tls";
 import { hostOf } from "../../core/model/host-port.ts";
+import type { Connect } from "./connect.ts";
 import { trustHostAuthorities } from "./host-trust.ts";
 import { portOf, proxyFor } from "./proxy.ts";
 
@@ -22,9 +23,12 @@ export interface OutgoingRequest {
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string;
   readonly tls?: TlsSettings;
+  /** Required if a tenant chose the URL (25.7). The operator chose the proxy, so the daemon connects to that as itself. */
+  readonly connect?: Connect | undefined;
 }
 
-export type IncomingResponse = IncomingMessage;
+/** `serverAddress` is the IP address of the server or the proxy. A socket that has closed no longer knows it. */
+export type IncomingResponse = IncomingMessage & { readonly serverAddress: string };
 
 /** The proxy could not be reached, or refused to open a tunnel. */
 export class ProxyError extends Error {
@@ -47,12 +51,15 @@ export async function sendRequest(outgoing: OutgoingRequest, signal: AbortSignal
   const proxy = proxyFor(url, process.env);
   const isForwarded = proxy !== undefined && url.protocol === "http:";
   const context = url.protocol === "https:" ? secureContext(tls) : undefined;
-  const transport = proxy === undefined ? dial(url) : isForwarded ? dialProxy(proxy) : await openTunnel(proxy, url, signal);
+  const tenantSocket = proxy === undefined ? await outgoing.connect?.(hostOf(url.hostname), portOf(url), signal) : undefined;
+  const transport = proxy === undefined ? (tenantSocket ?? dial(url)) : isForwarded ? dialProxy(proxy) : await openTunnel(proxy, url, signal);
   const socket = context === undefined ? transport : secure(transport, url, context, tls.skipsVerification);
   const path = `${isForwarded ? url.origin : ""}${url.pathname}${url.search}`;
   const headers = { "user-agent": "mesarch", ...outgoing.headers, host: url.host, ...(isForwarded && proxyHeaders(proxy)) };
+  let serverAddress = transport.remoteAddress ?? "";
+  transport.once("connect", () => (serverAddress = transport.remoteAddress ?? ""));
   const [response] = await once(start(socket, { method, path, headers, signal }).end(body), "response");
-  return response as IncomingMessage;
+  return Object.assign(response as IncomingMessage, { serverAddress });
 }
 
 function start(socket: Socket, options: { method: string; path: string; headers: Record<string, string>; signal: AbortSignal }): ClientRequest {

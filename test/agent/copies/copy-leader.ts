@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { copyLabel, reportIn } from "../../../src/core/model/copy-labels.ts";
 import type { CopyInstruction, CopyReport, SetAddress } from "../../../src/core/model/copy-tasks.ts";
+import { INSTANCE_LABEL } from "../../../src/core/model/labels.ts";
 import { OWNER_LABEL } from "../../../src/core/model/task-owner.ts";
 import { stateName } from "../../../src/core/model/task-state.ts";
 import type { AgentMessage, TaskUpdate } from "../../../src/wire/gen/mesarch/v1/agents.ts";
@@ -22,6 +23,7 @@ export interface LaunchOptions {
   readonly command?: string;
   readonly principal?: string;
   readonly owner?: string;
+  readonly service?: string;
   readonly task?: Partial<TaskInfo>;
   readonly grant?: RunGrant | undefined;
 }
@@ -100,12 +102,13 @@ export class CopyLeader {
   /** The instruction has generation 1 unless it names another. */
   launch(
     action: Action | undefined,
-    { command = "true", principal = "services", owner = "alice", task: more, grant }: LaunchOptions = {},
+    { command = "true", principal = "services", owner = "alice", service, task: more, grant }: LaunchOptions = {},
   ): LaunchedTask {
     const launched = new LaunchedTask();
     const { launchId } = launched;
     const instruction = action && ({ lineage: LINEAGE, generation: 1, keep: KEEP, ...action } as CopyInstruction);
     const labels = [{ key: OWNER_LABEL, value: owner }, ...(instruction === undefined ? [] : [copyLabel(instruction)])];
+    if (service !== undefined) labels.unshift({ key: INSTANCE_LABEL, value: `${service} #0` });
     const task = TaskInfo.fromPartial({
       name: "task",
       taskId: { value: launchId },

@@ -8,7 +8,7 @@ import type { Provisioner } from "../../../src/agent/runs/provisioner.ts";
 import { violations } from "../../../src/core/agent/invariants.ts";
 import { defaultAgentTimings } from "../../../src/core/agent/settings.ts";
 import type { SetRecord } from "../../../src/core/copies/set-record.ts";
-import type { CopySource, CopyTransport, FetchAnswer } from "../../../src/core/interfaces/copy-transport.ts";
+import type { CheckFetch, CopySource, CopyTransport, FetchAnswer } from "../../../src/core/interfaces/copy-transport.ts";
 import type { LeaseWatchdog } from "../../../src/core/interfaces/lease-watchdog.ts";
 import type { MasterDialer } from "../../../src/core/interfaces/master-links.ts";
 import type { SnapshotStore } from "../../../src/core/interfaces/snapshot-store.ts";
@@ -119,7 +119,12 @@ export class MemoryHost extends CopyLeader {
       sandboxes: { path: (id) => `/sandboxes/${id}`, forgotten: async () => {}, showTask: async () => {}, collect: async () => {} },
       provisioner: this.provisioner,
       volumes: this.#volumes,
-      copies: { store: Object.setPrototypeOf({ ...store, space }, this.growth), transport, watchdog: this.#watchdog() },
+      copies: {
+        store: Object.setPrototypeOf({ ...store, space }, this.growth),
+        transport,
+        watchdog: this.#watchdog(),
+        checkFetch: (...args) => this.#world.checkFetch(...args),
+      },
       dialer: this.#dialer(checkpoint.starts),
       clock,
       random: seededRandom(checkpoint.starts),
@@ -168,11 +173,14 @@ export class MemoryHost extends CopyLeader {
 export class MemoryHosts implements AsyncDisposable {
   readonly clock = new ManualClock(0, 1_000 * 24 * HOUR);
   readonly #hosts = new Map<string, MemoryHost>();
+  /** If set, callers are authenticated, and it is the masters' answer about them. An agent's principal is its id. */
+  checkFetch: CheckFetch | undefined;
 
   readonly transport: CopyTransport = {
     fetch: async (request, receive, signal) => {
       const [host, source] = await this.#reach(request.source.address);
-      return source.fetch(request, (answer, data) => (host.answers.push(answer), receive(answer, data)), signal);
+      const caller = this.checkFetch && request.target.agentId;
+      return source.fetch({ ...request, caller }, (answer, data) => (host.answers.push(answer), receive(answer, data)), signal);
     },
     renew: async (request, signal) => (await this.#reach(request.source.address))[1].renew(request, signal),
   };

@@ -15,6 +15,8 @@ const run = promisify(execFile);
 
 interface FetchOptions {
   readonly cacheBytes?: number;
+  /** Default: the directory of the sandboxes. */
+  readonly cacheParent?: string;
   readonly stallMs?: number;
   readonly clock?: Clock;
   readonly hadoopHome?: string;
@@ -44,9 +46,9 @@ export class FetchWorld implements AsyncDisposable {
   /** Creates a fetcher on an existing directory, as a restarted agent would. */
   static async open(
     directory: string,
-    { cacheBytes = 1_000, stallMs = 60_000, clock = systemClock, hadoopHome }: FetchOptions = {},
+    { cacheBytes = 1_000, cacheParent = directory, stallMs = 60_000, clock = systemClock, hadoopHome }: FetchOptions = {},
   ): Promise<SandboxFetcher> {
-    const cache = await FetchCache.open(join(directory, "fetched"), cacheBytes);
+    const cache = await FetchCache.open(join(cacheParent, "fetched"), cacheBytes);
     return new SandboxFetcher({ runs: join(directory, "runs"), cache, stallMs, clock, hadoopHome });
   }
 

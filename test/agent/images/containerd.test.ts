@@ -52,7 +52,7 @@ test("a write to a hung containerd times out and reports the reason", async (t) 
   const source = async function* () {
     yield Buffer.from("x");
   };
-  const error = await t.throwsAsync(containerd.write("ref", blob, "lease", new AbortController().signal, source));
+  const error = await t.throwsAsync(containerd.write({ ref: "ref", blob, lease: "lease", needsProof: true }, new AbortController().signal, source));
   await begun;
   t.like(error, { code: status.DEADLINE_EXCEEDED });
   t.like(translateContainerdError(error), { code: "unavailable", message: "containerd does not answer" });

@@ -67,9 +67,10 @@ export function buildImage(
   config: object = {},
   architecture: string = { x64: "amd64" }[process.arch as string] ?? process.arch,
 ): BuiltImage {
-  const file = Buffer.from(
-    JSON.stringify({ architecture, os: "linux", config, rootfs: { type: "layers", diff_ids: layers.map(({ diffId }) => diffId) } }),
-  );
+  const rootfs = { type: "layers", diff_ids: layers.map(({ diffId }) => diffId) };
+  // Podman builds only on images that have a history.
+  const history = layers.map(() => ({ created: "2026-01-01T00:00:00Z" }));
+  const file = Buffer.from(JSON.stringify({ architecture, os: "linux", config, rootfs, history }));
   const describe = (mediaType: string, bytes: Buffer) => ({ mediaType, digest: digestOfBlob(bytes), size: bytes.length });
   const manifest = {
     schemaVersion: 2,

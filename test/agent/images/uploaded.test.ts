@@ -3,8 +3,8 @@ import { writeFileSync } from "node:fs";
 import test from "ava";
 import { digestOf } from "../../../src/agent/images/manifest.ts";
 import { UploadedSource } from "../../../src/agent/images/uploaded.ts";
-import { startInstances } from "../../frameworks/services/images/instances.ts";
-import { imageOf, referenceOf, upload } from "../../frameworks/services/images/upload.ts";
+import { startInstances } from "../../frameworks/services/features/images/instances.ts";
+import { imageOf, referenceOf, upload } from "../../frameworks/services/features/images/upload.ts";
 import { buildImage, ImageWorld, makeLayer, missingPrerequisite, shellLayer } from "./image-world.ts";
 
 const Images = { missing: missingPrerequisite };

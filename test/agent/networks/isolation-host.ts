@@ -5,15 +5,16 @@ import { Firewall } from "../../../src/agent/networks/firewall/firewall.ts";
 import { Forwarding } from "../../../src/agent/networks/firewall/forwarding.ts";
 import { HostIsolation } from "../../../src/agent/networks/isolation/isolation.ts";
 import { RunPolicies } from "../../../src/agent/networks/isolation/policies.ts";
+import { TenantSockets } from "../../../src/agent/networks/isolation/tenant-sockets.ts";
 import type { Subject } from "../../../src/core/interfaces/network-subjects.ts";
 import { applyIsolated, withIsolation } from "../../../src/agent/networks/isolation/wrappers.ts";
 import { openNetworks } from "../../../src/agent/networks/networks.ts";
 import type { JoinedNetworks, NetworkRequest, Networks } from "../../../src/core/interfaces/networks.ts";
 import type { ServicesRequest } from "../../../src/core/interfaces/services-api.ts";
 import { parseAddress } from "../../../src/core/model/cluster-network.ts";
-import type { NetworkPolicy, PoliciesRequest, PoliciesResponse } from "../../../src/core/model/network-policy.ts";
+import type { NetworkIdentity, NetworkPolicy, PoliciesRequest, PoliciesResponse } from "../../../src/core/model/network-policy.ts";
 import { abortable } from "../../../src/util/async/abort.ts";
-import { systemClock as clock } from "../../../src/util/async/clock.ts";
+import { type Clock, systemClock } from "../../../src/util/async/clock.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
 import { eventually } from "../../support/eventually.ts";
 
@@ -26,6 +27,10 @@ const ROUTES = new Map([1, 2].map((index) => [subnetOf(index), parseAddress(`192
 const subjects = new Map<string, Subject>();
 const framework = { isPresent: true, revision: 0, confirmed: "", policies: new Map<string, NetworkPolicy>(), changed: Promise.withResolvers<void>() };
 let restorations = 0;
+let guardReports = 0;
+let skippedMs = 0;
+const clock: Clock = { ...systemClock, now: () => systemClock.now() + skippedMs };
+let sockets: TenantSockets | undefined;
 let agent: { index: number; host: VxlanHost; isolation: HostIsolation; networks: Networks; stop: AbortController };
 
 async function call({ body, signal }: ServicesRequest): Promise<PoliciesResponse> {
@@ -58,11 +63,13 @@ export async function start(index: number, plugins: string, daemonUid: number): 
     stored: host.stored,
     subjects: Promise.resolve({ get: (runId) => subjects.get(runId), living: () => [...subjects.keys()] }),
     sandbox: (runId) => `/run/sandboxes/${runId}`,
+    usersFile: "/run/network-users",
     hostUsers: () => [daemonUid],
     api: { call },
     agentId: () => "agent",
     clock,
     onUnreachable: () => {},
+    onUnguarded: () => void (guardReports += 1),
     onRestored: () => {
       restorations += 1;
       firewall.repair().catch(() => {});
@@ -75,6 +82,8 @@ export async function start(index: number, plugins: string, daemonUid: number): 
 
 export const stop = (): void => agent?.stop.abort();
 export const countRestorations = (): number => restorations;
+export const countGuardReports = (): number => guardReports;
+export const skipTime = (ms: number): void => void (skippedMs += ms);
 export const leaveNetwork = (): Promise<void> => agent.host.apply(undefined);
 export const setPath = (path: string): void => void (process.env["PATH"] = path);
 export const removeFramework = (): void => void (framework.isPresent = false);
@@ -105,6 +114,16 @@ export async function addPlainTask(runId: string, owner: string, uid: number): P
   chownSync(`/run/sandboxes/${runId}`, uid, uid);
   subjects.set(runId, { policy: { identity: { owner, groups: ["/"] }, peers: [] }, taskIds: [], isRunning: true, hasOwnNetwork: false });
   await agent.isolation.addUser(runId, uid);
+}
+
+export const addFurtherUser = (runId: string, uid: number): Promise<void> => agent.isolation.addFurtherUser(runId, uid, false);
+
+/** Tries to reach the registry at `host` from one of the `places`. Returns "ok", or the error. */
+export async function connectFrom(place: string, tenant: NetworkIdentity | null | undefined, host: string): Promise<string> {
+  // Only one test needs these modules.
+  const { places } = await import("./tenant-connections.ts");
+  const attempt = places((sockets ??= new TenantSockets(agent.isolation, clock)), tenant ?? undefined, host)[place]!;
+  return attempt().catch((error: MesarchError) => `${error.message} ${error.remedy}`);
 }
 
 /** Makes the services framework list the policy. */

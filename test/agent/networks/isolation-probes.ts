@@ -7,6 +7,7 @@ import { connect, createServer, type Socket } from "node:net";
 import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
 
 export * from "../../support/port-probes.ts";
+export * from "./redirecting-registry.ts";
 
 const STREAM_PORT = 7;
 let stream: Socket | undefined;

@@ -2,7 +2,7 @@
 import test from "ava";
 import { TENANT_IDS } from "../../../src/agent/containers/host/tenant-account.ts";
 import { PROBE_RUN_ID } from "../../../src/agent/networks/cluster/probe.ts";
-import { translationRules } from "../../../src/agent/networks/stable/rules.ts";
+import { translationRules } from "../../../src/agent/networks/names/rules.ts";
 import { eventually } from "../../support/eventually.ts";
 import { missingProgram } from "../../support/host-programs.ts";
 import { PATH } from "./firewall-site.ts";
@@ -265,7 +265,7 @@ test.serial.skipIf(Vxlan.missing)(
       t.deepEqual([await outcome(client.process, server.address), await outcome(stranger.process, server.address)], ["ok", REFUSED]);
     };
     await expectIsolation();
-    t.notRegex(await b.agent.readNftables(), /mesarch-isolation|ct state != new/);
+    t.notRegex(await b.agent.readNftables(), /mesarch-isolation|mesarch-guard|ct state != new/);
     await b.agent.stop();
     await expectIsolation();
     await b.agent.removeFramework();
@@ -285,7 +285,8 @@ test.serial.skipIf(Vxlan.missing)(
 
     await Promise.all([a.agent.leaveNetwork(), b.agent.apply(false)]);
     t.is(await outcome(stranger.process, server.address), "ok");
-    for (const { agent } of [a, b]) t.notRegex(await agent.sh("nft list tables; ls /run"), /mesarch-isolation|network-policies|network-rules/);
+    for (const { agent } of [a, b])
+      t.notRegex(await agent.sh("nft list tables; ls /run"), /mesarch-isolation|mesarch-guard|network-policies|network-rules/);
   },
 );
 
@@ -349,6 +350,136 @@ test.serial.skipIf(Vxlan.missing)("25.6 one watcher restores the rules while the
   await a.restartAgent();
   await a.agent.apply(false);
   t.notRegex(await a.agent.sh("nft list tables"), /mesarch-isolation/);
+});
+
+/** The watcher's process group is that of the process which has locked its directory. */
+const WATCHER = `$(awk -v inode=":$(stat -c %Hd:%Ld /run/network-rules | awk -F: '{ printf "%02x:%02x", $1, $2 }'):$(stat -c %i /run/network-rules)" \
+  '$2 == "FLOCK" && ":" $6 == inode { print $5 }' /proc/locks)`;
+
+function untilGuarded({ agent }: Host, containers: number): Promise<unknown> {
+  const listing = "nft list chain bridge mesarch-guard prerouting 2> /dev/null | grep drop || :";
+  return eventually(`a guard for ${containers} containers`, async () => (await agent.sh(listing)).match(/veth/g)?.length === containers);
+}
+
+/** Runs the command with `$owner` set to the process that owns the guard. */
+function withGuardOwner({ agent }: Host, command: string): Promise<string> {
+  return agent.sh(`for owner in $(awk '$2 == 12 && $4 == "00000000" && $3 > 0 { print $3 }' /proc/net/netlink); do
+    if grep -qs interactive /proc/$owner/cmdline; then ${command}; fi; done`);
+}
+
+/** Any deletion of a table makes the watcher check its guard. */
+async function wakeWatcher({ agent }: Host): Promise<void> {
+  await agent.sh("nft 'add table ip wake; delete table ip wake'");
+}
+
+function untilGuardIs(host: Host, state: "confirmed" | "lost"): Promise<unknown> {
+  return eventually(`a ${state} guard`, async () => {
+    if (state === "confirmed") await wakeWatcher(host);
+    return (await host.agent.sh("ls /run/network-rules")).includes("guard-confirmed") === (state === "confirmed");
+  });
+}
+
+test.serial.skipIf(Vxlan.missing)(
+  "25.8 the watcher retries a guard that is lost or outdated, and the agent reports one that stays missing",
+  async (t) => {
+    const [a] = await isolationSite(t);
+    const reportsAfterTimeout = async (): Promise<number> => {
+      await a.agent.apply(true);
+      await a.agent.skipTime(30_000);
+      await a.agent.apply(true);
+      return a.agent.countGuardReports();
+    };
+    await untilGuardIs(a, "confirmed");
+    const reports = await reportsAfterTimeout();
+    t.is(await reportsAfterTimeout(), reports);
+
+    // The owner exits with 0, and its successor cannot load the file.
+    await a.agent.sh("cd /run/network-rules; cp guard intact; echo invalid >> guard");
+    await withGuardOwner(a, "echo quit > /proc/$owner/fd/0");
+    await untilGuardIs(a, "lost");
+    await wakeWatcher(a);
+    await eventually("the next owner", async () => (await withGuardOwner(a, "echo found")) !== "");
+    t.deepEqual([await reportsAfterTimeout(), await reportsAfterTimeout()], [reports + 1, reports + 1]);
+    t.notRegex(await a.agent.sh("nft list tables"), /mesarch-guard/);
+    await a.agent.sh("cd /run/network-rules; mv intact guard");
+    await untilGuardIs(a, "confirmed");
+    t.regex(await a.agent.sh("nft list tables"), /ip mesarch-guard/);
+
+    // No deletion of the isolation's tables announces this version.
+    await a.agent.sh("sed -i -E 's/[0-9a-f]{32}/updated/' /run/network-rules/guard");
+    await wakeWatcher(a);
+    await eventually("the update", async () => (await a.agent.sh("nft list table bridge mesarch-guard")).includes("updated"));
+  },
+);
+
+test.serial.skipIf(Vxlan.missing)("25.8 containers accept nobody while the rules are missing, and the guard never outlasts them", async (t) => {
+  const [a, b] = await isolationSite(t, { isIsolated: false });
+  const [server, stranger, far] = await Promise.all([b.startContainer(ALICE), b.startContainer(BOB), a.startContainer(BOB)]);
+  await Promise.all([server.process.listen(81), b.agent.serve()]);
+  const linkLocal = `${/fe80[^/]+/.exec(await server.process.sh("ip -6 address show eth0"))![0]}%eth0`;
+  await eventually("IPv6 between neighbours", () => stranger.process.reaches(linkLocal, 81));
+  const clients = [stranger.process, far.process, await b.startProcess(TENANT_IDS.first)];
+  const paths = [...clients.map((client) => [client, server.address] as const), [stranger.process, linkLocal] as const];
+  const dropped = (): Promise<boolean[]> => Promise.all(paths.map(([client, address]) => client.isDropped(address, 81)));
+  const expectOpen = async (): Promise<void> => {
+    for (const [client, address] of paths) t.true(await client.reaches(address, 81));
+  };
+  await expectOpen();
+
+  // It stands in for the watcher of an earlier release.
+  await b.agent.sh(`mkdir /run/network-rules; cd /run/network-rules
+    setsid flock --close . sh -c 'touch started; sleep 600' mesarch-isolation-watcher < /dev/null > /dev/null 2>&1 &`);
+  await eventually("the earlier watcher", async () => (await b.agent.sh("ls /run/network-rules")) === "started");
+  await Promise.all([a.agent.apply(true), b.agent.apply(true)]);
+  await untilGuarded(b, 2);
+  const friend = await b.startContainer(ALICE);
+  await untilGuarded(b, 3);
+  const expectIsolation = async (): Promise<void> => {
+    await eventually("the rules", () => friend.process.reaches(server.address, 81));
+    t.deepEqual(await Promise.all(clients.map((client) => outcome(client, server.address))), [REFUSED, REFUSED, REFUSED]);
+  };
+  await untilMonitors(b, 2);
+  await b.agent.stop();
+
+  const watcher = Number(await b.agent.sh(`echo ${WATCHER}`));
+  t.true(watcher > 1);
+  const signal = (name: string, group = watcher): Promise<string> => b.agent.sh(`kill -s ${name} -- -${group} 2> /dev/null || :`);
+  t.teardown(() => signal("CONT"));
+  for (const family of ["", "ip", "bridge"]) {
+    await signal("STOP");
+    await b.agent.sh(`nft flush ruleset ${family}`);
+    // The table of the family ip still decides on packets that do not come from the bridge.
+    const isDecided = family === "bridge";
+    t.deepEqual(await dropped(), [true, !isDecided, !isDecided, true], family);
+    if (isDecided) for (const client of clients.slice(1)) t.is(await outcome(client, server.address), REFUSED);
+    t.is(await outcome(a.agent, b.address), "ok");
+    await signal("CONT");
+    await expectIsolation();
+  }
+
+  await untilGuardIs(b, "confirmed");
+  await withGuardOwner(b, "kill -s KILL $owner");
+  await untilGuardIs(b, "lost");
+  await b.agent.sh("nft 'table ip other { chain forward { type filter hook forward priority 0; meta mark != 0 drop; }; }'");
+  t.true(await friend.process.reaches(server.address, 81), "the host's own rules do not see the mark");
+  await b.agent.sh("nft delete table ip other");
+  await untilGuarded(b, 3);
+
+  // An agent of release 0.4.0 writes tables without the mark.
+  await b.agent.sh("sed -e '/meta mark | /d' -e 's/chain unmark_/chain other_/' /run/network-rules/rules | nft --file -");
+  await eventually("the guard's end", async () => !(await b.agent.sh("nft list tables")).includes("guard"));
+  await expectIsolation();
+
+  await b.restartAgent();
+  await b.agent.apply(true);
+  await untilGuarded(b, 3);
+  const next = Number(await b.agent.sh(`echo ${WATCHER}`));
+  t.true(next > 1);
+  t.teardown(() => signal("CONT", next));
+  await signal("STOP", next);
+  await Promise.all([a.agent.apply(false), b.agent.apply(false)]);
+  t.notRegex(await b.agent.sh("nft list tables"), /mesarch-/);
+  await expectOpen();
 });
 
 for (const filtersBridges of [false, true]) {

@@ -28,6 +28,18 @@ test.skipIf(IsolatedHost.missing)("runs on the default bridge reach each other a
   t.deepEqual(await host.leftovers(), []);
 });
 
+test.skipIf(IsolatedHost.missing)("28.1: a built-in network leaves out the excluded addresses", async (t) => {
+  await using host = await IsolatedHost.make();
+  const agent = host.agent();
+  const a = await agent.join(A, [{ ...bridge, excluded: ["172.30.0.5", "172.30.0.2", "172.30.0.3", "10.0.0.4"] }]);
+  const b = await agent.join(B, [{ ...bridge, excluded: ["172.30.0.5"] }]);
+  t.deepEqual([a.networks[0]!.addresses, b.networks[0]!.addresses], [["172.30.0.4"], ["172.30.0.6"]]);
+  await host.serve(a, 80, "hello");
+  t.is(await host.readFrom(b, "172.30.0.4", 80), "hello");
+  await Promise.all([agent.leave(A), agent.leave(B)]);
+  t.deepEqual(await host.leftovers(), []);
+});
+
 test.skipIf(IsolatedHost.missing)("a mapped port is reachable from other hosts even if the FORWARD policy is DROP", async (t) => {
   await using host = await IsolatedHost.make();
   const other = await host.neighbour("10.9.0.1", "10.9.0.2");

@@ -1,8 +1,8 @@
 import test from "ava";
-import { viewCommands, viewRecords } from "../../../src/agent/dns/view-records.ts";
-import { abandonedAddresses } from "../../../src/agent/networks/stable/rules.ts";
-import { TableFeed } from "../../../src/agent/networks/stable/table-feed.ts";
-import { parseTables } from "../../../src/agent/networks/stable/tables.ts";
+import { viewCommands, viewRecords } from "../../../src/agent/names/view-records.ts";
+import { abandonedAddresses } from "../../../src/agent/networks/names/rules.ts";
+import { TableFeed } from "../../../src/agent/networks/names/table-feed.ts";
+import { parseTables } from "../../../src/agent/networks/names/tables.ts";
 import { nameRequestOf } from "../../../src/agent/runs/container-names.ts";
 import { systemClock } from "../../../src/util/async/clock.ts";
 import { CommandInfo, ContainerInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
@@ -75,4 +75,11 @@ test("a framework behind a firewall is reported once after 15 s, however long ea
   const consumer = { revisions: () => new Map([["shop.test", "1"]]), receive: () => {}, applyAll: async () => true };
   await new TableFeed({ api: { call }, agentId: () => "a", clock, onUnreachable, onRecovered }, consumer).run(stop.signal).catch(() => {});
   t.deepEqual(reports, ["unreachable at 30000", "recovered at 60000"]);
+});
+
+test("invalid links of a table are dropped, because they enter Unbound's configuration", (t) => {
+  const valid = { name: "db", address: "198.18.0.1" };
+  const links = [valid, { ...valid, name: "two words" }, { ...valid, address: "10.0.0.1" }, null];
+  const { scopes } = parse({ names: [], targets: [], scopes: { clients: [{ service: "/a", groups: [0, "1"], links }, 7], limits: "none" } });
+  t.deepEqual(scopes, { clients: [{ service: "/a", groups: [0], links: [valid] }], limits: [] });
 });

@@ -18,6 +18,14 @@ test("only the outermost volumes without a mount are reported", (t) => {
   t.deepEqual(facts.ports.toSorted(), [80, 81]);
 });
 
+test("a volume inside another mount is reported if an annotation names it, or the mount directly around it", (t) => {
+  const Volumes = { "/app": {}, "/app/modules": {}, "/app/modules/deep": {}, "/app/db/rows": {}, "/old/rows": {} };
+  const volumes = ["/app", "/app/db", "/old"].map((containerPath) => ({ containerPath }));
+  const nested = ["/app", "/old/cache"].map((path) => ({ key: "annotation", value: `mesarch.nested_volumes=${path}` }));
+  const facts = factsOf({ Volumes }, { volumes, parameters: [...nested, { key: "volume", value: "/old/cache" }] });
+  t.deepEqual([facts.volumes, facts.leftOutEdits], [["/app/modules", "/old/cache"], []]);
+});
+
 test("an image's health check is used on request, and each override replaces one setting", (t) => {
   const Healthcheck = { Test: ["CMD-SHELL", "ok"], Interval: 7e9, Timeout: 2e9, StartPeriod: 600e9, StartInterval: 3e9, Retries: 9 };
   t.is(factsOf({ Healthcheck }).healthCheck, undefined);

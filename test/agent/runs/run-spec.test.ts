@@ -73,3 +73,15 @@ test("a custom executor gets the terminal that its container requests", (t) => {
   const accepted = TaskAccepted.fromPartial({ launchId: "1", task: { executor: { command: { value: "x" }, container } } } as object);
   t.deepEqual(runSpecOf(accepted, "/sandbox", "a1", undefined).terminal, { rows: 30, columns: 90 });
 });
+
+test("6.13: a run's project is the group of its service, if that has an owner", (t) => {
+  const projectOf = (instance: string, owner?: string) => {
+    const labels = [{ key: "mesarch.instance", value: instance }, ...(owner === undefined ? [] : [{ key: "mesarch.owner", value: owner }])];
+    const task = { name: "t1", taskId: { value: "t1" }, command: { value: "id" }, labels: { labels } };
+    return runSpecOf(TaskAccepted.fromPartial({ launchId: "1", framework: { principal: "services" }, task } as object), "", "", undefined).project;
+  };
+  t.is(projectOf("/ads/shop/web #0", "ads"), "/ads/shop");
+  t.is(projectOf("/shop/db #1 (copy)", "ads"), "/shop");
+  t.is(projectOf("/web #0", "ads"), "/web");
+  t.is(projectOf("/shop/web #0"), undefined);
+});

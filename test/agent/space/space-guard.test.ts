@@ -46,6 +46,7 @@ async function setUp(t: ExecutionContext) {
     events,
     state,
     available,
+    unheld: async () => guard.unheldBytes((await stat(directory)).dev) / MIB,
     reserved: async () => (await stat(join(directory, "space-reserve"))).blocks / 2_048,
     check: (afterMs: number) => {
       clock.advance(afterMs);
@@ -112,4 +113,14 @@ onExt4("a link in place of etcd's database is not followed", async (t) => {
   await check(0);
   t.is((await stat(join(directory, "other"))).blocks, 0);
   t.is(events[0], "cannot reserve disk space for volumes and etcd");
+});
+
+onExt4("6.14: the promised space that the reserve cannot hold is reported, so that images leave it free", async (t) => {
+  const { state, reserved, unheld, check } = await setUp(t);
+  state.inUse = [volumeOf("plain", 544)];
+  await check(0);
+  t.is(await unheld(), 0);
+  state.inUse = [volumeOf("plain", 5_032)];
+  await check(5_000);
+  t.true(Math.abs((await unheld()) + (await reserved()) - 5_000) < 1);
 });

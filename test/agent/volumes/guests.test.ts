@@ -36,7 +36,8 @@ test.before(async () => {
   if (missingPrerequisite !== undefined) return;
   registry = await TestRegistry.start();
   const app = `mkdir bin srv; for name in $($BUSYBOX --list | grep -vx -e busybox -e sh); do ln -s busybox bin/$name; done
-    for n in $(seq 200); do echo $n > srv/$n; done; chown -R 70:71 srv; chmod 750 srv`;
+    for n in $(seq 200); do echo $n > srv/$n; done; chown -R 70:71 srv; chmod 750 srv
+    mkdir -p -m 777 usr/share; echo page > usr/share/page`;
   images.app = await registry.push("app", buildImage([await shellLayer(), await makeLayer(app)], { Volumes: { "/srv": {} } }));
   const files = "mkdir sub; echo one > a; echo two > sub/b; chmod 400 a; ln -s /sub/b link";
   images.files = await registry.push("files", buildImage([await makeLayer(files)]));
@@ -187,6 +188,32 @@ test.serial.skipIf(Containers.missing)("a task fills its own volume, and shows p
   };
   t.is(await outputOf(host, launch("cat /whole/a /part/b /etc/one /own/a /srv/200; ! touch /part/c /etc/one", "/link")), "one\ntwo\ntwo\none\n200\n");
   t.regex((await host.until(launch("true", "/absent"), "TASK_FAILED")).statuses.at(-1)!.message!, /its image has no file or directory \/absent/);
+});
+
+test.serial.skipIf(Containers.missing)("mounts are visible inside read-only ones, which have the owners and modes of annotations", async (t) => {
+  await using host = await RealHost.open("a");
+  host.createVolumes();
+  const image = { type: Image_Type.DOCKER, docker: { name: images.files } };
+  const volumes = [
+    { containerPath: "/usr", image, mode: Volume_Mode.RO },
+    { containerPath: "/usr/new/data", hostPath: "data/own", mode: Volume_Mode.RO },
+    { containerPath: "/usr/new/data/in/file", image, mode: Volume_Mode.RO },
+  ];
+  const annotations = ["nested_volumes=/usr", "mount_access=2751:5:6:/usr", "mount_access=755:7:8:/conf", "mount_access=1777:9:9:/conf/empty"];
+  const parameters = [
+    ...["/usr/share", "/conf/hidden"].map((value) => ({ key: "volume", value })),
+    { key: "tmpfs", value: "/conf" },
+    mountParameter(IMAGE_PATH_PARAMETER, "/usr/new/data/in/file", "sub/b"),
+    ...annotations.map((value) => ({ key: "annotation", value: `mesarch.${value}` })),
+  ];
+  const command = `cat /usr/share/page /usr/new/data/in/file /usr/a; ls /conf; stat -c %a:%u /usr /conf/empty
+    touch /usr/share/new && ! touch /conf/empty/new && ! touch /usr/new/data/new`;
+  const run = (user?: string, grant?: RunGrant): Promise<string> => {
+    const task = { container: containerWith(parameters, volumes), command: { value: command, user, uris: [], arguments: [] } };
+    return outputOf(host, host.launch(undefined, { grant, task }));
+  };
+  t.is(await run(), "page\ntwo\none\nempty\n2751:5\n1777:9\n");
+  t.is(await run("nobody", NOBODY), "page\ntwo\none\nempty\n2751:65534\n1777:65534\n");
 });
 
 test.serial.skipIf(Containers.missing)("a link that replaces a checked directory of the sandbox is not mounted (24.2)", async (t) => {

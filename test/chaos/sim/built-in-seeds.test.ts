@@ -79,3 +79,9 @@ test.serial("I64: updates wait for an ingress that is paused, with and without a
   t.deepEqual(flaws, []);
   t.true(tested["I64"] >= 4);
 });
+
+test.serial("I81: another service gets an address only after a stopped agent's table has dropped it, also through a takeover", async (t) => {
+  const { flaws, tested } = await judge(JSON.parse(readFileSync(new URL("../../../chaos/sim/plans/held-addresses.json", import.meta.url), "utf8")));
+  t.deepEqual(flaws, []);
+  t.true(tested["I81"] > 0);
+});

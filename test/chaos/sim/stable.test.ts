@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import test from "ava";
 import { judge } from "../../../chaos/sim/judge.ts";
 import { STABLE_SERVICES } from "../../../chaos/sim/stable/services.ts";
-import { stableAddressOf } from "../../../src/frameworks/services/machine/stable/addresses.ts";
+import { stableAddressOf } from "../../../src/frameworks/services/features/names/machine/addresses.ts";
 
 test("I78 and I79: addresses, drains and successes outlast a takeover that the agents learn of late", async (t) => {
   const { flaws, tested } = await judge(JSON.parse(readFileSync(new URL("../../../chaos/sim/plans/stable-addresses.json", import.meta.url), "utf8")));

@@ -68,3 +68,37 @@ test("a build does not replace the archive beside it", (t) => {
   t.like(localImages.get("uploads.mesarch/web"), { kind: "archive" });
   t.regex(warnings.join(), /build: has no effect/);
 });
+
+test("a built image has its Compose names, and a service that names it uses the build", (t) => {
+  const { localImages, warnings } = translate(`
+services:
+  early: { image: "shop-web:latest", pull_policy: never }
+  web: { build: &build { context: ., tags: ["example.test/web:2", ":"] } }
+  My_Worker: { build: *build }
+  lib: { image: common, build: lib }
+  user: { image: docker.io/library/common }
+  other: { image: "common:2" }`);
+  const [web, lib] = [localImages.get("uploads.mesarch/web"), localImages.get("common")];
+  t.deepEqual([web.names, lib.names], [["shop-web", "example.test/web:2", "shop-my_worker"], ["common"]]);
+  t.is(localImages.get("shop-web:latest"), web);
+  t.is(localImages.get("docker.io/library/common"), lib);
+  t.false(localImages.has("common:2"));
+  t.regex(warnings.join(), /tags.*has no effect/);
+});
+
+test("an additional context names another service's image, which is built even without its profile", (t) => {
+  const project = (name) => `
+services:
+  web: { build: { context: ., additional_contexts: ["base=service:${name}"] } }
+  lib: { build: lib, profiles: [tools] }`;
+  const [web, lib] = translate(project("lib")).localImages.values();
+  t.like(web.build, { serviceContexts: { base: "shop-lib" }, options: [] });
+  t.deepEqual(lib.names, ["shop-lib"]);
+  t.throws(() => translate(project("lip")), { message: /there is no service lip/ });
+});
+
+test("two different builds of one image get a warning", (t) => {
+  const project = (context) => `services: { a: { image: app, build: . }, b: { image: app, build: ${context} } }`;
+  t.deepEqual(translate(project(".")).warnings, []);
+  t.regex(translate(project("b")).warnings.join(), /replaces another service's build of app/);
+});

@@ -49,7 +49,8 @@ test("a link that leaves a mounted directory or the project is refused", async (
 
 test("links within a directory or the project are accepted, and so is a path that names its target", async (t) => {
   const appOf = async (keys: string, links: Record<string, string>) => JSON.parse((await convert(t, keys, links)).out).apps[0];
-  t.like((await appOf(READ, { "html/a": "index" })).files, [{ path: "/www/a", text: "hello" }]);
+  // Only an image can carry a link.
+  t.like((await appOf(READ, { "html/a": "index" })).container.volumes, [{ containerPath: "/www", image: "uploads.mesarch/current-html" }]);
   t.like((await appOf("volumes: [./x:/www:ro]", { x: "html" })).files, [{ path: "/www/index" }]);
   t.regex((await appOf(READ, { "html/self": ".", "html/later": "missing" })).container.volumes[0].image, /^uploads/);
   t.deepEqual((await appOf("env_file: ../private/key", {})).env, { KEY: "hunter2" });

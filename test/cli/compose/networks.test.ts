@@ -1,5 +1,6 @@
 import test from "ava";
-import { explainIgnoredFields, withoutForbiddenGroups } from "../../../src/cli/services/deployed-project.ts";
+import { ServiceNames } from "../../../src/cli/network/service-mentions.ts";
+import { withoutForbiddenGroups } from "../../../src/cli/services/deployed-project.ts";
 import { needsRestart } from "../../../src/frameworks/services/definitions/difference.ts";
 import { translate } from "./project.ts";
 
@@ -48,10 +49,9 @@ test("warnings name a cluster without isolation, short names across projects, an
   t.regex(many.warnings.join(), /only the first 16/);
 });
 
-test("the groups restart nothing that was deployed without them, and an earlier framework's warnings become one", (t) => {
+test("the groups restart nothing that was deployed without them", (t) => {
   const { networkGroups: _groups, outbound: _outbound, allowFrom: _clients, ...earlier } = translate(TIERS).apps.db;
   t.false(needsRestart(earlier, translate(TIERS).apps.db));
-  t.is(explainIgnoredFields(["apps[0].networkGroups: is unknown and has no effect", "apps[2].outbound: is unknown and has no effect"]).length, 1);
 });
 
 test("a deploy token leaves out networks that it may not add to a project without groups", (t) => {
@@ -62,4 +62,67 @@ test("a deploy token leaves out networks that it may not add to a project withou
   t.is(withoutForbiddenGroups(shared, [shared.apps.web]), shared);
   const own = translate(TIERS);
   t.is(withoutForbiddenGroups(own, []), own);
+});
+
+const NAMED = `services:
+  db:
+    image: a
+    container_name: pg
+    networks: { front: { aliases: [sql, both, pg] }, back: { aliases: [both] } }
+  web: { image: a, networks: [front], links: ["db:Store"] }
+  monitor: { image: a, network_mode: host }
+networks: { front: , back: }`;
+
+test("an alias belongs to the networks that declare it, and that of a link to the linking service", (t) => {
+  const { apps, warnings } = translate(NAMED);
+  t.deepEqual(apps.db.aliasGroups, { sql: ["shop_front"], store: [] });
+  t.deepEqual([apps.web.links, apps.web.aliasGroups, apps.db.links], [{ store: "/shop/db" }, undefined, undefined]);
+  t.deepEqual([apps.db.dockerNames, apps.web.dockerNames, apps.monitor.dockerNames, warnings], [true, true, undefined, []]);
+  t.false(needsRestart({ ...apps.db, aliasGroups: undefined, links: { a: "/shop/web" } }, apps.db));
+});
+
+test("the search for blocked connections finds a name only where it resolves", (t) => {
+  const { apps } = translate(`services:
+  live: { image: a, networks: { live: { aliases: [api] } } }
+  test: { image: a, networks: { test: { aliases: [api] } } }
+  web: { image: a, networks: [test], links: ["test:live"] }
+networks: { live: , test: }`);
+  const found = (client) => Array.from(new ServiceNames(Object.values(apps)).mentionedIn(["api", "live"], "/shop", client), ({ id }) => id);
+  t.deepEqual(found(apps.web), ["/shop/test", "/shop/test"]);
+  t.deepEqual(found(undefined), ["/shop/live", "/shop/test", "/shop/live", "/shop/test"]);
+});
+
+test("a project without stable addresses is warned that its names cross networks, and one of 0.3.0 keeps its definitions", (t) => {
+  const warning = /web.links: unlike in Docker, the service resolves the names of all networks.*stableAddresses: true/;
+  t.regex(translate(`${NAMED}\nx-mesarch: { stableAddresses: false }`).warnings.join(), warning);
+  const earlier = ({ stableAddresses: _on, dockerNames: _names, aliasGroups: _groups, links: _links, raiseOpenFileLimit: _files, ...app }) => ({
+    ...app,
+    resourceLimits: { cpus: "unlimited", mem: 2_048 },
+  });
+  const deployed = Object.values(translate(NAMED).apps).map(earlier);
+  const { apps, warnings } = translate(NAMED, { deployed });
+  t.deepEqual(Object.values(apps), deployed);
+  t.regex(warnings.join(), warning);
+});
+
+test("a deploy token that leaves out the networks keeps their aliases", (t) => {
+  const file = "services: { web: { image: a, networks: { default: , proxy: { aliases: [www] } } } }\nnetworks: { proxy: { external: true } }";
+  t.like(withoutForbiddenGroups(translate(file), []).group.apps[0], { aliases: ["web", "www"], aliasGroups: undefined });
+});
+
+test("a client is warned only if its networks give one alias to different services", (t) => {
+  const { warnings } = translate(`services:
+  live: { image: a, networks: { live: { aliases: [api, pool] }, test: { aliases: [pool] } } }
+  test: { image: a, networks: { live: { aliases: [pool] }, test: { aliases: [api, pool] } } }
+  one: { image: a, networks: [test] }
+  linked: { image: a, networks: [live, test], links: ["live:api"] }
+  both: { image: a, networks: [live, test] }
+networks: { live: , test: }`);
+  t.regex(warnings.join("\n"), /^[^\n]*both\.networks: the name api leads to all of live, test, [^\n]*Use the name[^\n]*$/);
+});
+
+test("a service on the host's network gets a note about its name only if others resolve it", (t) => {
+  const notesOf = (file) => translate(file).notes.filter((note) => note.includes("resolve its name"));
+  t.regex(notesOf(NAMED).join(), /^monitor: unlike in Docker/);
+  t.deepEqual([notesOf("services: { a: &a { image: a }, b: *a }"), notesOf("services: { a: &a { image: a, network_mode: host }, b: *a }")], [[], []]);
 });

@@ -149,17 +149,18 @@ test("a writable local directory becomes a volume that starts with its content",
   const [volume, conf, data] = apps.web.container.volumes;
   t.like([volume, conf, data], [{ persistent: { size: 2048 } }, { hostPath: "local/project/conf", mode: "RW" }, { fillFrom: undefined }]);
   t.deepEqual([...localImages], [[conf.fillFrom, { kind: "directory", path: "conf/" }]]);
-  t.deepEqual(parametersOf(apps.web), []);
+  t.notRegex(parametersOf(apps.web).join(), /copy_image/);
   t.regex(notes.join(), /\.\/conf becomes a volume of 1024 MiB.*a copy of its content.*\.\/missing becomes.*starts empty/);
 });
 
-test("a later apply uploads nothing, and warns if the local content has changed", (t) => {
+test("a later apply sends the local content again, and keeps the volumes", (t) => {
   const services = { web: "[./conf:/conf, ./data:/data]" };
   const first = apply(services, undefined, { "conf/a": "1" });
   t.deepEqual(apply(services, first, { "conf/a": "1" }).warnings, []);
-  const { apps, localImages, warnings } = apply(services, first, { "conf/a": "2", "data/db": "x" });
-  t.deepEqual([apps, localImages.size], [first.apps, 0]);
-  t.regex(warnings.join("\n"), /\.\/conf has changed.*:ro.*\n.*\.\/data has changed/);
+  const { apps, localImages } = apply(services, first, { "conf/a": "2", "data/db": "x" });
+  t.deepEqual([apps.web.labels, sourcesOf(apps.web), localImages.size], [first.apps.web.labels, sourcesOf(first.apps.web), 2]);
+  const missing = apply(services, first);
+  t.deepEqual([missing.apps, missing.localImages.size], [first.apps, 0]);
   const readOnly = apply({ web: "[./conf:/conf:ro]" }, first, { "conf/a": "2" });
   t.like(readOnly.apps.web.files, [{ path: "/conf/a", text: "2" }]);
   t.deepEqual(sizesOf(readOnly.apps.web), sizesOf(first.apps.web));
@@ -221,5 +222,5 @@ test("read-only files that a definition cannot carry are mounted from an image",
     { containerPath: "/big", image: big, imagePath: "/file" },
     { containerPath: "/www", image: site },
   ]);
-  t.deepEqual([apps.web.files, parametersOf(apps.web)], [undefined, []]);
+  t.deepEqual([apps.web.files, parametersOf(apps.web).filter((each) => !each.startsWith("annotation="))], [undefined, []]);
 });

@@ -41,8 +41,9 @@ test("ports are public only on request, and never those on loopback", (t) => {
   t.deepEqual([routes, labelRoutes], [[], undefined]);
   const { apps, notes } = translate(file, { publishes: true, isLocal: true });
   const published = apps.web.routes.map(({ host, publicPort, port }) => `${host ?? publicPort} ${port}`);
-  t.deepEqual(published, ["web.shop.localhost 3000", "* 3000", "18080 81", "7000 90", "7001 91"]);
-  t.deepEqual(notes.join().match(/(?<=private: port )\S+/g), ["1", "2", "3", "443", "53/udp"]);
+  t.deepEqual(published, ["web.shop.localhost 443", "* 443", "18080 81", "7000 90", "7001 91"]);
+  t.like(apps.web.routes, [{ httpPort: 3000 }, { httpPort: 3000 }]);
+  t.deepEqual(notes.join().match(/(?<=private: port )\S+/g), ["1", "2", "3", "53/udp"]);
   const routed = translate(project(`${ports}, x-mesarch: { routes: [{ host: a.example }] }`), { publishes: true });
   t.deepEqual(routed.apps.web.routes, [{ host: "a.example", port: 3000 }]);
 });
@@ -66,10 +67,18 @@ test("the network modes host and none need no cluster network, and get no routes
 
 test("resources that a file does not state get defaults, which are printed", (t) => {
   const { apps, notes } = translate(project(""));
-  t.like(apps.web, { cpus: 0.1, mem: 256, resourceLimits: { cpus: "unlimited", mem: 2048 } });
-  t.deepEqual(notes, ["web: defaults for deploy.resources: 0.1 cpus reserved, 256 MiB reserved, at most 2048 MiB"]);
+  t.like(apps.web, { cpus: 0.1, mem: 256, resourceLimits: { cpus: "unlimited", mem: "unlimited" } });
+  t.deepEqual(notes, ["web: defaults for deploy.resources: 0.1 cpus reserved, 256 MiB reserved"]);
   t.like(web("mem_limit: 64m, cpus: 8"), { cpus: 0.1, mem: 64, resourceLimits: { cpus: 8, mem: 64 } });
-  t.like(web('deploy: { resources: { reservations: { cpus: "2", memory: 4G } } }'), { cpus: 2, mem: 4096, resourceLimits: { mem: 8192 } });
+  t.like(web('deploy: { resources: { reservations: { cpus: "2", memory: 4G } } }'), { cpus: 2, mem: 4096, resourceLimits: { mem: "unlimited" } });
+});
+
+test("memswap_limit without mem_limit is also the memory limit, with a warning", (t) => {
+  const { apps, warnings } = translate(project("memswap_limit: 3g"));
+  t.is(apps.web.resourceLimits.mem, 3072);
+  t.regex(warnings.join(), /memswap_limit.*Set mem_limit/s);
+  t.is(web("memswap_limit: -1").resourceLimits.mem, "unlimited");
+  t.is(web("memswap_limit: 3g, mem_limit: 1g").resourceLimits.mem, 1024);
 });
 
 test("update_config and placement become the strategy and the constraints", (t) => {
@@ -117,9 +126,9 @@ test("local files travel in the definition, where viewers cannot read them, and 
     key: "hunter2",
   });
   t.deepEqual(apps.web.files, [
-    { path: "/etc/app/run.sh", mode: "555", text: "$HOME {{x}}" },
-    { path: "/etc/app/a/icon", mode: "444", base64: "AP8=" },
-    { path: "/run/secrets/key", mode: "444", secret: "shop/key" },
+    { path: "/etc/app/run.sh", mode: "755", text: "$HOME {{x}}" },
+    { path: "/etc/app/a/icon", mode: "644", base64: "AP8=" },
+    { path: "/run/secrets/key", mode: "644", secret: "shop/key" },
     { path: "/run/secrets/old", mode: "444", secret: "x" },
   ]);
   t.is([...secrets].join(), "shop/key,hunter2");

@@ -1,13 +1,26 @@
 /** The command line's side of uploads, against a store in memory. test/e2e/project.test.ts has the real one, and a real builder. */
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, statSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import test from "ava";
 import { digestOf } from "../../../src/agent/images/manifest.ts";
 import { provideImages } from "../../../src/cli/images/provide.ts";
+import { imageUses } from "../../../src/cli/images/references.ts";
 import { MesarchError } from "../../../src/util/base/errors.ts";
 
 const NAME = "uploads.mesarch/web";
@@ -41,9 +54,9 @@ function setUp(t) {
   };
   const output = [];
   const io = { env: { TMPDIR: join(root, "tmp"), PATH: join(root, "bin"), MESARCH_TOKEN: "secret" }, stderr: { write: (text) => output.push(text) } };
-  const provide = async (image, options = {}) => {
+  const provide = async (image, options = {}, definition = definitionOf(NAME)) => {
     const all = { api: { call }, io, signal: new AbortController().signal, deployed: [], isDryRun: false, ...options };
-    return (await provideImages(definitionOf(NAME), new Map([[NAME, image]]), all)).apps[0].container.docker.image;
+    return imageUses(await provideImages(definition, new Map([[NAME, image]]), all))[0].reference;
   };
   const write = (path, content, mode = 0o644) => {
     mkdirSync(dirname(join(root, path)), { recursive: true });
@@ -120,10 +133,8 @@ test("a build uses the first program that works, for the cluster's architecture,
   const { path } = archive("built.tar", { "web:1": [Buffer.from("built")] });
   write("bin/podman", `#!/bin/sh\ncase $1 in build) echo "$* [$MESARCH_TOKEN$NPM_TOKEN]";; save) /bin/cp '${path}' "$3";; esac`, 0o755);
   t.is(String(layersOf(await provide(image))), "built");
-  t.true(
-    output.includes(`build --format=docker --platform=linux/arm64 --tag=localhost/mesarch/shop-web --target=run ${root} [npm]\n`),
-    output.join(""),
-  );
+  const command = output.find((line) => line.startsWith("build ")).replaceAll(/ --tag=\S+/g, "");
+  t.is(command, `build --format=docker --platform=linux/arm64 --target=run ${root} [npm]\n`);
 
   write("bin/podman", '#!/bin/sh\n[ "$1" = info ]');
   await t.throwsAsync(provide(image), { message: /the build of .* failed: podman exited with status 1/ });
@@ -152,4 +163,24 @@ test("a dry run builds and sends nothing", async (t) => {
   t.is(await provide({ kind: "build", build: { context: root, options: [] } }, { isDryRun: true, deployed: definitionOf(deployed) }), deployed);
   t.regex(await provide(archive("1.tar", { "web:1": [Buffer.from("web")] }), { isDryRun: true }), /@sha256:/);
   t.is(store.receivedBytes, 0);
+});
+
+test("the image of a writable directory changes with its modes, but not with its times, its .git or a hidden directory", async (t) => {
+  const { root, provide, write, layersOf } = setUp(t);
+  const page = write("site/page", "one");
+  const image = { kind: "directory", path: join(root, "site"), hidden: ["modules"] };
+  const definitionWith = (fillFrom) => ({ id: "shop", apps: [{ id: "web", container: { volumes: [{ fillFrom }] } }] });
+  const send = (deployed, more = {}) => provide({ ...image, ...more }, { deployed: definitionWith(deployed) }, definitionWith(NAME));
+  write("site/modules/large", "hidden");
+  const first = await send(undefined);
+  const listing = execFileSync("tar", ["-tv", "--numeric-owner"], { input: layersOf(first)[0], encoding: "utf8" });
+  t.regex(listing, new RegExp(` ${process.getuid()}/\\d+ .* modules/?\n.* page\n$`));
+  utimesSync(page, 5, 5);
+  write("site/.git/HEAD", "main");
+  t.is(await send(first), first);
+  const overwriting = await send(first, { overwrites: true });
+  t.regex(overwriting, /-overwrite@/);
+  t.is(await send(overwriting), overwriting);
+  chmodSync(page, 0o600);
+  t.notRegex(await send(overwriting), new RegExp(/:\w+/.exec(first)[0]));
 });

@@ -1,6 +1,6 @@
 import test from "ava";
 import { mergeByTime, splitLines } from "../../../src/cli/task/log-lines.ts";
-import { parseSince, printTaskLog } from "../../../src/cli/task/print-logs.ts";
+import { parseSince, printChosenLog, printTaskLog } from "../../../src/cli/task/print-logs.ts";
 
 const span = (end, latestMs, earliestMs = latestMs - 1_000) => ({ end, earliestMs, latestMs });
 const part = (text, offset, spans?) => ({ data: Buffer.from(text, "latin1"), offset, rotated: false, spans });
@@ -42,6 +42,18 @@ test("all lines are printed, with a note, if the agent records no times", async 
   const { out, notes } = await printed([part("a\nb", 0), part("c\n", 3)], { timestamps: true, sinceMs: 5_000 });
   t.is(out, "unknown a\nunknown bc\n");
   t.regex(notes.join("\n"), /^task t1: its agent runs an earlier release[^\n]*$/);
+});
+
+test("standard error that is left out gets a note, unless it is empty or a flag has chosen the stream", async (t) => {
+  const notesOf = async (stderr, flags, follow = false) => {
+    const notes = [];
+    const logs = (_taskId, options) => stream(part(options.stream === "stderr" ? stderr : "out\n", 0));
+    const client = { operator: { logs }, io: { stdout: { write: () => {} } }, note: (line) => notes.push(line) };
+    await printChosenLog(client, "t1", flags, { tail: { bytes: 0 }, signal: new AbortController().signal, follow });
+    return notes.join("\n");
+  };
+  for (const notes of [await notesOf("FATAL\n", {}), await notesOf("", {}, true)]) t.regex(notes, /^standard error is left out; --stderr[^\n]*$/);
+  t.deepEqual([await notesOf("", {}), await notesOf("FATAL\n", { stdout: true }), await notesOf("FATAL\n", { stderr: true })], ["", "", ""]);
 });
 
 test("an incomplete last line can be left for a read that continues where the others end", async (t) => {

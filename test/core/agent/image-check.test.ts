@@ -1,6 +1,7 @@
 import { mock } from "node:test";
 import test from "ava";
 import { labelOf } from "../../../src/core/model/labels.ts";
+import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentWorld, launchId, RUNNING } from "./agent-world.ts";
 
 const timing = { delaySeconds: 2, intervalSeconds: 7, timeoutSeconds: 3, gracePeriodSeconds: 300, maxConsecutiveFailures: 1 };
@@ -78,4 +79,19 @@ test("7.7 a check whose result does not change parses no label", (t) => {
   runCheck();
   parse.mock.restore();
   t.is(parse.mock.calls.filter(({ arguments: [text] }) => text.includes("from image")).length, 0);
+});
+
+test("6.14 a task whose image waits reports why, once, and then starts as usual", (t) => {
+  const world = AgentWorld.started();
+  const link = world.confirmed();
+  link.launch(1, { task: { labels: { labels: [{ key: "mesarch.instance", value: "/web #0" }] }, discovery: {} } });
+  for (const message of ["It waits", "It waits again"]) world.step({ kind: "imageAwaited", runId: launchId(1), message });
+  const waiting = world.update();
+  t.like(waiting.status, { state: TaskState.TASK_STARTING, message: "It waits" });
+  link.acknowledge(waiting);
+  world.take();
+  world.step(imageRead);
+  world.run(1, RUNNING);
+  t.is(world.update().status.state, TaskState.TASK_RUNNING);
+  t.deepEqual(JSON.parse(labelOf(world.update().status, "mesarch.image")), facts);
 });

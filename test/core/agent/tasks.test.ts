@@ -407,6 +407,15 @@ test("a command that fails has its status and no reason; one that used too much 
     [2, { ...exited(3), memoryLimit } as RunState, { state: TaskState.TASK_FAILED, reason: Reason.REASON_CONTAINER_LIMITATION_MEMORY }],
     [3, { ...exited(0), memoryLimit } as RunState, { state: TaskState.TASK_FAILED, reason: Reason.REASON_CONTAINER_LIMITATION_MEMORY }],
     [8, { ...exited(137, true), memoryLimit } as RunState, { state: TaskState.TASK_FAILED, reason: Reason.REASON_CONTAINER_LIMITATION_MEMORY }],
+    [
+      9,
+      { ...exited(137, true), memoryShortage: true } as RunState,
+      {
+        state: TaskState.TASK_FAILED,
+        message: "Killed, because its host ran short of memory. Command exited with status 137 (signal 9)",
+        labels: { labels: [{ key: "mesarch.exit_status" }, { key: "mesarch.memory_shortage" }] },
+      },
+    ],
     // Whatever it made of the signal.
     [6, { ...exited(0, true), diskLimit: memoryLimit } as RunState, { state: TaskState.TASK_FAILED, reason: Reason.REASON_CONTAINER_LIMITATION_DISK }],
   ] as const) {

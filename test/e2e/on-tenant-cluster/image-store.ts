@@ -2,11 +2,11 @@
 import { writeFileSync } from "node:fs";
 import test from "ava";
 import { IMAGE_BLOBS_PATH } from "../../../src/core/model/uploaded-images.ts";
-import { blobOf } from "../../../src/frameworks/services/images/blobs.ts";
-import { PEER_BLOBS_PATH } from "../../../src/frameworks/services/images/replica.ts";
+import { blobOf } from "../../../src/frameworks/services/features/images/blobs.ts";
+import { PEER_BLOBS_PATH } from "../../../src/frameworks/services/features/images/replica.ts";
 import { ApiClient } from "../../../src/sdk/index.ts";
 import { buildImage, makeLayer, missingPrerequisite } from "../../agent/images/image-world.ts";
-import { putManifest, referenceOf, type Send, upload } from "../../frameworks/services/images/upload.ts";
+import { putManifest, referenceOf, type Send, upload } from "../../frameworks/services/features/images/upload.ts";
 import { eventually } from "../../support/eventually.ts";
 import { Runc } from "../../support/host-programs.ts";
 import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
@@ -21,9 +21,15 @@ test.serial.skipIf(Host.missing)("23.6: an upload outlives its instance, and onl
   const { cluster, file } = secured;
   writeFileSync(file("token"), await secured.admin("token", "create", "framework", "services", "--role=%"));
   for (const name of ["bob", "eve"]) await secured.login("framework", name, "--user=daemon");
+  await secured.login("agent", "idle");
   const active = await startServices(cluster, `--token=${file("token")}`, `--identity=${file("services")}`);
-  const [bob, eve] = ["bob", "eve"].map((name): Send => {
-    const client = new ApiClient({ name: "services", operator: secured.operatorOf(name), identity: file(name), timeoutMs: WAIT_TIMEOUT_MS });
+  const [bob, eve, idleAgent] = ["bob", "eve", "idle"].map((name): Send => {
+    const client = new ApiClient({
+      name: "services",
+      operator: secured.operatorOf(name === "idle" ? "bob" : name),
+      identity: file(name),
+      timeoutMs: WAIT_TIMEOUT_MS,
+    });
     return async (method, path, body) => (await client.call({ method, path, body })).body;
   });
   const image = buildImage([await makeLayer(ROOT), await makeLayer("head -c 9000000 /dev/urandom > large")], { Env: ["PATH=/bin"] });
@@ -35,6 +41,7 @@ test.serial.skipIf(Host.missing)("23.6: an upload outlives its instance, and onl
   for (const path of [IMAGE_BLOBS_PATH, PEER_BLOBS_PATH]) {
     await t.throwsAsync(eve("GET", `${path}/${blobOf(image.manifest).digest}?owner=bob&offset=0`), { code: "refused" });
   }
+  await t.throwsAsync(idleAgent("GET", `${IMAGE_BLOBS_PATH}/${blobOf(image.manifest).digest}?owner=bob&offset=0`), { message: /no task that needs/ });
   await cluster.kill(active.process);
 
   const apply = (name, id) => {

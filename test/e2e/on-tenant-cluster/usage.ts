@@ -5,7 +5,7 @@ import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { TASK_USAGE_PATH, TRAFFIC_PATH } from "../../../src/core/model/usage-reports.ts";
 import { INGRESS_PRINCIPAL } from "../../../src/frameworks/routing/table.ts";
-import { HISTORY_PATH } from "../../../src/frameworks/services/usage/history-copies.ts";
+import { HISTORY_PATH } from "../../../src/frameworks/services/features/usage/history-copies.ts";
 import { stopHaproxy } from "../../../src/ingress/directory.ts";
 import { ApiClient } from "../../../src/sdk/index.ts";
 import { eventually } from "../../support/eventually.ts";

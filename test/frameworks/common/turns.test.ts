@@ -62,6 +62,18 @@ test("many long responses to one caller get no more turns than one response to a
   t.is(finished[0], "pay");
 });
 
+test("the deploy tokens of two projects are two callers, even if they have the same name", async (t) => {
+  const { time, serve } = framework();
+  const as = (id: string) => ({ user: { principal: "deployer:ci", project: { id, owner: "ads" } } });
+  const log: string[] = [];
+  await serve("", () => time.advance(100), as("/shop"));
+  const served = ["/shop", "/blog"].map((id) => serve("", () => log.push(id), as(id)));
+  await settle();
+  t.deepEqual(log, ["/blog"]);
+  time.advance(100);
+  await Promise.all(served);
+});
+
 test("a caller pauses after a long turn, and others do not", async (t) => {
   const { time, serve } = framework();
   const log: string[] = [];

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { taskView } from "../../../src/core/views/records.ts";
 import type { Call, InverseOfferResponse } from "../../../src/frameworks/common/machine-runner.ts";
-import { apply, type ApplyOptions } from "../../../src/frameworks/services/machine/changes/apply.ts";
+import { features } from "../../../src/frameworks/services/assembly/features.ts";
+import { apply, type ApplyOptions } from "../../../src/frameworks/services/machine/commands/apply.ts";
 import type { LookupResult } from "../../../src/frameworks/services/machine/instances/orphan-state.ts";
 import { describeOrphan } from "../../../src/frameworks/services/machine/instances/orphans.ts";
-import { LOAD_ORDER } from "../../../src/frameworks/services/machine/load.ts";
 import { type Output, ServicesMachine } from "../../../src/frameworks/services/machine/machine.ts";
 import { defaultSettings, type Settings } from "../../../src/frameworks/services/machine/settings.ts";
 import type { State } from "../../../src/frameworks/services/machine/state.ts";
@@ -116,9 +116,9 @@ export class SimulatedCluster extends Harness<Uint8Array> {
   protected override startMachine(): void {
     const idPrefix = `lineage${this.scenario.state.epoch.generation}-${++this.#terms}-`;
     const isRestored = this.scenario.state.epoch.generation > 1;
-    this.machine = new ServicesMachine({ ...defaultSettings, idPrefix, isRestored, principal: "services", ...this.#settings }, this.now);
+    this.machine = new ServicesMachine({ ...defaultSettings, idPrefix, isRestored, principal: "services", ...this.#settings }, features, this.now);
     const keys = [...this.store.keys()].sort();
-    for (const prefix of LOAD_ORDER) for (const key of keys) if (key.startsWith(prefix)) this.machine.load(key, this.store.get(key)!);
+    for (const prefix of this.machine.loadOrder) for (const key of keys) if (key.startsWith(prefix)) this.machine.load(key, this.store.get(key)!);
     this.machine.finishLoading();
     this.#crashAfter = Infinity;
     this.onStep();

@@ -3,7 +3,7 @@ import test from "ava";
 import { HEALTH_FAILURE_LABEL } from "../../../src/core/model/labels.ts";
 import { displayName } from "../../../src/core/model/task-name.ts";
 import { MAX_MEASURED, measureWorkloads } from "../../../src/frameworks/common/workload-metrics.ts";
-import { MAX_EVENTS } from "../../../src/frameworks/services/machine/views/history.ts";
+import { MAX_EVENTS } from "../../../src/frameworks/services/machine/history/history.ts";
 import { measureServices } from "../../../src/frameworks/services/metrics.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import { userCommand } from "../../../src/ui/pages/task/user-command.ts";

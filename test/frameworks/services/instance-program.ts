@@ -1,4 +1,5 @@
 /** Runs one instance of the services framework, for tests to kill. Its argument is the masters. It takes method calls over IPC. */
+import { features } from "../../../src/frameworks/services/assembly/features.ts";
 import { campaign, OperatorClient } from "../../../src/sdk/index.ts";
 import { Services } from "../../../src/frameworks/services/services.ts";
 
@@ -28,7 +29,12 @@ const operator = new OperatorClient({ masters: process.argv[2]! });
 const framework = { name: "services", capabilities: ["RESERVATION_REFINEMENT"], labels: { "mesarch.moves_tasks": "true" } } as const;
 for await (const term of campaign({ masters: process.argv[2]!, framework, takeoverAfterMs: 20_000 })) {
   try {
-    active = await Services.start(term, { log: console, findTask: (id) => operator.task(id), settings: { startupMs: 500, deregistrationMs: 1_000 } });
+    active = await Services.start(term, {
+      features,
+      log: console,
+      findTask: (id) => operator.task(id),
+      settings: { startupMs: 500, deregistrationMs: 1_000 },
+    });
     await active.done;
   } catch (error) {
     if (!term.signal.aborted) throw error;

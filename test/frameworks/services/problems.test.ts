@@ -1,12 +1,12 @@
 import test from "ava";
 import { needsAttention } from "../../../src/cli/workload-health.ts";
-import { factsOf } from "../../../src/frameworks/services/alerts/cluster-check.ts";
-import { findServiceProblems } from "../../../src/frameworks/services/alerts/service-problems.ts";
-import { restart } from "../../../src/frameworks/services/machine/commands.ts";
+import { factsOf } from "../../../src/frameworks/services/features/notifications/alerts/cluster-check.ts";
+import { findServiceProblems } from "../../../src/frameworks/services/features/notifications/alerts/service-problems.ts";
+import { restart } from "../../../src/frameworks/services/machine/commands/commands.ts";
 import { serviceProblems } from "../../../src/frameworks/services/problems.ts";
 import { endedServer, routedCluster, runWithIngresses, strandedDatabase } from "../../core/model/problems/scenes.ts";
-import { Rig } from "./alerts/rig.ts";
-import { CopyCluster } from "./copies/copy-cluster.ts";
+import { Rig } from "./features/notifications/alerts/rig.ts";
+import { CopyCluster } from "./machine/volumes/copies/copy-cluster.ts";
 
 const problemsOf = (cluster) => serviceProblems(cluster.service(), cluster.now);
 const FILLING = { index: 0, host: "h1", containerPath: "data", size: 100, usedBytes: 95 * 2 ** 20, grows: false, isLimited: true };

@@ -9,7 +9,7 @@ import { MAX_MEASURED } from "../../../src/frameworks/common/workload-metrics.ts
 import { measureServices } from "../../../src/frameworks/services/metrics.ts";
 import { protectionOf, surveyProtection } from "../../../src/frameworks/services/protection.ts";
 import { idle, startApi } from "./api/in-process.ts";
-import { CopyCluster } from "./copies/copy-cluster.ts";
+import { CopyCluster } from "./machine/volumes/copies/copy-cluster.ts";
 import { app } from "./definitions.ts";
 
 const VOLUMES = { container: { volumes: [{ containerPath: "data", persistent: { size: 100 } }] } };
@@ -48,6 +48,13 @@ test("status and doctor list a bounded number of volumes, with the warnings firs
     [...checkVolumes(volumes, 0), ...workloadFindings("services", workloadProblems("service", workloads.services))].filter(affectsExitCode).length,
     1,
   );
+});
+
+test("doctor lists a service that is down, without changing its exit code", (t) => {
+  const report = { counts: { down: 1 }, workloads: [{ name: "/web", health: { state: "down", reason: "no instance is ready" } }] };
+  const findings = workloadFindings("services", workloadProblems("service", report));
+  t.like(findings, [{ status: "failure" }]);
+  t.false(findings.some(affectsExitCode));
 });
 
 test("a volume that asks for no copy is only information", async (t) => {

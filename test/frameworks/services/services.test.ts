@@ -2,6 +2,9 @@
 import { EventEmitter, on } from "node:events";
 import { setImmediate } from "node:timers/promises";
 import test, { type ExecutionContext } from "ava";
+import { features } from "../../../src/frameworks/services/assembly/features.ts";
+import { NetworkState } from "../../../src/frameworks/services/features/isolation/machine/network-state.ts";
+import { policyFeedOf } from "../../../src/frameworks/services/features/isolation/policy-feed.ts";
 import { Services } from "../../../src/frameworks/services/services.ts";
 import {
   type Clock,
@@ -50,7 +53,7 @@ async function start(t: ExecutionContext, store: GatedStore = new GatedStore(), 
   } as unknown as SchedulerSession;
   const services = await Services.start(
     { number: 1, generation: 0, session, store, signal: term.signal },
-    { log: { warn: (text) => void warnings.push(text) }, clock, ...options },
+    { features, log: { warn: (text) => void warnings.push(text) }, clock, ...options },
   );
   const resources = [scalarResource("cpus", 4), scalarResource("mem", 1_024)];
   const offer = (): boolean =>
@@ -177,13 +180,14 @@ test("an error in a timer of the policies' feed stops the framework", async (t) 
   const { services, term } = await start(t);
   await services.apply(web(), OWNER);
   const bug = new Error("a bug");
-  services.routing.machine.read(({ network }) => {
+  services.machine.read((state) => {
+    const network = state.of(NetworkState);
     network.changedOwners.add("bob");
     network.joined.get = () => {
       throw bug;
     };
   });
-  void services.policies.poll({ agentId: "a" }, term.signal);
+  void policyFeedOf(services.machine).poll({ agentId: "a" }, term.signal);
   await t.throwsAsync(services.done, { is: bug });
 });
 
@@ -191,7 +195,7 @@ test("an error in handling a failed call stops the framework", async (t) => {
   const { services, session } = await start(t);
   const bug = new Error("a bug");
   session.revive = () => Promise.reject(new MesarchError("refused", "not allowed"));
-  services.routing.machine.read(({ tracker }) => {
+  services.machine.read(({ tracker }) => {
     tracker.callFailed = () => {
       throw bug;
     };

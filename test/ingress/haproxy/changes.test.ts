@@ -176,12 +176,14 @@ test("a new daemon leaves a running HAProxy alone, and otherwise starts one from
   const rig = await openRig(t);
   const file = join(rig.options.directory, "table.jsonl");
   const certificate = rig.certificate("a.test");
-  const apply = async (name) => rig.apply({ web: service(["https://a.test"], await rig.instance(name)) }, { "a.test": certificate });
+  const apply = async (name) =>
+    rig.apply({ web: service(["https://a.test"], await rig.instance(name)) }, { "a.test": certificate }, {}, { feed: name });
   t.is(await readiness(rig), 503);
   await apply("saved");
   await rig.ingress.save();
   t.is(statSync(file).mode & 0o777, 0o600);
   await apply("unsaved");
+  t.is(rig.ingress.savedPosition.feed, "saved");
   await rig.startDaemon();
   await rig.ingress.maintain();
   t.is(await rig.get("a.test", { ca: certificate.chain }), "unsaved");

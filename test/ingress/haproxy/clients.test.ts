@@ -8,7 +8,7 @@ import { text } from "node:stream/consumers";
 import tls from "node:tls";
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
-import { parsePasswords } from "../../../src/frameworks/services/machine/routing/password-files.ts";
+import { parsePasswords } from "../../../src/frameworks/services/features/routes/machine/password-files.ts";
 import { servePasswords } from "../../../src/ingress/passwords/server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";

@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import grpc from "@grpc/grpc-js";
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
-import { parsePasswords } from "../../../src/frameworks/services/machine/routing/password-files.ts";
+import { parsePasswords } from "../../../src/frameworks/services/features/routes/machine/password-files.ts";
 import { servePasswords } from "../../../src/ingress/passwords/server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
@@ -202,6 +202,35 @@ testBothWays("a stripped prefix moves from the path to a header", async (t, rig)
   const forged = { headers: { "x-forwarded-prefix": "/forged" } };
   for (const [rest, url] of Object.entries(expected)) t.is(await rig.get(`a.test/api/v.1${rest}`, forged), `/api/v.1 ${url}`);
   t.is(await rig.get("a.test/api/v.10", forged), "- /api/v.10");
+});
+
+test.serial("redirects and cookie paths get a stripped prefix back, unless they have it or lead elsewhere", async (t) => {
+  const rig = await openRig(t);
+  const server = http.createServer(({ headers }, response) => response.writeHead(302, JSON.parse(headers["x-send"])).end());
+  await once(server.listen(0, LOOPBACK), "listening");
+  t.teardown(() => server.close().closeAllConnections());
+  const rewriting = { stripPrefix: true, rewritesResponses: true };
+  await rig.apply({});
+  await rig.apply({ web: routed({ "a.test/app": rewriting, "a.test/old": { stripPrefix: true } }, backendAt(server.address().port)) });
+  const send = async (path, headers) =>
+    (await rig.request(`a.test${path}`, { headers: { host: "a.test:81", "x-send": JSON.stringify(headers) } })).headers;
+  const cases = [
+    ["/app/docs", "/docs/?a=/b#c", "/app/docs/?a=/b#c"],
+    ["/app/x", "/", "/app/"],
+    ["/app/x", "/apple", "/app/apple"],
+    ["/app/app", "/app/", "/app/app/"],
+    ["/app/x", "http://A.test:81/y", "http://A.test:81/app/y"],
+    ["/app/x", "https://a.test?q", "https://a.test/app/?q"],
+    ["/app/x", "//a.test:443/y,z", "//a.test:443/app/y,z"],
+    ["/app", "login?to=a:b", "/app/login?to=a:b"],
+    ...["/app", "/app?q", "/app/y", "http://a.test:81/app/y", "y", "../y"].map((location) => ["/app/x", location, location]),
+    ...["http://b.test/y", "//a.test.b.test/y", "http://a.test:82/y", "mailto:a@a.test", "?q"].map((location) => ["/app", location, location]),
+    ["/old/x", "/y", "/y"],
+  ];
+  for (const [path, location, expected] of cases) t.is((await send(path, { location })).location, expected, `${path} to ${location}`);
+  const unchanged = ["a=1", "b=1; Path=/", "c=1; Path=/; Secure", "d=1; Path=/app", "e=path=/x|y; Path=/app/x; Secure"];
+  const received = await send("/app", { "set-cookie": [...unchanged, "f=1; path=/admin; Secure", "g=1;Path=/apple"] });
+  t.deepEqual([received.location, ...received["set-cookie"]], [undefined, ...unchanged, "f=1; path=/app/admin; Secure", "g=1;Path=/app/apple"]);
 });
 
 testBothWays("a cookie keeps a client on one instance, on every ingress, until that instance is gone", async (t, rig) => {

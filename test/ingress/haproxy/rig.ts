@@ -63,14 +63,14 @@ export async function openRig(t, settings = {}) {
       if (!settings.staysUnchecked) await rig.ingress.setReadiness(undefined);
     },
 
-    async apply(services, certificates = {}, challenges = {}) {
-      await rig.firstTurn(services, certificates, challenges);
+    async apply(services, certificates = {}, challenges = {}, position?) {
+      await rig.firstTurn(services, certificates, challenges, position);
       while (rig.ingress.hasMoreTurns) await rig.ingress.maintain();
     },
 
-    firstTurn(services, certificates = {}, challenges = {}) {
+    firstTurn(services, certificates = {}, challenges = {}, position?) {
       const map = (entries) => new Map(Object.entries(entries));
-      return rig.ingress.apply({ services: map(services), certificates: map(certificates), challenges: map(challenges) });
+      return rig.ingress.apply({ services: map(services), certificates: map(certificates), challenges: map(challenges) }, position);
     },
 
     /** It responds with its name, and echoes after an upgrade. */

@@ -11,7 +11,7 @@ import { MAX_SEPARATE_QUERIES } from "../../../src/ingress/haproxy/control.ts";
 import { RETRY_MS } from "../../../src/ingress/ingress.ts";
 import { MIN_SPARE_SLOTS } from "../../../src/ingress/plan.ts";
 import { acceptsConnections } from "../../../src/util/net/ports.ts";
-import { selfSigned } from "../../frameworks/services/routing/self-signed.ts";
+import { selfSigned } from "../../frameworks/services/features/routes/self-signed.ts";
 import { eventually } from "../../support/eventually.ts";
 import { IngressTools } from "../../support/host-programs.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";

@@ -1,5 +1,5 @@
 /** Three secured hosts with journaled disks of their own, and a webhook that receives their notifications. They run no containers. */
-import type { Notification } from "../../../src/frameworks/services/notifications/notification.ts";
+import type { Notification } from "../../../src/frameworks/services/features/notifications/channels/notification.ts";
 import type * as Client from "../../support/app-cluster/client.ts";
 import { CONFIGS } from "../../support/app-cluster/cluster.ts";
 import { Btrfs } from "../../support/btrfs.ts";

@@ -29,6 +29,7 @@ test("a member that is a cluster of its own is asked nothing, from the start or 
   const watch = follow(master.store, master.head + 1);
   await master.commit(...rows(2, "before"));
   t.deepEqual(doubts.map((doubt) => /^etcd member (\S+) is not used: it belongs to etcd cluster/.exec(doubt)?.[1]), [endpoints[0]]);
+  t.like(master.store.members()[0], { healthy: false, downMs: undefined });
 
   others[1]!.leadTo(portOf(stray.endpoints[0]!));
   for (let n = 0; n < 20; n += 1) await master.commit(...rows(2, `after ${n}`));

@@ -16,10 +16,10 @@ import type * as Registry from "./registry.ts";
 const REGISTRY = "registry.example";
 const PROGRAMS = ["containerd", "haproxy", "unbound", "curl", "btrfs"];
 
-/** Long timeouts keep a busy machine from causing elections. */
+/** Long timeouts keep a busy machine from causing elections, and rare heartbeats save its time. */
 export const CONFIGS: Readonly<Record<string, string>> = {
-  master: "warm-up: false\npeer-heartbeat: 200ms\npeer-silence: 3s\nlease-ttl: 12s\n",
-  etcd: "heartbeat-interval: 200\nelection-timeout: 2000\n",
+  master: "warm-up: false\npeer-heartbeat: 400ms\npeer-silence: 3s\nlease-ttl: 12s\n",
+  etcd: "heartbeat-interval: 400\nelection-timeout: 2000\n",
   agent: `${CONTAINER_AGENT}docker-registry: ${REGISTRY}\nplain-registries: ${REGISTRY}\n`,
 };
 

@@ -1,7 +1,7 @@
 /** Builds images, and serves them from memory as an image registry, for `IsolatedHost.load`. It is also the hosts' name server. */
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { serve } from "../../agent/dns/name-servers.ts";
+import { serve } from "../../agent/names/name-servers.ts";
 import { buildImage, digestOfBlob, type Layer, makeLayer } from "../../agent/images/image-world.ts";
 
 /** By the script that builds each. */
@@ -12,10 +12,12 @@ const content = new Map<string, Buffer>();
 export async function start(address: string, names: readonly string[]): Promise<void> {
   await serve(address, 53, Object.fromEntries(names.map((name) => [name, address])));
   const server = createServer(({ url = "" }, response) => {
+    if (url === "/v2/") return void response.end("{}");
     const [, repository, reference = ""] = /^\/v2\/(?:library\/)?(.+)\/(?:manifests|blobs)\/([^/?]+)/.exec(url) ?? [];
     const body = content.get(reference) ?? content.get(`${repository}:${reference}`);
+    const type = url.includes("/manifests/") ? "application/vnd.oci.image.manifest.v1+json" : "application/octet-stream";
     if (body === undefined) response.writeHead(404).end('{"errors": [{"message": "manifest unknown"}]}');
-    else response.writeHead(200, { "docker-content-digest": digestOfBlob(body) }).end(body);
+    else response.writeHead(200, { "content-type": type, "docker-content-digest": digestOfBlob(body) }).end(body);
   });
   await once(server.listen(80, address), "listening");
 }

@@ -4,7 +4,7 @@
  */
 import { Resolver } from "node:dns/promises";
 import { get } from "node:http";
-import { addressIn } from "../../../src/frameworks/services/dns/records.ts";
+import { addressIn } from "../../../src/frameworks/services/features/names/dns/records.ts";
 
 const DOMAIN = ".services.mesarch";
 const DNS_PORT = 8053;

@@ -51,6 +51,12 @@ export interface ExecGroup {
   readonly name: string;
 }
 
+/** The limit of a group that contains all runs, such as a systemd slice or the agent's own container. */
+export interface OuterMemoryLimit {
+  readonly limitBytes: number;
+  readonly usedBytes: () => number;
+}
+
 /** A systemd unit whose control group is delegated to the agent. */
 export interface DelegatedUnit {
   /** Relative to the cgroup mount point. */
@@ -291,6 +297,27 @@ export class ControlGroups {
   oomKills(runId: string): number {
     const { parent, memory } = this.#memoryOf(runId);
     return numbersIn(join(limitedGroup(parent, runId), memory.events)).get("oom_kill") ?? 0;
+  }
+
+  /** Returns how many bytes the run uses, without its page cache. */
+  usedMemory(runId: string): number {
+    const { parent, memory } = this.#memoryOf(runId);
+    return memory.used((file) => numbersIn(join(limitedGroup(parent, runId), file)));
+  }
+
+  /** Whether the OOM killer has killed a process of the run or of its runtime, for whatever limit. */
+  hasOomKill(runId: string): boolean {
+    const { parent, memory } = this.#memoryOf(runId);
+    return this.oomKills(runId) > 0 || (numbersIn(join(parent, runId, memory.events)).get("oom_kill") ?? 0) > 0;
+  }
+
+  outerMemoryLimits(): OuterMemoryLimit[] {
+    const { mount, parent, memory } = this.#hierarchies.find((each) => each.memory !== undefined)!;
+    const names = relative(mount, parent).split("/");
+    return [mount, ...names.map((_, index) => join(mount, ...names.slice(0, index + 1)))].flatMap((group) => {
+      const limitBytes = numbersIn(join(group, memory!.limit)).get("") ?? Infinity;
+      return Number.isSafeInteger(limitBytes) ? { limitBytes, usedBytes: () => memory!.used((file) => numbersIn(join(group, file))) } : [];
+    });
   }
 
   /** Returns the usage of the run's group. Values that the group does not account for are summed over its processes. */

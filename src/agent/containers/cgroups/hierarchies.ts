@@ -45,6 +45,8 @@ export interface MemoryController {
   readonly killsTogether?: string;
   /** Whether the kernel killed a process of a group because of the limit of `limiting`, which defaults to the group itself. */
   isExceeded(read: ReadNumbers, limiting?: ReadNumbers): boolean;
+  /** Returns the bytes of a group and its children that the kernel cannot drop: anonymous memory, and shared memory including tmpfs. */
+  used(read: ReadNumbers): number;
 }
 
 /**
@@ -160,6 +162,7 @@ async function openUnified(root: string, base: string, name: string, countsProce
         // The local file, where the kernel has it, leaves out the limits of groups that the task made itself.
         isExceeded: (read, limiting = read) =>
           arePositive(read("memory.events"), "oom_kill") && arePositive(limiting("memory.events"), "oom") && limiting("memory.events.local").get("oom") !== 0,
+        used: (read) => unifiedResidentBytes(read("memory.stat")) ?? 0,
       },
       limitFiles: ({ cpus, isBatch, cpuLimit, memoryBytes, keptMemoryBytes, swaps, processes }) => [
         ...weighProcessor(cpus, isBatch),
@@ -183,7 +186,7 @@ async function openUnified(root: string, base: string, name: string, countsProce
           ...bytes("memKmemTcpUsageBytes", memory.get("sock")),
           ...bytes("memPeakBytes", read("memory.peak").get("")),
           ...seconds("memStalledTimeSecs", read("memory.pressure").get("some"), 1e6),
-          ...bytes("memRssBytes", memory.get("anon")),
+          ...bytes("memRssBytes", unifiedResidentBytes(memory)),
           ...bytes("memAnonBytes", memory.get("anon")),
           ...bytes("memFileBytes", memory.get("file")),
           ...bytes("memCacheBytes", memory.get("file")),
@@ -230,6 +233,7 @@ async function openLegacy(root: string, name: string, others: readonly string[])
         limit: "memory.limit_in_bytes",
         events: "memory.oom_control",
         isExceeded: (read, limiting = read) => arePositive(read("memory.oom_control"), "oom_kill") && arePositive(limiting("memory.failcnt"), ""),
+        used: (read) => legacyResidentBytes(read("memory.stat")) ?? 0,
       },
       limitFiles: ({ memoryBytes, keptMemoryBytes, swaps }) => [
         ...settings(memoryBytes, (max) => [["memory.limit_in_bytes", Number.isFinite(max) ? max : -1]]),
@@ -244,7 +248,7 @@ async function openLegacy(root: string, name: string, others: readonly string[])
           ...bytes("memKmemUsageBytes", read("memory.kmem.usage_in_bytes").get("")),
           ...bytes("memKmemTcpUsageBytes", read("memory.kmem.tcp.usage_in_bytes").get("")),
           ...bytes("memPeakBytes", read("memory.max_usage_in_bytes").get("")),
-          ...bytes("memRssBytes", memory.get("total_rss")),
+          ...bytes("memRssBytes", legacyResidentBytes(memory)),
           ...bytes("memAnonBytes", memory.get("total_rss")),
           ...bytes("memFileBytes", memory.get("total_cache")),
           ...bytes("memCacheBytes", memory.get("total_cache")),
@@ -256,6 +260,15 @@ async function openLegacy(root: string, name: string, others: readonly string[])
     },
     ...others.flatMap((controller) => OPTIONAL_CONTROLLERS[controller]!(join(root, controller), name)),
   ];
+}
+
+/** The kernel counts shared memory, such as a database's buffers, as page cache, although it cannot drop it. */
+function unifiedResidentBytes(stat: ReadonlyMap<string, number>): number | undefined {
+  return stat.has("anon") ? stat.get("anon")! + (stat.get("shmem") ?? 0) : undefined;
+}
+
+function legacyResidentBytes(stat: ReadonlyMap<string, number>): number | undefined {
+  return stat.has("total_rss") ? stat.get("total_rss")! + (stat.get("total_shmem") ?? 0) : undefined;
 }
 
 /** Real-time kernels have the file and refuse writes. Newer kernels accept writes and ignore them, so the limit is read back. */

@@ -1,5 +1,5 @@
-/** Decides whether a run has exceeded its memory limit, from its control group and its ledger. */
-import { inspectRun } from "../monitor/inspect-run.ts";
+/** Decides whether a run has exceeded its memory limit or was killed in a shortage, from its control group and its ledger. */
+import { inspectRun, KILLED_STATUS } from "../monitor/inspect-run.ts";
 import { append, type Ledger } from "../monitor/ledger.ts";
 import { hasMonitorScript } from "../monitor/monitor-script.ts";
 import type { ControlGroups } from "./control-groups.ts";
@@ -9,6 +9,12 @@ export function exceededMemoryLimit(groups: ControlGroups | undefined, runId: st
   if (ledger.memoryLimit !== undefined) return ledger.memoryLimit;
   const limit = groups?.exceededMemory(runId);
   return limit !== undefined && groups!.oomKills(runId) > (ledger.survivedOomKills ?? 0) ? limit : undefined;
+}
+
+/** For a run that has exited within its own limit. As in Docker, a run can outlive a process that the kernel has killed in a shortage. */
+export function wasKilledInShortage(groups: ControlGroups | undefined, runId: string, { exit, memoryShortage }: Ledger): boolean {
+  if (exit?.killed === true) return memoryShortage === true;
+  return exit?.status === KILLED_STATUS && groups?.hasOomKill(runId) === true;
 }
 
 /**

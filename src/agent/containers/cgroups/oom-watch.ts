@@ -18,6 +18,8 @@ export interface OomWatchOptions {
   hasOomKill(runId: string): boolean;
   /** Called one poll after `hasOomKill`, so that a parent that exits because of its child can log that and return its own status. Never rejects. */
   check(runId: string): Promise<void>;
+  /** Called in each poll while there are runs, so that other work on memory needs no timer of its own. Never rejects. */
+  onPoll?(): Promise<void>;
 }
 
 export class OomWatch implements Disposable {
@@ -50,6 +52,7 @@ export class OomWatch implements Disposable {
     }
     const runs = [...this.#options.runs()];
     if (runs.length === 0) return;
+    if (this.#cancel !== undefined) await this.#options.onPoll?.();
     const kills = numbersIn("/proc/vmstat").get("oom_kill");
     this.#pollsUntilCheck -= 1;
     if (kills === this.#kills && this.#pollsUntilCheck > 0) return;

@@ -7,8 +7,9 @@ import { abortable, onAbort, withDeadline } from "../../../util/async/abort.ts";
 import { scaled } from "../../../util/async/timeout.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 import type { TaskChannel } from "../../../core/interfaces/task-channels.ts";
+import { HELPER_NODE } from "../host/helper-node.ts";
 import { startHelper } from "./helper-process.ts";
-import { HELPER_NODE, type TaskContext } from "./task-context.ts";
+import type { TaskContext } from "./task-context.ts";
 
 const TIMEOUT_MS = 10_000;
 const MAX_ADDRESSES = 16;

@@ -5,8 +5,9 @@ import { MesarchError } from "../../../util/base/errors.ts";
 import { encodeTreeRecord } from "../../../util/files/tree/records.ts";
 import type { TaskChannel } from "../../../core/interfaces/task-channels.ts";
 import type { CopyJob } from "./copy-worker.ts";
+import { HELPER_NODE } from "../host/helper-node.ts";
 import { startHelper } from "./helper-process.ts";
-import { HELPER_NODE, type TaskContext } from "./task-context.ts";
+import type { TaskContext } from "./task-context.ts";
 
 const WORKER = join(import.meta.dirname, `copy-worker${extname(import.meta.filename)}`);
 /** The capabilities that decide what root may do with files. */

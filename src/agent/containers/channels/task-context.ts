@@ -23,9 +23,6 @@ export interface TaskContext {
   readonly container?: { readonly capabilities: readonly string[]; readonly openRoot: () => Promise<FileHandle> };
 }
 
-/** Without this, any process of the same user could start a helper's debugger by a signal. */
-export const HELPER_NODE: readonly string[] = [process.execPath, "--disable-sigusr1"];
-
 export async function contextOf({ runtime, tools }: CommandHost, target: ChannelTarget): Promise<TaskContext> {
   const bundle = await runtime?.waitUntilCreated(target.runId);
   if (bundle === undefined) {

@@ -45,6 +45,7 @@ interface Scan {
   runId: string;
   kibibytes: number | undefined;
   begunAt: number;
+  isKilled?: boolean;
 }
 
 /** Sandboxes that take longer than this are scanned by a separate process, so that they do not delay the others. */
@@ -133,6 +134,8 @@ export class DiskUse implements Disposable {
     if (child.pid === undefined) return;
     lowerPriority(child.pid);
     createInterface(child.stdout).on("line", (line) => {
+      // The agent may have stalled with this output unread. Its duration would then cause a long pause.
+      if (scan.isKilled) return;
       const [, kibibytes] = /^(\d+)\s/.exec(line) ?? [];
       if (kibibytes !== undefined) scan.kibibytes = (scan.kibibytes ?? 0) + Number(kibibytes);
       else if (line === "") this.#counted(scan);
@@ -166,7 +169,9 @@ function lowerPriority(pid: number): void {
 }
 
 /** Kills the scan's process group, which includes du(1). */
-function killScan({ process: { pid } }: Scan): void {
+function killScan(scan: Scan): void {
+  const { pid } = scan.process;
+  scan.isKilled = true;
   try {
     if (pid !== undefined) process.kill(-pid, "SIGKILL");
   } catch {

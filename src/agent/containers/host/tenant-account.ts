@@ -12,6 +12,8 @@ import { failureReason, type ProgramError, runProgram } from "../../../util/prog
 const MAX_NAME_LENGTH = 32;
 /** Above the ranges of subordinate ids and of systemd's containers, and below 2^31. */
 export const TENANT_IDS = { first: 0x7000_0000, count: 0x0ff0_0000 } as const;
+/** Directly above those. The processes that connect for tenants have these (25.7), and no account does. */
+export const HELPER_IDS = { first: TENANT_IDS.first + TENANT_IDS.count, count: 512 } as const;
 /** useradd(8) waits up to 15 s for the lock of the user database. */
 const TIMEOUT_MS = 30_000;
 /** Exit statuses of useradd(8). */
@@ -58,9 +60,14 @@ async function addAccount(name: string): Promise<void> {
 
 /** The same id on every host keeps tenants apart on shared file systems, too. Returns undefined in a user namespace, which has few ids. */
 async function preferredId(name: string): Promise<string | undefined> {
-  const map = await readFile("/proc/self/uid_map", "utf8").catch(() => undefined);
-  if (map !== undefined && !map.includes(String(2 ** 32 - 1))) return undefined;
+  if (!(await hasAllIds())) return undefined;
   return String(TENANT_IDS.first + (Number.parseInt(digest(name).slice(0, 12), 16) % TENANT_IDS.count));
+}
+
+/** False in a user namespace. */
+export async function hasAllIds(): Promise<boolean> {
+  const map = await readFile("/proc/self/uid_map", "utf8").catch(() => undefined);
+  return map === undefined || map.includes(String(2 ** 32 - 1));
 }
 
 function digest(text: string): string {

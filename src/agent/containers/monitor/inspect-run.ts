@@ -3,7 +3,7 @@ import type { RunState } from "../../../core/interfaces/containers.ts";
 import { append, ledgerPath, readLedger, type Ledger } from "./ledger.ts";
 import { isRunning, startedAt } from "../host/process-identity.ts";
 
-const KILLED_STATUS = 137;
+export const KILLED_STATUS = 137;
 
 /** A state and the entries it was told from. */
 export interface Finding {

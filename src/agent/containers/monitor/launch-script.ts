@@ -1,10 +1,16 @@
 import { getPriority, totalmem } from "node:os";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
-import type { RunCommand, RunLimits, RunSpec, WindowSize } from "../../../core/interfaces/containers.ts";
+import type { RunCommand, RunSpec, WindowSize } from "../../../core/interfaces/containers.ts";
+import { oomScoreOf } from "../cgroups/memory-shortage.ts";
 import type { Account } from "../host/account.ts";
 import type { HostTools } from "../host/host-tools.ts";
 import { terminalHolder } from "../io/terminal.ts";
+
+export interface LaunchSpec extends Pick<RunSpec, "command" | "environment" | "terminal" | "attended" | "limits"> {
+  /** The memory that all runs together can have. Default: that of the machine. */
+  readonly hostMemoryBytes?: number | undefined;
+}
 
 /** The descriptor on which a run receives its input, if it has any. */
 export const INPUT = 4;
@@ -26,23 +32,15 @@ export function isExportable(name: string): boolean {
  * the agent's groups (unless the user changes), hard limits, CPU affinity and view of the file system. For most tasks, those are
  * as of the start of the spawner.
  */
-const resetState = (limits: RunLimits | undefined): readonly string[] => [
+const resetState = ({ limits = {}, hostMemoryBytes = totalmem() }: LaunchSpec): readonly string[] => [
   "umask 022",
   // The agent has raised its own limit to the hard limit, which is too high for programs that close every descriptor or use select(2).
   "ulimit -S -n 1024",
-  `echo ${oomScoreOf(limits)} > /proc/self/oom_score_adj`,
+  // A container inherits the score from its runtime.
+  `echo ${oomScoreOf(limits, hostMemoryBytes)} > /proc/self/oom_score_adj`,
   // These take effect on a host without control groups. There the kernel may schedule each session as a group.
-  ...(limits?.isBatch === true ? ["renice -n 19 -p $$ > /dev/null", "echo 19 > /proc/self/autogroup"] : []),
+  ...(limits.isBatch === true ? ["renice -n 19 -p $$ > /dev/null", "echo 19 > /proc/self/autogroup"] : []),
 ];
-
-/**
- * A host-wide OOM kills batch tasks first and then, as in Mesos, tasks whose limit exceeds their request. A container inherits the score
- * from its runtime.
- */
-function oomScoreOf({ memoryBytes = Infinity, keptMemoryBytes = memoryBytes, isBatch }: RunLimits = {}): number {
-  if (isBatch === true) return 1000;
-  return keptMemoryBytes < memoryBytes ? Math.max(0, 1000 - Math.floor((1000 * keptMemoryBytes) / totalmem())) : 0;
-}
 
 /**
  * Returns the shell script that exports the environment and then execs the command. The shell reads it from standard input after the
@@ -51,7 +49,7 @@ function oomScoreOf({ memoryBytes = Infinity, keptMemoryBytes = memoryBytes, isB
  * Variables that a shell cannot export (`a.b`, `UID`) go through `env`: see `throughEnv`.
  * Throws `invalid` for a NUL byte, or for a name that is empty or contains "=", because these cannot be passed to a process.
  */
-export function launchScript(spec: Pick<RunSpec, "command" | "environment" | "terminal" | "attended" | "limits">, tools: HostTools): string {
+export function launchScript(spec: LaunchSpec, tools: HostTools): string {
   const { command, environment, terminal } = spec;
   const variables = Object.entries(withDefaults({ environment, terminal }));
   for (const [name] of variables) {
@@ -72,7 +70,7 @@ export function launchScript(spec: Pick<RunSpec, "command" | "environment" | "te
   const exports = [...exported, ...carriers].map((variable) => `export ${quote(assignment(variable))}`);
   const input = terminal !== undefined || spec.attended === true ? `<&${INPUT} ${INPUT}<&-` : "< /dev/null";
   const run = terminal === undefined ? execLine(args) : inTerminal(execLine(args), terminal, environment["SHELL"]);
-  const script = ["{", ...resetState(spec.limits), "} 2> /dev/null", ...exports, `${run} ${input}`];
+  const script = ["{", ...resetState(spec), "} 2> /dev/null", ...exports, `${run} ${input}`];
   return `${script.join("\n")}\n`;
 }
 

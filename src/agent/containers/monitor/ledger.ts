@@ -14,6 +14,7 @@ import { readText, withLocalFile, writeOnce } from "./local-file.ts";
  *     exceeded disk <bytes>            the kill that follows is for taking more than that
  *     exceeded disk <bytes> full       the same, because it kept writing to a nearly full disk
  *     exceeded memory <bytes>          the same, after the kernel has killed one of its processes for that
+ *     short of memory                  the kill that follows is because its host is short of memory
  *     survived oom <count>             OOM kills from before an upgrade, which do not count
  *     grace <seconds>                  for the kill that a shutdown of the host makes
  *     shutdown                         its host shuts down; counts unless a kill or the exit came first
@@ -36,6 +37,7 @@ export interface Ledger {
   readonly filledDisk?: true;
   /** In bytes; the kernel killed one of its processes for using more. */
   readonly memoryLimit?: number;
+  readonly memoryShortage?: true;
   readonly survivedOomKills?: number;
   readonly shutdownGraceSeconds?: number;
   readonly shutdown?: true;
@@ -58,6 +60,7 @@ export type AgentEntry =
   | "child void"
   | `exceeded ${"disk" | "memory"} ${number}`
   | `exceeded disk ${number} full`
+  | "short of memory"
   | `survived oom ${number}`
   | `${"kill" | "grace"} ${string}`;
 
@@ -82,6 +85,7 @@ export function parseLedger(text: string): Ledger {
     else if (kind === "failed") ledger.failure ??= words.join(" ");
     else if (kind === "exceeded" && words[0] === "disk" && Number.isSafeInteger(Number(words[1]))) ledger.diskLimit = Number(words[1]);
     else if (/^exceeded memory \d+$/.test(line)) ledger.memoryLimit = Number(words[1]);
+    else if (line === "short of memory") ledger.memoryShortage = true;
     else if (/^survived oom \d+$/.test(line)) ledger.survivedOomKills ??= Number(words[1]);
     else if (kind === "grace" && Number.isFinite(Number(words[0]))) ledger.shutdownGraceSeconds = Number(words[0]);
     else if (kind === "shutdown" && ledger.graceSeconds === undefined && ledger.exit === undefined) ledger.shutdown = true;

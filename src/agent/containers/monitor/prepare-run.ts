@@ -8,7 +8,7 @@ import type { RunSpec } from "../../../core/interfaces/containers.ts";
 import { isOwnLog } from "../../../core/interfaces/task-logs.ts";
 import type { Account } from "../host/account.ts";
 import type { HostTools } from "../host/host-tools.ts";
-import { launchScript } from "./launch-script.ts";
+import { launchScript, type LaunchSpec } from "./launch-script.ts";
 import { type AgentEntry, createLedger } from "./ledger.ts";
 import { writeForMonitor } from "./local-file.ts";
 import { writeMonitorScript } from "./monitor-script.ts";
@@ -25,7 +25,7 @@ export async function prepareLedger(runDirectory: string, entries?: readonly Age
 /** Writes the files that a monitor needs before it is spawned. A new ledger begins with `entries`. Rejects with a system error, or `invalid`. */
 export async function prepareRun(
   runDirectory: string,
-  spec: RunSpec,
+  spec: RunSpec & LaunchSpec,
   account: Account | undefined,
   tools: HostTools,
   entries?: readonly AgentEntry[],

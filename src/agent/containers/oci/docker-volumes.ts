@@ -4,6 +4,7 @@
  *
  *     <bundle>/tmpfs/<n>           mount point of a tmpfs
  *     <bundle>/anonymous/<n>       anonymous volume of a privileged container; removed with the run
+ *     <bundle>/nested/<n>          mount point of an anonymous volume that is inside another mount
  *     <volumes>/<name>/data        named volume; <name> appears by one rename, so a volume is complete or absent
  *     <volumes>/.<run id>          a named volume that is being filled
  */
@@ -12,6 +13,7 @@ import { MesarchError } from "../../../util/base/errors.ts";
 import { makeDirectory } from "../../../util/files/make-directory.ts";
 import type { RunContainer, RunVolume } from "../../../core/interfaces/run-container.ts";
 import { quote } from "../monitor/launch-script.ts";
+import { nestedVolumesOf } from "./nested-mounts.ts";
 
 export interface VolumeDirectories {
   readonly bundle: string;
@@ -60,8 +62,8 @@ export async function readyDockerVolumes(
   runId: string,
   container: RunContainer,
   directories: VolumeDirectories,
-): Promise<{ readonly volumes: RunVolume[]; readonly lines: string[] }> {
-  const { tmpfs = [], namedVolumes = [] } = container;
+): Promise<{ readonly volumes: RunVolume[]; readonly tmpfs: RunVolume[]; readonly lines: string[] }> {
+  const { tmpfs = [], namedVolumes = [], mountAccess = [] } = container;
   const volumes: RunVolume[] = [];
   const lines: string[] = [];
   for (const [at, { target, options }] of tmpfs.entries()) {
@@ -69,8 +71,9 @@ export async function readyDockerVolumes(
     await makeDirectory(source, 0o700);
     lines.push(`mount -t tmpfs -o ${quote(options.join(","))} tmpfs ${quote(source)}`);
     // A bind mount inherits "ro" and the other flags, which the runtime would reset if it remounted it.
-    volumes.push({ source, target, isReadOnly: false });
+    volumes.push({ source, target, isReadOnly: mountAccess.some(({ path }) => path === target) });
   }
+  const tmpfsVolumes = [...volumes];
   for (const { name, target, isReadOnly, copiesImage } of namedVolumes) {
     const { named, root } = directories;
     if (named === undefined) throw new MesarchError("refused", "this agent keeps no named volumes");
@@ -83,11 +86,19 @@ export async function readyDockerVolumes(
     volumes.push({ source: join(namedVolumeDirectory(named, name), "data"), target, isReadOnly });
   }
   lines.push(...anonymousVolumeLines(container, directories));
-  return { volumes, lines: lines.length === 0 ? [] : [VOLUME_FUNCTIONS, ...lines] };
+  for (const [at, target] of nestedVolumesOf(container).entries()) {
+    const source = join(directories.bundle, "nested", String(at));
+    await makeDirectory(source, 0o700);
+    // The runtime mounts it again after the mount around it. A link to the root would give the container a writable root.
+    const isDirectory = `[ "$found" != ${quote(directories.root)} ] && [ -d "$found" ]`;
+    lines.push(`in_root ${quote(directories.root)} ${quote(target)} && { ! { ${isDirectory}; } || mount --bind "$found" ${quote(source)}; }`);
+    volumes.push({ source, target, isReadOnly: false });
+  }
+  return { volumes, tmpfs: tmpfsVolumes, lines: lines.length === 0 ? [] : [VOLUME_FUNCTIONS, ...lines] };
 }
 
 /**
- * An anonymous volume is mounted into the root before the runtime's mounts, so it never hides the sandbox or another volume. It is
+ * An anonymous volume is mounted into the root before the runtime's mounts, so by itself it hides no other mount. It is
  * that directory of the root itself, which stays writable when the root becomes read-only. A privileged container gets a copy on the
  * agent's disk instead, because a container engine inside it cannot keep its layers on an overlay file system.
  */

@@ -10,7 +10,8 @@ export const namespaces: Isolator = (configuration, { container, isUnified }) =>
   if (container.sharesProcesses !== true) own.push({ type: "pid" });
   if (container.sharesMemory !== true) own.push({ type: "ipc", ...(container.groupIpc && { path: container.groupIpc.namespace }) });
   // A container on the host's network also has the host's name, unless it requests another.
-  if (hostname !== undefined || domainname !== undefined || (network !== undefined && container.sharesHostname !== true)) own.push({ type: "uts" });
+  const sharesHostname = container.sharesHostname ?? network === undefined;
+  if (hostname !== undefined || domainname !== undefined || !sharesHostname) own.push({ type: "uts" });
   if (hostname !== undefined) configuration.hostname = hostname;
   // runc supports the field `domainname` only since 1.2.
   if (domainname !== undefined) (configuration.linux.sysctl ??= {})["kernel.domainname"] = domainname;

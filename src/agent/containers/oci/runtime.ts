@@ -37,8 +37,10 @@ import { findRunUser } from "./granted-user.ts";
 import { findDeviceNodes } from "./host-devices.ts";
 import { prepareNameFiles } from "./host-names.ts";
 import { addInit, findInitTools, type InitTools, programEnvironment } from "./init.ts";
+import { relayLines } from "./loopback-relay.ts";
 import { mountLine } from "./mount-line.ts";
 import { type ProtectedMountPoints, protectMountPoints } from "./mount-points.ts";
+import { mountAccessLines, mountPointLines } from "./nested-mounts.ts";
 import {
   hasNestedSandbox,
   mountNestedSandbox,
@@ -161,6 +163,9 @@ export class ContainerRuntime {
     const copies = imageCopyLines(container, own.volumes, rootDirectory, grant && user);
     const docker = await readyDockerVolumes(spec.runId, container, { bundle, root: rootDirectory, named: namedVolumes });
     const all = [...images.volumes, ...secrets.volumes, ...docker.volumes, ...own.volumes];
+    const changeable = [...images.volumes, ...docker.tmpfs, ...own.volumes.filter(({ isInWritableVolume }) => isInWritableVolume === true)];
+    const access = mountAccessLines(container, { images: images.volumes, tmpfs: docker.tmpfs }, user, grant !== undefined);
+    const inside = container.root === undefined ? [] : [...access, ...mountPointLines(all, changeable)];
     const volumes = hasRro ? all : await withReadOnlySubmounts(all);
     const nested = await shareNestedSandboxes(bundle, { ...container, volumes }, this.#options.hidden[0]);
     const points: ProtectedMountPoints =
@@ -202,7 +207,8 @@ export class ContainerRuntime {
       ...names.lines,
       ...secrets.lines,
       ...nested.lines,
-      ...(await inFile(join(bundle, MOUNTS), [...images.lines, ...docker.lines, ...own.lines, ...copies, ...points.lines])),
+      ...(await inFile(join(bundle, MOUNTS), [...images.lines, ...docker.lines, ...own.lines, ...copies, ...inside, ...points.lines])),
+      ...(container.loopbackRelay === undefined ? [] : relayLines(bundle, container.loopbackRelay, user, grant !== undefined)),
     ];
     const script = this.#script(bundle, spec, container, lines, groups.own);
     return { shell: false, value: "unshare", arguments: ["unshare", "--mount", "--propagation", "slave", "/bin/sh", "-c", script] };

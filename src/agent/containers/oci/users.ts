@@ -24,7 +24,8 @@ export async function findContainerUser(
   ifUnknown?: UnknownUser,
 ): Promise<ContainerUser> {
   if (layers === undefined) return onHost(user);
-  if (user === undefined || user === "") return ROOT;
+  // As in Docker, root has the groups that the image gives it. An image that names no user needs no valid account files.
+  if (user === undefined || user === "") return findContainerUser("0", layers).catch(() => ROOT);
   const { name, group } = splitUser(user);
   const [passwd, groups] = await Promise.all([rowsOf(layers, "etc/passwd"), rowsOf(layers, "etc/group")]);
   const found = inImage(name || "0", passwd, groups);

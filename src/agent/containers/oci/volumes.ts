@@ -13,6 +13,7 @@ import { quote } from "../monitor/launch-script.ts";
 import type { ContainerUser } from "./configuration.ts";
 import { VOLUME_FUNCTIONS } from "./docker-volumes.ts";
 import { mountLine } from "./mount-line.ts";
+import { nestedVolumesOf } from "./nested-mounts.ts";
 import { checkPathInVolume, openInSandbox, orFail, stageVolume } from "./volume-sources.ts";
 
 /** Returns the volumes, after creating their sources where required. Rejects with a system error, or `invalid`. */
@@ -68,7 +69,7 @@ async function checkPathsInVolumes(container: RunContainer, user: ContainerUser,
   const { sandbox, workingDirectory, images = [], secrets = [], tmpfs = [], namedVolumes = [], devices = [] } = container;
   const volumes = container.volumes.map((volume) => ({ ...volume, target: resolve(sandbox, volume.target) }));
   const mounts = [...images, ...secrets, ...tmpfs, ...namedVolumes, ...devices, ...volumes];
-  const paths = [workingDirectory, ...mounts.map(({ target }) => target)];
+  const paths = [workingDirectory, ...mounts.map(({ target }) => target), ...nestedVolumesOf(container)];
   for (const path of paths) await checkPathInVolume(resolve(sandbox, path), volumes, user, grant);
 }
 

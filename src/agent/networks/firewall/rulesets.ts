@@ -1,5 +1,5 @@
 /** Reads the rules that other programs have in the host's firewall. */
-import { findNft, TABLE } from "../isolation/support.ts";
+import { findNft, GUARD_TABLE, TABLE } from "../isolation/support.ts";
 import { runTool } from "../tools.ts";
 
 /** Returns the output of `iptables-save`, without the rules of containers. It is empty if the rules cannot be read. */
@@ -9,7 +9,7 @@ export function readIptables(): Promise<string> {
 
 /** Returns the output of `nft list ruleset`, without the tables of the isolation. It is empty if the rules cannot be read. */
 export async function readNftables(): Promise<string> {
-  const omitted = `sed '/^table [a-z]* ${TABLE} {$/,/^}$/d' | grep -v -e "jump MESARCH-" -e "jump CNI-" -e ctorigsrc`;
+  const omitted = `sed -E '/^table [a-z]* (${TABLE}|${GUARD_TABLE}) [{]/,/^[}]$/d' | grep -v -e "jump MESARCH-" -e "jump CNI-" -e ctorigsrc`;
   return findNft()
     .then((nft) => runTool(["sh", "-c", `"$0" --terse list ruleset | ${omitted}`, nft]))
     .catch(() => "");

@@ -1,25 +1,28 @@
 /** Keeps a host's rules of isolation in step with its membership, its runs and their policies (section 25). */
 import { existsSync } from "node:fs";
-import { stat } from "node:fs/promises";
 import type { Membership } from "../../../core/interfaces/network-host.ts";
 import type { Subjects } from "../../../core/interfaces/network-subjects.ts";
-import type { NetworkPolicy } from "../../../core/model/network-policy.ts";
+import { contains, parseAddress, parseRange } from "../../../core/model/cluster-network.ts";
+import type { NetworkIdentity, NetworkPolicy } from "../../../core/model/network-policy.ts";
 import { anySignal, abortable, delay } from "../../../util/async/abort.ts";
 import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
-import { MesarchError } from "../../../util/base/errors.ts";
+import { MesarchError, toMesarchError } from "../../../util/base/errors.ts";
+import { unmappedAddress } from "../../../util/net/connect.ts";
+import type { FollowerOptions } from "../../services-api/follower.ts";
 import { TUNNEL_DEVICE } from "../cluster/devices.ts";
 import { PROBE_RUN_ID } from "../cluster/probe.ts";
-import { ANONYMOUS, Labels, PROBES, type Sender } from "./labels.ts";
+import { ANONYMOUS, Labels, PROBES } from "./labels.ts";
 import { IsolationTables, watchDeletions } from "./nftables.ts";
 import type { RunPolicies } from "./policies.ts";
-import { PolicyFeed, type PolicyFeedOptions } from "./policy-feed.ts";
+import { PolicyFeed } from "./policy-feed.ts";
 import { type Access, type Endpoint, isolationRules } from "./rules.ts";
 import { RunPorts } from "./run-ports.ts";
+import { RunUsers, type RunUsersOptions } from "./run-users.ts";
 import { accessOf, userIdentities } from "./senders.ts";
 import { checkIsolation } from "./support.ts";
 import { RulesWatcher, type WatcherFiles } from "./watcher.ts";
 
-export interface HostIsolationOptions extends PolicyFeedOptions {
+export interface HostIsolationOptions extends FollowerOptions, RunUsersOptions {
   /** Holds the networks of all runs. */
   readonly directory: string;
   readonly policies: RunPolicies;
@@ -28,17 +31,20 @@ export interface HostIsolationOptions extends PolicyFeedOptions {
   readonly stored: Membership | undefined;
   /** Resolves when the agent has recovered its runs. */
   readonly subjects: Promise<Subjects>;
-  readonly sandbox: (runId: string) => string;
   /** The uids of the daemons. */
   readonly hostUsers: () => readonly number[];
   /** Called when rules that another program had removed are back. */
   readonly onRestored: () => void;
+  /** Called once each time that the guard stays missing (25.8). The rules still hold, so containers may start. */
+  readonly onUnguarded: () => void;
 }
 
 const PROBE_ACCESS: Access = { sender: PROBES, admitted: [PROBES], isInternal: false };
 /** For a run that the agent has forgotten, until it has left its networks. */
 const NO_ACCESS: Access = { sender: ANONYMOUS, admitted: [], isInternal: true };
 const MONITOR_RESTART_MS = 1_000;
+/** A watcher that works needs about 20 s to replace a lost guard and to confirm that. */
+const GUARD_TIMEOUT_MS = 30_000;
 
 export class HostIsolation {
   readonly #options: HostIsolationOptions;
@@ -47,8 +53,9 @@ export class HostIsolation {
   readonly #ports: RunPorts;
   readonly #feed: PolicyFeed;
   readonly #queue = new KeyedQueue();
-  /** The uids of runs. Until a run's process has started, its sandbox may belong to another user. */
-  readonly #users = new Map<string, { readonly uid: number; readonly isFinal: boolean }>();
+  readonly #users: RunUsers;
+  /** The addresses of this host's containers, as of the last update. */
+  #addresses: ReadonlySet<string> = new Set();
   /** Undefined while the network is not isolated. */
   #target: { readonly settings: Membership["settings"]; readonly labels: Labels } | undefined;
   /** Those of the last update, by listed policy or by the text of a starting policy. */
@@ -58,6 +65,8 @@ export class HostIsolation {
   #switching: Promise<void> | undefined;
   #next: Promise<void> | undefined;
   #mustVerify = false;
+  /** When to report the missing guard. Infinity once it has been reported. */
+  #guardDeadline: number | undefined;
   #toggled = new AbortController();
 
   constructor(options: HostIsolationOptions) {
@@ -65,6 +74,7 @@ export class HostIsolation {
     this.#watcher = new RulesWatcher(options.watcher);
     this.#tables = new IsolationTables(this.#watcher);
     this.#ports = new RunPorts(options.directory);
+    this.#users = new RunUsers(options);
     this.#feed = new PolicyFeed(options, { receive: (listed) => void (options.policies.listed = listed), apply: () => this.#update() });
     this.#setTarget(options.stored);
   }
@@ -111,8 +121,40 @@ export class HostIsolation {
 
   /** Resolves when the processes of this user on the host's network have the identity of the run's owner. Rejects with `unavailable`. */
   async addUser(runId: string, uid: number): Promise<void> {
-    this.#users.set(runId, { uid, isFinal: false });
+    this.#users.setOwn(runId, uid);
     await this.#updateForStart();
+  }
+
+  /**
+   * Like `addUser`, for a nested container or session of the run. The user is also recorded without isolation, which may begin later.
+   * In a run with its own network, only the fetcher is on the host's.
+   */
+  async addFurtherUser(runId: string, uid: number, fetches: boolean): Promise<void> {
+    const subjects = await this.#options.subjects;
+    if (subjects.get(runId)?.hasOwnNetwork === true && !fetches) return;
+    const added = this.#queue.run("", () => this.#users.addFurther(runId, uid, subjects));
+    await added.catch((error: unknown) => (this.isActive ? Promise.reject(toMesarchError(error)) : undefined));
+    if (this.isActive) await this.#updateForStart();
+  }
+
+  /** Gives the uid an identity until the result is disposed of. Rejects with `unavailable`. */
+  async holdUser(uid: number, identity: NetworkIdentity): Promise<Disposable> {
+    const hold = this.#users.hold(uid, identity);
+    try {
+      await this.#updateForStart();
+      return hold;
+    } catch (error) {
+      hold[Symbol.dispose]();
+      throw error;
+    }
+  }
+
+  /** Whether the IP address is in the isolated cluster network, or that of a container on this host's bridge. */
+  isIsolated(ip: string): boolean {
+    if (this.#target === undefined) return false;
+    const text = unmappedAddress(ip);
+    const [range, address] = [parseRange(this.#target.settings.range), parseAddress(text)];
+    return this.#addresses.has(text) || (range !== undefined && address !== undefined && contains(range, address));
   }
 
   /** Whether a container has this MAC address. A second one with it would draw the first one's frames to its own port. */
@@ -190,13 +232,25 @@ export class HostIsolation {
     const mustVerify = this.#mustVerify;
     this.#mustVerify = false;
     const isDamaged = mustVerify && (await this.#tables.detectDamage());
-    const [endpoints, users] = [await this.#endpoints(subjects), await this.#userIdentities(subjects)];
+    const endpoints = await this.#endpoints(subjects);
+    const users = userIdentities(await this.#users.claims(subjects), this.#options.hostUsers());
+    this.#addresses = new Set(endpoints.map(({ address }) => address));
     const tunnelPort = settings.isEncrypted ? undefined : settings.port;
     const { netdev, ...others } = isolationRules({ labels, range: settings.range, tunnelPort, endpoints, users });
     // The other tables must exist before the tunnel does, and this one needs its device.
     await this.#tables.set(existsSync(`/proc/sys/net/ipv4/conf/${TUNNEL_DEVICE}`) ? { ...others, netdev } : others);
     if (isDamaged) this.#options.onRestored();
-    if (mustVerify) await this.#watcher.ensureRunning();
+    if (!mustVerify) return;
+    await this.#watcher.ensureRunning();
+    this.#checkGuard();
+  }
+
+  #checkGuard(): void {
+    const now = this.#options.clock.now();
+    this.#guardDeadline = this.#watcher.hasGuard ? undefined : (this.#guardDeadline ?? now + GUARD_TIMEOUT_MS);
+    if (now < (this.#guardDeadline ?? Infinity)) return;
+    this.#guardDeadline = Infinity;
+    this.#options.onUnguarded();
   }
 
   async #endpoints(subjects: Subjects): Promise<Endpoint[]> {
@@ -219,24 +273,6 @@ export class HostIsolation {
     return endpoints;
   }
 
-  /** A sandbox belongs to the user of its task. */
-  async #userIdentities(subjects: Subjects): Promise<Map<number, Sender>> {
-    const living = new Set(subjects.living());
-    for (const runId of this.#users.keys()) if (!living.has(runId)) this.#users.delete(runId);
-    const tasks: { uid: number; owner: string }[] = [];
-    for (const runId of living) {
-      const subject = subjects.get(runId);
-      if (subject === undefined || subject.hasOwnNetwork) continue;
-      if (subject.isRunning && this.#users.get(runId)?.isFinal !== true) {
-        const sandbox = await stat(this.#options.sandbox(runId)).catch(() => undefined);
-        if (sandbox !== undefined) this.#users.set(runId, { uid: sandbox.uid, isFinal: true });
-      }
-      const uid = this.#users.get(runId)?.uid;
-      if (uid !== undefined) tasks.push({ uid, owner: subject.policy.identity.owner });
-    }
-    return userIdentities(tasks, this.#options.hostUsers());
-  }
-
   /** The isolation stays active if this fails, so that the next call repeats it. */
   #remove(): Promise<void> {
     return this.#queue.run("", async () => {
@@ -248,10 +284,11 @@ export class HostIsolation {
           () => false,
         ));
       await this.#watcher.dismiss();
+      this.#guardDeadline = undefined;
       if (canHaveRules) await this.#tables.set({});
       this.#setTarget(undefined);
       this.#feed.setNeeded(false);
-      this.#users.clear();
+      this.#users.forget();
       this.#options.policies.listed = new Map();
       await this.#options.policies.keep(new Map());
     });

@@ -24,7 +24,7 @@ export class IsolationTables {
   async set(rules: Ruleset): Promise<void> {
     const families = FAMILIES.filter((family) => rules[family] !== undefined);
     const script = [...REMOVAL, ...families.map((family) => `table ${family} ${TABLE} {\n${rules[family]}\n}`)].join("\n");
-    if (families.length > 0) await this.#watcher.save(script);
+    if (rules.guard !== undefined) await this.#watcher.save(script, rules.guard);
     if (script === this.#applied?.script) return;
     this.#applied = undefined;
     await runTool([await findNft(), "--file", "-"], [script]);

@@ -7,8 +7,9 @@
  *
  * While a transaction replaces the tables, a packet can miss an entry of a map. Each such miss must end in a drop.
  */
-import { TENANT_IDS } from "../../containers/host/tenant-account.ts";
+import { HELPER_IDS, TENANT_IDS } from "../../containers/host/tenant-account.ts";
 import { TUNNEL_DEVICE } from "../cluster/devices.ts";
+import { guardScript, markingRules, PRIORITIES, unmarkingChains } from "./guard.ts";
 import { ANONYMOUS, CONNECTION_MARKS, HOSTS, type Labels, type Sender } from "./labels.ts";
 import { type BridgePort, BRIDGES } from "./ports.ts";
 
@@ -35,11 +36,11 @@ export interface IsolationFacts {
   readonly users: ReadonlyMap<number, Sender>;
 }
 
-/** The contents of the table of each family. */
-export type Ruleset = Readonly<Partial<Record<"bridge" | "ip" | "netdev", string>>>;
+/** The contents of the table of each family, and the script of the guard. */
+export type Ruleset = Readonly<Partial<Record<"bridge" | "ip" | "netdev" | "guard", string>>>;
 
 const OWN_BRIDGES = `{ ${BRIDGES.map(quoted).join(", ")} }`;
-const TENANTS = `${TENANT_IDS.first}-${TENANT_IDS.first + TENANT_IDS.count - 1}`;
+const TENANTS = `${TENANT_IDS.first}-${HELPER_IDS.first + HELPER_IDS.count - 1}`;
 /** The tunnel's outer packet keeps the socket of the inner one, so only this mark distinguishes it from a user's datagram. */
 const ENCAPSULATED = 0x6d00_0000;
 /**
@@ -52,7 +53,12 @@ const HAS_CONNECTION_MARK = `ct mark & 0xffff0000 == ${CONNECTION_MARKS}`;
 export function isolationRules(facts: IsolationFacts): Required<Ruleset> {
   const senders = [...new Set([ANONYMOUS, ...facts.endpoints.map(({ access }) => access.sender), ...facts.users.values()])];
   const ip = [...addressSets(facts), ...hooks(facts), ...localChains(facts, senders), ...tunnelChains(facts), ...markingChains(facts)];
-  return { bridge: bridgeTable(facts.endpoints).join("\n"), ip: ip.join("\n"), netdev: labelTable(facts, senders).join("\n") };
+  return {
+    bridge: [...bridgeTable(facts.endpoints), ...unmarkingChains("bridge")].join("\n"),
+    ip: [...ip, ...unmarkingChains("ip")].join("\n"),
+    netdev: labelTable(facts, senders).join("\n"),
+    guard: guardScript(facts.endpoints.map(({ device }) => device)),
+  };
 }
 
 function bridgeTable(endpoints: readonly Endpoint[]): string[] {
@@ -78,17 +84,17 @@ function bridgeTable(endpoints: readonly Endpoint[]): string[] {
       "ifname : ether_addr",
       each(({ bridgeMac }) => ` : ${bridgeMac}`),
     ),
-    hook("prerouting", "-200", [
+    filter("bridge", "prerouting", [
       "iifname != @ports accept",
       "ether type ip iifname . ether saddr . ip saddr @sources meta pkttype set host ether daddr set iifname map @gateways accept",
       "ether type arp iifname . ether saddr . arp saddr ip @sources iifname . arp saddr ether . arp saddr ip @sources accept",
       "drop",
     ]),
     // Frames for these reserved addresses skip the hook above.
-    hook("input", "-200", ["iifname @ports ether daddr & ff:ff:ff:ff:ff:f0 == 01:80:c2:00:00:00 drop"]),
-    hook("forward", "-200", ["oifname @ports iifname != @ports drop"]),
+    filter("bridge", "input", ["iifname @ports ether daddr & ff:ff:ff:ff:ff:f0 == 01:80:c2:00:00:00 drop"]),
+    filter("bridge", "forward", ["oifname @ports iifname != @ports drop"]),
     // A bridge floods the frames for an address that it has not learned.
-    hook("postrouting", "-200", ["oifname != @ports accept", "ether type arp accept", "oifname . ip daddr @destinations accept", "drop"]),
+    filter("bridge", "postrouting", ["oifname != @ports accept", "ether type arp accept", "oifname . ip daddr @destinations accept", "drop"]),
   ];
 }
 
@@ -132,7 +138,7 @@ function hooks({ range, tunnelPort }: IsolationFacts): string[] {
   // The agent's iptables rules do this too, but only the agent restores those after a reload.
   const closeTunnel = (match: string): string[] => (tunnelPort === undefined ? [] : [`${match} udp dport ${tunnelPort} drop`]);
   return [
-    hook("forward", "-10", [
+    filter("ip", "forward", [
       'iifname != "mesarch*" oifname != "mesarch*" accept',
       ...closeTunnel('oifname != "mesarch*"'),
       `iifname ${OWN_BRIDGES} ip saddr @containers ether saddr . ip saddr != @sources drop`,
@@ -150,7 +156,7 @@ function hooks({ range, tunnelPort }: IsolationFacts): string[] {
       `iifname ${OWN_BRIDGES} goto from_container`,
       "goto refuse",
     ]),
-    hook("input", "-10", [
+    filter("ip", "input", [
       ...closeTunnel('iifname "mesarch*"'),
       `iifname != ${OWN_BRIDGES} accept`,
       "ct state related accept",
@@ -159,7 +165,7 @@ function hooks({ range, tunnelPort }: IsolationFacts): string[] {
       "meta l4proto { tcp, udp } th dport 53 accept",
       `ip saddr @internal ip daddr != ${range} goto refuse`,
     ]),
-    hook("output", "-10", [
+    filter("ip", "output", [
       ...(tunnelPort === undefined ? [] : guard),
       "ip daddr != @containers accept",
       // The host routes between neighbours, and would redirect them to the direct path.
@@ -303,6 +309,11 @@ function labelTable({ labels, tunnelPort }: IsolationFacts, senders: readonly Se
       `meta mark set ${tunnelPort === undefined ? 0 : ENCAPSULATED}`,
     ]),
   ];
+}
+
+/** A filtering chain. It marks the packets that it checks, for the guard. */
+function filter(family: keyof typeof PRIORITIES, name: string, rules: readonly string[]): string {
+  return hook(name, String(PRIORITIES[family]), [...markingRules(family, name), ...rules]);
 }
 
 function hook(name: string, priority: string, rules: readonly string[]): string {

@@ -1,5 +1,5 @@
 /** Turns policies and the users of tasks into the senders that the rules name (25.1). */
-import { admittedIdentities, identityKey, type NetworkPolicy } from "../../../core/model/network-policy.ts";
+import { admittedIdentities, identityKey, type NetworkIdentity, type NetworkPolicy } from "../../../core/model/network-policy.ts";
 import { ANONYMOUS, type Sender } from "./labels.ts";
 import type { Access } from "./rules.ts";
 
@@ -8,15 +8,19 @@ export function accessOf(policy: NetworkPolicy): Access {
   return { sender: identityKey(policy.identity), admitted, isInternal: policy.isInternal === true };
 }
 
+export interface UserClaim {
+  readonly uid: number;
+  /** Undefined for the user of a run that has ended, whose last processes may still exist. */
+  readonly identity: NetworkIdentity | undefined;
+}
+
 /** `hostUsers` are those of the daemons. They and root count as the host, whichever tasks they run. */
-export function userIdentities(
-  tasks: readonly { readonly uid: number; readonly owner: string }[],
-  hostUsers: readonly number[],
-): Map<number, Sender> {
+export function userIdentities(claims: readonly UserClaim[], hostUsers: readonly number[]): Map<number, Sender> {
+  const ofTasks = claims.filter(({ uid }) => uid !== 0 && !hostUsers.includes(uid)).toSorted((a, b) => a.uid - b.uid);
   const users = new Map<number, Sender>();
-  for (const { uid, owner } of tasks.toSorted((a, b) => a.uid - b.uid)) {
-    const sender = identityKey({ owner, groups: [] });
-    if (uid !== 0 && !hostUsers.includes(uid)) users.set(uid, (users.get(uid) ?? sender) === sender ? sender : ANONYMOUS);
+  for (const [uid, ofUser] of Map.groupBy(ofTasks, (claim) => claim.uid)) {
+    const [sender = ANONYMOUS, ...others] = new Set(ofUser.flatMap(({ identity }) => (identity === undefined ? [] : [identityKey(identity)])));
+    users.set(uid, others.length === 0 ? sender : ANONYMOUS);
   }
   return users;
 }

@@ -5,6 +5,8 @@ import { runTool } from "../tools.ts";
 
 /** The name of the tables in each family. */
 export const TABLE = "mesarch-isolation";
+/** The name of the tables that the watcher owns; see guard.ts. */
+export const GUARD_TABLE = "mesarch-guard";
 export const FAMILIES = ["bridge", "ip", "netdev"] as const;
 /** These commands also succeed if a table is missing. */
 export const REMOVAL: readonly string[] = FAMILIES.flatMap((family) => [`add table ${family} ${TABLE}`, `delete table ${family} ${TABLE}`]);

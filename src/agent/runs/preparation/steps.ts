@@ -3,7 +3,9 @@ import type { Input } from "../../../core/agent/input.ts";
 import type { RunSpec } from "../../../core/interfaces/containers.ts";
 import type { Fetcher } from "../../../core/interfaces/fetcher.ts";
 import type { TaskVolumes } from "../../../core/interfaces/task-volumes.ts";
+import { FACT_LIMITS } from "../../../core/model/image-facts.ts";
 import { labelOf, REQUIRES_VOLUMES_LABEL } from "../../../core/model/labels.ts";
+import type { LeftOutEdits } from "../../../core/model/local-mounts.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { printable } from "../../../util/base/printable.ts";
 import type { Provisioner } from "../provisioner.ts";
@@ -37,16 +39,19 @@ export function preparationSteps(dependencies: StepDependencies): readonly Prepa
     ...(protectPorts === undefined ? [] : [closePrivatePorts(protectPorts)]),
     identifyUser(isolateUser, ({ containerRequest }) => containerRequest.command.uris.length > 0),
     fetchUris(fetcher),
-    forContainers((preparation, signal) => provisioner.pullImages(preparation, signal)),
+    forContainers((preparation, signal) =>
+      provisioner.pullImages(preparation, signal, (message) => deliver({ kind: "imageAwaited", runId: preparation.spec.runId, message })),
+    ),
     reportImage(provisioner, deliver),
     forContainers((preparation) => provisioner.joinNetworks(preparation)),
     forContainers((preparation, signal) => provisioner.joinGroupTable(preparation, signal)),
     forContainers((preparation) => provisioner.joinGroupIpc(preparation)),
     forContainers((preparation) => provisioner.describeContainer(preparation)),
     forContainers((preparation) => provisioner.nameContainer(preparation)),
+    forContainers((preparation) => provisioner.addLoopbackRelay(preparation)),
     identifyUser(isolateUser, ({ networks }) => networks === undefined),
     ...(prepareCopies === undefined ? [] : [prepareSet(prepareCopies)]),
-    ...(volumes === undefined ? [] : [provideVolumes(volumes, provisioner)]),
+    ...(volumes === undefined ? [] : [provideVolumes(volumes, provisioner, deliver)]),
   ];
 }
 
@@ -72,12 +77,24 @@ function prepareSet(run: PreparationStep["run"]): PreparationStep {
 }
 
 /** Must follow the fetcher, which could otherwise write into a volume, and the description of the container, which determines the user. */
-function provideVolumes(host: Pick<TaskVolumes, "prepare">, provisioner: Provisioner): PreparationStep {
+function provideVolumes(host: Pick<TaskVolumes, "prepare">, provisioner: Provisioner, deliver: (input: Input) => void): PreparationStep {
   return {
     run: (preparation, signal) => {
-      const { volumes } = preparation.containerRequest;
+      const { volumes, instance } = preparation.containerRequest;
       if (volumes === undefined) return preparation;
-      return host.prepare(preparation.spec, volumes, provisioner.fillsOf(preparation, signal)).then((spec) => ({ ...preparation, spec }));
+      const leftOutEdits: LeftOutEdits[] = [];
+      const onLeftOut = (edits: LeftOutEdits): void => {
+        const root = preparation.provided?.root;
+        if (instance === undefined || root === undefined || leftOutEdits.push(edits) > FACT_LIMITS.directories) return;
+        deliver({
+          kind: "imageRead",
+          runId: preparation.spec.runId,
+          facts: { ...provisioner.factsOf(instance, root), leftOutEdits: [...leftOutEdits] },
+        });
+      };
+      return host
+        .prepare(preparation.spec, volumes, { ...provisioner.fillsOf(preparation, signal), onLeftOut })
+        .then((spec) => ({ ...preparation, spec }));
     },
     failure: (runId, reason, code) =>
       code === "invalid" || code === "refused"
@@ -112,12 +129,20 @@ function identifyUser(isolateUser: StepDependencies["isolateUser"], isNeeded: (p
 
 function fetchUris(fetcher: Fetcher): PreparationStep {
   const fetch = async (preparation: Preparation, signal: AbortSignal): Promise<Preparation> => {
-    const { runId, sandbox, user, grant } = preparation.spec;
+    const { runId, sandbox, user, grant, tenant } = preparation.spec;
     const { command, container } = preparation.containerRequest;
     // The user may exist only in the image. A restricted run must not borrow another account.
     const mayLackUser = grant === undefined && container !== undefined && imageOf(container) !== undefined;
     await fetcher.fetch(
-      { runId, sandbox, user, uris: command.uris, ...(grant && { grant }), ...(mayLackUser && { fallbackUser: "nobody" }) },
+      {
+        runId,
+        sandbox,
+        user,
+        uris: command.uris,
+        ...(grant && { grant }),
+        ...(tenant && { tenant }),
+        ...(mayLackUser && { fallbackUser: "nobody" }),
+      },
       signal,
     );
     return preparation;

@@ -3,6 +3,7 @@
  * so a new leader resumes every drain by reviewing the agents again (17.6).
  */
 import type { AgentRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
+import { holdIn } from "../../model/address-holds.ts";
 import { instructionOf } from "../../model/copy-labels.ts";
 import { frameworksOn, isEvicting, responsesOf, runsAnything, stopsLast } from "../../registry/agent-maintenance.ts";
 import { mayRun } from "../../registry/task-view.ts";
@@ -160,7 +161,8 @@ function isBusy(state: MasterState, agentId: string): boolean {
 
 /**
  * Only frameworks that are subscribed can acknowledge the end of their tasks, so the others are not waited for (17.4). The writer of
- * a copied volume is the exception, because its last writes may still have to be handed over (21.4).
+ * a copied volume is the exception, because its last writes may still have to be handed over (21.4). An end that holds addresses may stay
+ * unacknowledged for long, so it is not waited for either (28.3).
  */
 function isVacated(state: MasterState, agentId: string, agent: AgentRecord): boolean {
   const { tables, subscriptions } = state;
@@ -169,8 +171,9 @@ function isVacated(state: MasterState, agentId: string, agent: AgentRecord): boo
   if (tables.operations.pendingOn(agentId).records.size > 0) return false;
   if (!state.agents.confirmed.has(agentId)) return true;
   return [...tables.agentIndex(agentId).launches].every((launchId) => {
-    const { settled, frameworkId, info } = tables.tasks.get(launchId)!;
-    return settled || (!subscriptions.byFramework.has(frameworkId) && !writesCopiedVolume(info));
+    const { settled, frameworkId, info, status } = tables.tasks.get(launchId)!;
+    const isAwaited = subscriptions.byFramework.has(frameworkId) && (status === undefined || holdIn(status) === undefined);
+    return settled || (!isAwaited && !writesCopiedVolume(info));
   });
 }
 

@@ -1,11 +1,15 @@
 /** Outstanding offers: in this leader's memory only (10.2), each an amount the allocator has set aside. */
 import { existingKeys, existingValues } from "../../../util/base/existing.ts";
+import { mayHoldAddresses } from "../../model/address-holds.ts";
 import { limits } from "../../model/limits.ts";
 import { offerId } from "../../model/ids.ts";
+import { intersection } from "../../model/resources/fits.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import { topLevelOf } from "../../model/roles.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Offer as OfferMessage, OfferID } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { Event_Type as EventType } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { resourcesOf } from "../../registry/tables/tasks.ts";
 import type { Allocation } from "../../allocator/settings.ts";
 import { offerMessage } from "../../views/mesos/offer.ts";
 import { request } from "./allocation-request.ts";
@@ -60,7 +64,7 @@ export function make(state: MasterState, tx: Tx, allocations: readonly Allocatio
       batch = undefined;
     }
     if (batch === undefined) batches.set(subscription, (batch = { messages: [], bytes: 0 }));
-    const message = toldTo(state, subscription, offer);
+    const message = toldTo(state, subscription, withoutHeldPorts(state, offer));
     batch.messages.push(meetsHold ? { ...message, claims: { ids: holds.offered(state, offer, tx.now) } } : message);
     batch.bytes += bytes;
   }
@@ -198,6 +202,18 @@ export function keep(state: MasterState, subscription: Subscription, amount: Omi
 function bytesOf(tx: Tx, { agentId, role, resources }: Offer, agent: AgentRecord): number {
   const own = 1_024 + resources.entries.length * (64 + 3 * role.length);
   return tx.sizeOf({ table: "agents", id: agentId, record: agent }) + own;
+}
+
+/** The agent would drop a launch on the port of another framework's ended instance, so the message omits it (28.3). */
+function withoutHeldPorts({ tables }: MasterState, offer: Offer): Offer {
+  let { resources } = offer;
+  for (const launchId of tables.agentIndex(offer.agentId).endedInstances) {
+    const row = tables.tasks.get(launchId)!;
+    if (row.settled || row.frameworkId === offer.frameworkId || !mayHoldAddresses(tables.frameworks.get(row.frameworkId)?.info)) continue;
+    const ports = Resources.of(resourcesOf(row).entries.filter(({ name }) => name === "ports"));
+    resources = resources.subtract(intersection(resources, ports))!;
+  }
+  return resources === offer.resources ? offer : { ...offer, resources };
 }
 
 /** The offer as its framework understands it (Mesos 6.1; without MULTI_ROLE there is no allocation_info). */

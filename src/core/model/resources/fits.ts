@@ -69,8 +69,8 @@ export function timesFitting(available: Resources, exact: Resources, plain: Reso
   return general.meets(plain) ? 0 : Math.min(copiesIn(available, exact), copiesIn(generalPurpose(available), general.add(plain)));
 }
 
-/** Returns up to `count` ports: upwards from `from`, and then from the lowest. */
-export function freePorts({ entries }: Resources, from: number, count: number): number[] {
+/** Returns up to `count` ports: upwards from `from`, and then from the lowest. The avoided ones come last. */
+export function freePorts({ entries }: Resources, from: number, count: number, avoided?: ReadonlySet<number>): number[] {
   const ranges: [begin: number, end: number][] = [];
   for (const entry of entries) {
     const pairs = entry.name === "ports" && entry.kind === "ranges" && isGeneralPurpose(entry) ? pairsOf(entry.value) : [];
@@ -78,9 +78,11 @@ export function freePorts({ entries }: Resources, from: number, count: number): 
   }
   ranges.sort(([a], [b]) => a - b);
   const ports = new Set<number>();
-  for (const lowest of [from, 0]) {
-    for (const [begin, end] of ranges) {
-      for (let port = Math.max(begin, lowest); port <= end && ports.size < count; port += 1) ports.add(port);
+  for (const skipped of [avoided, undefined]) {
+    for (const lowest of [from, 0]) {
+      for (const [begin, end] of ranges) {
+        for (let port = Math.max(begin, lowest); port <= end && ports.size < count; port += 1) if (skipped?.has(port) !== true) ports.add(port);
+      }
     }
   }
   return [...ports];

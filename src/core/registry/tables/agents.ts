@@ -34,6 +34,8 @@ export class AgentTable extends OrderedRows<AgentRecord> {
   /** The ids of the unreachable agents, and the number of members of the cluster by host name. */
   readonly unreachable = new Set<string>();
   readonly hostnames = new Map<string, number>();
+  /** The ids of the agents by their principal. No set is empty. */
+  readonly byPrincipal = new Map<string, Set<string>>();
   /** Registration nonce to agent id (8.7). */
   readonly #nonces = new Map<string, string>();
 
@@ -57,12 +59,22 @@ export class AgentTable extends OrderedRows<AgentRecord> {
     const [was, is] = [drainPhaseOf(before), drainPhaseOf(record)];
     if (was !== undefined) count(this.drains, was, -1);
     if (is !== undefined) count(this.drains, is, 1);
+    if (before?.principal !== record?.principal) this.#changePrincipal(id, before?.principal, record?.principal);
     if (before?.registrationNonce !== record?.registrationNonce) this.#renameNonce(id, before, record);
     return before;
   }
 
   byNonce(nonce: string): string | undefined {
     return this.#nonces.get(nonce);
+  }
+
+  #changePrincipal(id: string, before: string | undefined, after: string | undefined): void {
+    if (before !== undefined) {
+      const ids = this.byPrincipal.get(before)!;
+      ids.delete(id);
+      if (ids.size === 0) this.byPrincipal.delete(before);
+    }
+    if (after !== undefined) this.byPrincipal.set(after, (this.byPrincipal.get(after) ?? new Set<string>()).add(id));
   }
 
   #countTotal(before: AgentRecord | undefined, after: AgentRecord | undefined): void {

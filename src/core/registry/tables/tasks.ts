@@ -6,11 +6,13 @@ import { isExecutor } from "../indexes.ts";
 import { Launches } from "../launches.ts";
 import { SharedParts } from "../shared-parts.ts";
 import { OrderedRows } from "./rows.ts";
+import { UploadIndex } from "./upload-index.ts";
 import { priorityOfTask } from "../../model/priority.ts";
 
 export class TaskTable extends OrderedRows<TaskRecord> {
   readonly #parts = new SharedParts();
   readonly launches = new Launches("frameworkId");
+  readonly uploads = new UploadIndex();
   /** The number of rows with the priority `batch`. */
   batchRows = 0;
   readonly #agents: ReadonlyMap<string, AgentRecord>;
@@ -28,6 +30,7 @@ export class TaskTable extends OrderedRows<TaskRecord> {
     const id = shared?.launchId === key ? shared.launchId : key;
     const before = super.apply(id, shared);
     this.launches.change(id, asTask(before), asTask(shared));
+    this.uploads.change(id, before, shared);
     this.batchRows += Number(isBatch(shared)) - Number(isBatch(before));
     return before;
   }

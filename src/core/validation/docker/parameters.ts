@@ -1,11 +1,18 @@
 /** Parses the parameters of a DockerInfo, which are options of `docker run`. An option that is not listed here is rejected. */
 import { printable } from "../../../util/base/printable.ts";
 import { accept, type Checked, refuse } from "../../model/checked.ts";
-import { COPY_IMAGE_ANNOTATION, FILE_ACCESS_ANNOTATION, parseFileAccess } from "../../model/docker-annotations.ts";
+import { COPY_IMAGE_ANNOTATION, FILE_ACCESS_ANNOTATION, parseFileAccess, RAISE_OPEN_FILES_ANNOTATION } from "../../model/docker-annotations.ts";
 import { dockerParameterName } from "../../model/docker-parameter-name.ts";
 import { splitAssignment } from "../../model/docker-values.ts";
 import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, parseMountArgument } from "../../model/image-mounts.ts";
 import { parseStopTimeout } from "../../model/kill-grace.ts";
+import {
+  FILL_UPDATES_ANNOTATION,
+  MOUNT_ACCESS_ANNOTATION,
+  NESTED_VOLUMES_ANNOTATION,
+  parseFillUpdates,
+  parseMountAccess,
+} from "../../model/local-mounts.ts";
 import { GUEST_PARAMETER } from "../../model/shared-volumes.ts";
 import { parseSignal } from "../../model/signals.ts";
 import type { Parameter } from "../../../wire/gen/mesos/v1/mesos.ts";
@@ -49,10 +56,17 @@ const PARAMETERS: ParameterTable = {
   "stop-timeout": (value) => parseStopTimeout(value) !== undefined,
   annotation: (text, settings) => {
     const [name, value = ""] = splitAssignment(text);
+    if (name === RAISE_OPEN_FILES_ANNOTATION) return settings.set({ raisesOpenFileLimit: true });
     if (name === COPY_IMAGE_ANNOTATION) return settings.add("imageCopies", value);
-    if (name !== FILE_ACCESS_ANNOTATION) return true;
-    const access = parseFileAccess(value);
-    return access === undefined ? "use MODE:UID:GID:PATH" : settings.add("fileAccess", access);
+    if (name === NESTED_VOLUMES_ANNOTATION) return settings.add("nestedVolumes", value);
+    if (name === FILL_UPDATES_ANNOTATION) {
+      const updates = parseFillUpdates(value);
+      return updates === undefined ? "use a JSON object with target and service" : settings.add("fillUpdates", updates);
+    }
+    if (name !== FILE_ACCESS_ANNOTATION && name !== MOUNT_ACCESS_ANNOTATION) return true;
+    const [list, access] =
+      name === FILE_ACCESS_ANNOTATION ? (["fileAccess", parseFileAccess(value)] as const) : (["mountAccess", parseMountAccess(value)] as const);
+    return access === undefined ? "use MODE:UID:GID:PATH" : settings.add(list, access);
   },
   // The agent reads these three while it provides images and volumes.
   [FILL_FROM_PARAMETER]: isMountArgument,

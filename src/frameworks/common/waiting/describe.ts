@@ -16,7 +16,12 @@ interface Facts extends Pick<Obstacle, "quota" | "isAboutSiblings"> {
   readonly examples: string;
   /** How to refer to the agent that has `available`. */
   readonly largest: string;
+  /** The field or key with which the user requests the resource. */
+  readonly setting: string;
 }
+
+/** Replaces the names of resources in a remedy, for users who request them under other names. */
+export type Settings = Readonly<Record<string, string>>;
 
 /** For a task that waits although the trial has placed it. */
 export const LAUNCH_PENDING = "an agent has room for it, and its launch is pending";
@@ -26,6 +31,7 @@ const CAUSES_IN_MESSAGE = 3;
 const MAX_EXAMPLES = 3;
 const MAX_TEXT_LENGTH = 120;
 const NOUNS: Readonly<Record<string, string>> = { cpus: "CPUs", mem: "memory", disk: "disk space", gpus: "GPUs" };
+const SETTINGS: Settings = { mem: "mem, which is in MiB", disk: "disk, which is in MiB" };
 const ANY_PORT = "use port 0, which takes any free port";
 
 const TEXTS: Readonly<Record<Cause["code"], (facts: Facts) => [message: string, remedy: string]>> = {
@@ -64,9 +70,9 @@ const TEXTS: Readonly<Record<Cause["code"], (facts: Facts) => [message: string, 
     `port ${subject} is outside the range that agents offer: ${examples}`,
     `Choose a port in that range, or ${ANY_PORT}. To serve clients on port ${subject}, give a service routes, such as routes: [{ ${routeFor(subject)} }].`,
   ],
-  too_small: ({ subject, noun, needed, available, largest }) => [
+  too_small: ({ noun, needed, available, largest, setting }) => [
     `not enough ${noun}: needs ${needed}${available === undefined ? "" : `; ${largest} has ${available}`}`,
-    `Lower ${subject}${subject === "mem" || subject === "disk" ? ", which is in MiB" : ""}, or add a larger agent.`,
+    `Lower ${setting}, or add a larger agent.`,
   ],
   placement: ({ subject, examples }) => [`cannot run on ${examples}: ${subject}`, ""],
   constraint: ({ subject, examples, isAboutSiblings }) =>
@@ -83,19 +89,23 @@ const TEXTS: Readonly<Record<Cause["code"], (facts: Facts) => [message: string, 
 };
 
 /** Leaves out the names and figures of the roles that this user may not see. */
-export async function describeFor(user: User, shortfall: Shortfall): Promise<Explanation> {
+export async function describeFor(user: User, shortfall: Shortfall, settings?: Settings): Promise<Explanation> {
   const roles = [...new Set(shortfall.obstacles.map(({ quota }) => quota?.role ?? shortfall.role))];
   // An explanation must not fail the request that it is added to.
   const decisions = (await user.mayViewRoles?.(roles).catch(() => undefined)) ?? [];
-  return describe(shortfall, (role) => role === "*" || decisions[roles.indexOf(role)] === true);
+  return describe(shortfall, (role) => role === "*" || decisions[roles.indexOf(role)] === true, settings);
 }
 
-export function describe({ role, obstacles, isPartial, isPinned }: Shortfall, mayView: (role: string) => boolean = () => true): Explanation {
+export function describe(
+  { role, obstacles, isPartial, isPinned }: Shortfall,
+  mayView: (role: string) => boolean = () => true,
+  settings: Settings = SETTINGS,
+): Explanation {
   const keyOf = ({ code, subject, quota, isAboutSiblings }: Obstacle): string => `${code} ${subject} ${quota?.role} ${isAboutSiblings}`;
   const groups: Obstacle[][] = obstacles.length === 0 ? [[]] : [...Map.groupBy(obstacles, keyOf).values()];
   const largest = isPinned ? "that agent" : `the largest ${groups.length === 1 ? "agent" : "of these agents"}`;
   const causes = groups
-    .map((group) => causeOf(group, largest, mayView(group[0]?.quota?.role ?? role)))
+    .map((group) => causeOf(group, largest, mayView(group[0]?.quota?.role ?? role), settings))
     .sort((a, b) => CAUSE_CODES.indexOf(a.code) - CAUSE_CODES.indexOf(b.code) || b.agents - a.agents)
     .slice(0, MAX_CAUSES);
   const main = causes.slice(0, CAUSES_IN_MESSAGE);
@@ -105,7 +115,7 @@ export function describe({ role, obstacles, isPartial, isPinned }: Shortfall, ma
   return { message: counted.join("; "), remedy: causes[0]!.remedy, causes };
 }
 
-function causeOf(group: readonly Obstacle[], largest: string, showsAmounts: boolean): Cause {
+function causeOf(group: readonly Obstacle[], largest: string, showsAmounts: boolean, settings: Settings): Cause {
   const { code = "no_agents", subject = "", needed = 0, quota, isAboutSiblings } = group[0] ?? {};
   const examples = [...new Set(group.map(({ example = "" }) => example.slice(0, MAX_TEXT_LENGTH)))].sort();
   const most = Math.max(0, ...group.map(({ available = 0 }) => available));
@@ -116,6 +126,7 @@ function causeOf(group: readonly Obstacle[], largest: string, showsAmounts: bool
     available: showsAmounts ? amountText(subject, most) : undefined,
     examples: examples.slice(0, MAX_EXAMPLES).join(", ") + (examples.length > MAX_EXAMPLES ? ", …" : ""),
     largest,
+    setting: settings[subject] ?? subject,
     quota,
     isAboutSiblings,
   });

@@ -6,6 +6,7 @@
  *        ^                                          |
  *        +------------- stalled --------------------+   it fitted no offer during its turn
  */
+import { takeTokens } from "../../../util/base/token-bucket.ts";
 import type { Settings } from "./settings.ts";
 
 /** In the order in which they are served. */
@@ -28,7 +29,7 @@ class RateLimit {
   }
 
   take(now: number): void {
-    this.#fullAt = Math.max(this.#fullAt, now) + this.#intervalMs;
+    this.#fullAt = takeTokens(this.#fullAt, this.#intervalMs, now);
   }
 }
 

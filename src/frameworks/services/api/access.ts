@@ -3,37 +3,37 @@ import type { OutputStream } from "../../../core/model/last-output.ts";
 import { MesarchError, type OwnedTarget, type Owner, type User } from "../../../sdk/index.ts";
 import { takeTurn } from "../../common/turns.ts";
 import type { SnapshotCache } from "../../common/waiting/snapshot.ts";
-import type { JobReports } from "../alerts/start.ts";
 import { type App, isStateful } from "../definitions/app.ts";
-import type { BackupChoice } from "../definitions/backup.ts";
 import { differences } from "../definitions/difference.ts";
 import { resolveId, ROOT } from "../definitions/ids.ts";
 import { wantsImageVolumes, withImageVolumes } from "../definitions/image-volumes.ts";
 import type { Definitions } from "../definitions/read-definitions.ts";
 import { withoutSecrets } from "../definitions/redaction.ts";
-import type { ServiceNames } from "../dns/service-names.ts";
-import type { Uploads } from "../images/uploads.ts";
 import { launchRequestOf } from "../launch/task-info.ts";
-import type { StoredChannels } from "../notifications/stored-channels.ts";
 import type { ApplyOptions, Services } from "../services.ts";
-import type { Recorder } from "../usage/recorder.ts";
 import type { ChangeOptions, ChangeResult, ServiceChange } from "../views.ts";
+import type { apply } from "../machine/commands/apply.ts";
 import { admitChanges, confineDefinitions, type NamedTarget, requireProject } from "./deploy-scope.ts";
 import { servicesWithin, withoutHiddenNames } from "./hidden-names.ts";
 import { ownersAffectedBy } from "./id-owners.ts";
-import type { TagResolver } from "./tag-resolver.ts";
 
 export interface ApiContext {
   readonly services: Services;
-  readonly names: ServiceNames;
+  /** Refuses ids whose names would clash. */
+  readonly names: { checkFree(ids: readonly string[], creator: string): void; warningsOf(ids: readonly string[]): string[] };
   /** Without it, waiting instances have only the task tracker's reason. */
   readonly cluster?: SnapshotCache;
-  readonly channels?: StoredChannels;
-  readonly jobReports?: JobReports;
-  readonly uploads?: Uploads | undefined;
-  readonly usage?: Pick<Recorder, "view">;
-  /** Without it, no tag is resolved before a launch. */
-  readonly tags?: TagResolver;
+  /** Runs a change while the uploaded images that it names cannot be removed. */
+  readonly uploads?:
+    | {
+        withImagesOf(
+          changes: readonly ServiceChange[],
+          caller: string,
+          project: string | undefined,
+          commit: () => Promise<ChangeResult>,
+        ): Promise<ChangeResult>;
+      }
+    | undefined;
   /** The URL of this instance, which is the active one. */
   readonly url: string;
   readonly frameworkId: string;
@@ -43,8 +43,6 @@ export interface ApiContext {
   readonly principal: string;
   /** Reads the end of a task's output, with the framework's own rights. */
   readonly readOutput?: (taskId: string, stream: OutputStream) => Promise<string>;
-  /** Asks the masters whether the cluster network is isolated. It never rejects. */
-  readonly isIsolated?: () => Promise<boolean>;
   /** Asks the masters which principal they trust as the cron framework, if any. */
   readonly cronPrincipal: () => Promise<string | undefined>;
 }
@@ -102,7 +100,7 @@ export async function applyAs(
   user: User,
   given: Definitions,
   options: Omit<ApplyOptions, "owner">,
-  fromBackup?: BackupChoice,
+  run?: typeof apply,
 ): Promise<ChangeResult> {
   const { services, names } = context;
   const { project } = user;
@@ -128,7 +126,7 @@ export async function applyAs(
       definitions.apps.map(({ id }) => id),
       own.principal,
     );
-    return services.apply(definitions, { ...options, ...checked, owner: checked.renewedOwner ?? own }, fromBackup);
+    return services.apply(definitions, { ...options, ...checked, owner: checked.renewedOwner ?? own }, run);
   });
   return { ...result, warnings: [...result.warnings, ...names.warningsOf(definitions.apps.map(({ id }) => id))] };
 }
@@ -188,7 +186,7 @@ async function commandAs(
   try {
     const { project } = user;
     const admit = project && ((proposal: ChangeResult): void => admitChanges(context.services.queries, project, proposal));
-    const rights = { isAdmin: await isAdmin(user), author: user.principal || undefined, admit };
+    const rights = { isAdmin: await isAdmin(user), author: user.principal || undefined, admit, project };
     await takeTurn();
     const launchChecks: (() => void)[] = [];
     const planned = await run({ ...rights, force: true, dryRun: true, deferLaunchCheck: (check) => void launchChecks.push(check) });
@@ -292,4 +290,18 @@ export async function requireAll(user: User, action: "stop" | "change", targets:
 
 function unchanged(app: App): App {
   return app;
+}
+
+export async function maySeeAll(user: User): Promise<boolean> {
+  const [isAllowed] = await user.may("view", [{ owner: { principal: "" } }]);
+  return isAllowed === true;
+}
+
+/** On a cluster without authentication, cron cannot be distinguished from other callers. */
+export async function isCron({ cronPrincipal }: ApiContext, user: User): Promise<boolean> {
+  const { principal } = user;
+  if (principal === "") return isAdmin(user);
+  // A viewer or an operator of the same name may not read even its own secrets.
+  const [mayReadOwn] = await user.may("readSecrets", [{ owner: { principal } }]);
+  return mayReadOwn === true && principal === (await cronPrincipal());
 }

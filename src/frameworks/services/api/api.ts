@@ -2,27 +2,20 @@
 import { type ApiRequest, type ApiResponse, MesarchError } from "../../../sdk/index.ts";
 import { DocumentError } from "../../common/documents/document.ts";
 import { dispatch, json, type Routes } from "../../common/routes.ts";
-import { NETWORK_ACCESS_PATH, SERVICE_ACCESS_PATH } from "../../common/service-access.ts";
 import { DeploymentConflictError } from "../services.ts";
 import type { ApiContext } from "./access.ts";
 import { appRoutes } from "./apps.ts";
-import { channelRoutes } from "./channels.ts";
 import { copyRoutes } from "./copies.ts";
 import { dispatchForDeployer } from "./deployers.ts";
 import { deploymentRoutes } from "./deployments.ts";
 import { eventStream } from "./events.ts";
-import { failingJobRoutes } from "./failing-jobs.ts";
 import { groupRoutes } from "./groups.ts";
-import { imageRoutes } from "./images.ts";
-import { jobAccess, networkAccess } from "./job-access.ts";
-import { healthRoutes } from "./health.ts";
+import { historyRoutes } from "./health.ts";
 import { nativeRoutes } from "./native.ts";
 import { oneOffRoutes } from "./one-offs.ts";
 import { pageRoutes } from "./pages.ts";
 import { queueRoutes } from "./queue.ts";
-import { routingRoutes } from "./routing.ts";
 import { taskRoutes } from "./tasks.ts";
-import { usageRoutes } from "./usage.ts";
 
 /** Clients choose the form of their requests by this version. */
 const MARATHON_VERSION = "1.11.0";
@@ -32,24 +25,17 @@ const pods = unsupported("pods", "Define each container as a service of its own.
 const callbacks = unsupported("HTTP callbacks", "Read /v2/events, as with Marathon 1.5 and later.");
 
 /** The routes for tasks come first, because the id in `/v2/apps/…` may be any path. */
-const routes: Routes<ApiContext> = {
+export const coreRoutes: Routes<ApiContext> = {
   ...taskRoutes,
   ...appRoutes,
   ...groupRoutes,
   ...deploymentRoutes,
   ...queueRoutes,
   ...nativeRoutes,
-  ...channelRoutes,
   ...copyRoutes,
-  ...failingJobRoutes,
-  ...healthRoutes,
-  ...imageRoutes,
+  ...historyRoutes,
   ...oneOffRoutes,
   ...pageRoutes,
-  ...routingRoutes,
-  ...usageRoutes,
-  [`POST ${SERVICE_ACCESS_PATH}`]: jobAccess,
-  [`POST ${NETWORK_ACCESS_PATH}`]: networkAccess,
   "GET /v2/events": eventStream,
   "GET /v2/leader": ({ url }) => json({ leader: new URL(url).host }),
   "GET /v2/info": ({ url, frameworkId }) => {
@@ -77,7 +63,7 @@ const routes: Routes<ApiContext> = {
   "DELETE /v2/eventSubscriptions": callbacks,
 };
 
-export async function handleRequest(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+export async function respond<Context extends ApiContext>(routes: Routes<Context>, context: Context, request: ApiRequest): Promise<ApiResponse> {
   try {
     const { project } = request.user;
     return await (project === undefined ? dispatch(routes, context, request) : dispatchForDeployer(routes, context, request, project));

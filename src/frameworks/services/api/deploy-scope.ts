@@ -5,8 +5,6 @@ import type { App } from "../definitions/app.ts";
 import { ancestorsOf, isWithin } from "../definitions/ids.ts";
 import { dependencyPrivileges, privilegesOf } from "../definitions/privileges.ts";
 import type { Definitions } from "../definitions/read-definitions.ts";
-import { weakenedRoute } from "../definitions/route-protection.ts";
-import { routeKey } from "../definitions/routes.ts";
 import type { Queries } from "../machine/views/queries.ts";
 import type { ChangeResult } from "../views.ts";
 import { servicesWithin } from "./hidden-names.ts";
@@ -78,10 +76,6 @@ export function admitChanges(queries: Queries, project: Project, { changes, grou
   const removed = new Set(changes.flatMap(({ id, after }) => (after === undefined ? [id] : [])));
   if (defined.length === 0 && liveServices(queries, project).every(({ app }) => removed.has(app.id))) throw outsideProject(project, "remove it");
   requireNoGain(queries, project, defined);
-  const unprotected = changes.find(({ before, after }) => before?.durability?.backup && after && !after.durability?.backup);
-  if (unprotected !== undefined) throw outsideProject(project, `turn off the backups of ${unprotected.id}`);
-  const weakened = weakenedRoute(changes);
-  if (weakened !== undefined) throw outsideProject(project, `remove or weaken the protection of the route ${routeKey(weakened)}`);
 }
 
 function requireInside(project: Project, objects: readonly { readonly id: string; readonly owner?: Owner | undefined }[]): void {

@@ -3,7 +3,7 @@ import { IMAGES_PATH } from "../../../core/model/uploaded-images.ts";
 import { type ApiRequest, type ApiResponse, MesarchError, type Project } from "../../../sdk/index.ts";
 import { dispatch, json, type Routes } from "../../common/routes.ts";
 import { isProjectSecret } from "../definitions/privileges.ts";
-import { holdsPasswords } from "../machine/routing/password-files.ts";
+import { requireUnprotectedSecret } from "../machine/changes/project-protections.ts";
 import type { ApiContext } from "./access.ts";
 import { liveServices, outsideProject, requireProject, scopedUser } from "./deploy-scope.ts";
 import { listSecrets, storeSecret } from "./secrets.ts";
@@ -32,8 +32,7 @@ const ownRoutes: Routes<ApiContext> = {
     const [{ services }, { user }] = [context, request];
     const { id, owner } = user.project!;
     if (!isProjectSecret(id, name)) throw outsideProject(user.project!, `store a secret whose name does not begin with ${id.slice(1)}/`);
-    if (services.routing.machine.read((state) => holdsPasswords(state, owner, name)))
-      throw outsideProject(user.project!, "change the passwords of a route");
+    services.machine.read((state) => requireUnprotectedSecret(state, user.project!, name, request.body));
     return storeSecret(context, request, owner, name);
   },
   // Agents give such a token no access to sandboxes, so the framework reads the end of a task's output for it.
@@ -44,12 +43,17 @@ const ownRoutes: Routes<ApiContext> = {
   },
 };
 
-export function dispatchForDeployer(routes: Routes<ApiContext>, context: ApiContext, request: ApiRequest, project: Project): Promise<ApiResponse> {
+export function dispatchForDeployer<Context extends ApiContext>(
+  routes: Routes<Context>,
+  context: Context,
+  request: ApiRequest,
+  project: Project,
+): Promise<ApiResponse> {
   requireProject(context.services.queries, project);
   const refuse = (): never => {
     // Some of these routes are only for admins, so the remedy does not name the owner.
     throw outsideProject(project, `send ${request.method} ${request.path.slice(0, 200)}`, "Use your own login instead of the deploy token.");
   };
   const shared = Object.entries(routes).map(([key, handler]) => [key, SHARED_ROUTES.has(key) ? handler : refuse] as const);
-  return dispatch({ ...Object.fromEntries(shared), ...ownRoutes }, context, { ...request, user: scopedUser(request.user, project) });
+  return dispatch<Context>({ ...Object.fromEntries(shared), ...ownRoutes }, context, { ...request, user: scopedUser(request.user, project) });
 }

@@ -6,8 +6,7 @@ import { inTurns } from "../../common/turns.ts";
 import { describeFor } from "../../common/waiting/describe.ts";
 import { type Outcome, Trial } from "../../common/waiting/trial.ts";
 import type { DrainImpact, DrainReport } from "../drain-views.ts";
-import { type ApiContext, visibleServices } from "./access.ts";
-import { maySeeAll } from "./routing.ts";
+import { type ApiContext, maySeeAll, visibleServices } from "./access.ts";
 
 const MAX_AGENTS = 200;
 /** The CLI of 0.3.0 looks for room itself, and warns unless it finds room for the `replacement`. This one fits on any agent. */

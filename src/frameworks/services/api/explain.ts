@@ -2,10 +2,10 @@
 import { isUnhealthy } from "../../../core/model/workload-health.ts";
 import type { User } from "../../../sdk/index.ts";
 import { inTurns } from "../../common/turns.ts";
-import { describeFor, LAUNCH_PENDING } from "../../common/waiting/describe.ts";
+import { describeFor, LAUNCH_PENDING, type Settings } from "../../common/waiting/describe.ts";
 import { type Cause, type Explanation, withRemedy } from "../../common/waiting/explanation.ts";
 import { type Shortfall, Trial } from "../../common/waiting/trial.ts";
-import { usesHostNetwork } from "../definitions/app.ts";
+import { type App, usesHostNetwork } from "../definitions/app.ts";
 import { silenceHoldOf } from "../definitions/strategies.ts";
 import { withHealth } from "../health.ts";
 import type { Finding } from "../machine/placement/demands.ts";
@@ -22,6 +22,11 @@ const FIRST_SERVICE_PORT = 10_000;
 /** Stopping the old instance first would remove these causes. */
 const CAUSES_OF_OVERLAP: ReadonlySet<Cause["code"]> = new Set(["quota_limit", "quota_guarantees", "port_held_by_old_instance", "in_use"]);
 const STOP_FIRST = "Or let the update stop old instances first: lower upgradeStrategy.minimumHealthCapacity, to 0 for a single instance.";
+const COMPOSE_SETTINGS: Settings = {
+  cpus: "deploy.resources.reservations.cpus in its Compose file, or cpus in its definition",
+  mem: "mem_reservation in its Compose file, or mem in its definition",
+  disk: "the x-mesarch.size of its volumes in its Compose file, or their size or disk in its definition",
+};
 
 export async function explainServices<View extends ServiceView>(context: ApiContext, user: User, views: readonly View[]): Promise<View[]> {
   const troubled = views.filter(needsExplanation).slice(0, MAX_EXPLAINED);
@@ -50,7 +55,7 @@ export async function forecast(context: ApiContext, user: User, changes: readonl
     const { placed } = finding.outcome;
     const subject =
       placed === 0 || finding.volumeHost !== undefined ? "would wait" : `has room for ${placed} of ${change.after!.instances} instances`;
-    warnings.push(`${change.id} ${subject}: ${withRemedy(await explainFinding(user, finding))}`);
+    warnings.push(`${change.id} ${subject}: ${withRemedy(await explainFinding(user, change.after, finding))}`);
   }
   return warnings;
 }
@@ -113,25 +118,30 @@ async function explainWaits({ services: { queries } }: ApiContext, user: User, t
   const { id, app, owner, releaseStep } = view;
   const waiting = [...view.waiting];
   for (const [position, wait] of view.waiting.slice(0, MAX_WAITS).entries()) {
-    if (wait.code === "offers") waiting[position] = await explainWait(user, wait, await inTurns(queries.tryWaiting(trial, id, wait.indexes)));
+    if (wait.code === "offers") waiting[position] = await explainWait(user, app, wait, await inTurns(queries.tryWaiting(trial, id, wait.indexes)));
   }
   if (releaseStep?.state !== "waiting" || waiting.some(({ code }) => code === "holder")) return { waiting };
   const outcome = await inTurns(queries.tryStep(trial, app, owner.principal));
-  const message = typeof outcome === "string" ? LAUNCH_PENDING : withRemedy(await describeFor(user, outcome));
+  const message = typeof outcome === "string" ? LAUNCH_PENDING : withRemedy(await describeFor(user, outcome, settingsOf(app)));
   return outcome === "unknown" ? { waiting } : { waiting, releaseStep: { ...releaseStep, message } };
 }
 
-async function explainWait(user: User, wait: Waiting, finding: Finding | undefined): Promise<Waiting> {
+async function explainWait(user: User, app: App, wait: Waiting, finding: Finding | undefined): Promise<Waiting> {
   const { outcome = "fits", volumeHost, overlaps = false } = finding ?? {};
   if (typeof outcome === "string") return outcome === "fits" && volumeHost === undefined ? { ...wait, message: LAUNCH_PENDING } : wait;
-  return { ...wait, ...(await explainFinding(user, { outcome, volumeHost, overlaps })), indexes: wait.indexes.slice(outcome.placed) };
+  return { ...wait, ...(await explainFinding(user, app, { outcome, volumeHost, overlaps })), indexes: wait.indexes.slice(outcome.placed) };
 }
 
-async function explainFinding(user: User, { outcome, volumeHost, overlaps }: Finding<Shortfall>): Promise<Explanation> {
-  const { message, remedy, causes } = await describeFor(user, outcome);
+async function explainFinding(user: User, app: App | undefined, { outcome, volumeHost, overlaps }: Finding<Shortfall>): Promise<Explanation> {
+  const { message, remedy, causes } = await describeFor(user, outcome, settingsOf(app));
   return {
     message: volumeHost === undefined ? message : `waiting for its volume on ${volumeHost}: ${message}`,
     remedy: overlaps && causes.some(({ code }) => CAUSES_OF_OVERLAP.has(code)) ? `${remedy} ${STOP_FIRST}` : remedy,
     causes,
   };
+}
+
+/** A definition does not record that it came from a Compose file, but all of those have `resourceLimits.mem`. */
+function settingsOf(app: App | undefined): Settings | undefined {
+  return app?.resourceLimits?.mem === undefined ? undefined : COMPOSE_SETTINGS;
 }

@@ -1,27 +1,21 @@
 /** The endpoints of `mesarch service`, for what Marathon's API cannot express: reasons, differences, owners and secrets. */
 import type { VolumeProtection } from "../../../core/model/volume-protection.ts";
-import { type ApiRequest, type ApiResponse, MesarchError, sameContent, type User } from "../../../sdk/index.ts";
-import { describeProblem } from "../../common/documents/document.ts";
+import { type ApiRequest, type ApiResponse, sameContent, type User } from "../../../sdk/index.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
 import type { Steps } from "../../common/steps.ts";
 import { inTurns } from "../../common/turns.ts";
 import type { CopyRecommendation } from "../definitions/durability.ts";
-import type { BackupChoice } from "../definitions/backup.ts";
 import { resolveId } from "../definitions/ids.ts";
 import { protectionOf } from "../protection.ts";
 import type { Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, RouteView, ServiceChange, ServiceView } from "../views.ts";
-import { type ApiContext, applyAs, changeAs, notFound, type Visible, visibleService, visibleServices } from "./access.ts";
-import { backupRoutes, choiceIn } from "./backups.ts";
-import { conversionWarnings, droppedCopyWarnings, recommendedCopies, singleHostWarnings } from "./copy-advice.ts";
+import { type ApiContext, changeAs, notFound, type Visible, visibleService, visibleServices } from "./access.ts";
+import { conversionWarnings, recommendedCopies, singleHostWarnings } from "./copy-advice.ts";
 import { drainImpactResponse } from "./drain-impact.ts";
-import { explainServices, forecast, lateReplacementWarnings, unopenedPortWarnings } from "./explain.ts";
+import { explainServices, forecast, unopenedPortWarnings } from "./explain.ts";
 import { servicesWithin } from "./hidden-names.ts";
-import { isolationWarnings } from "./isolation-advice.ts";
-import { readBody } from "./read-body.ts";
 import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
 import { changeOptions, flag } from "./requests.ts";
-import { applyWithImages, restartWithImages } from "./resolve-images.ts";
 import { listSecrets, storeSecret } from "./secrets.ts";
 import { compareSizes } from "./volume-sizes.ts";
 import { volumeRoutes } from "./volumes.ts";
@@ -66,13 +60,8 @@ export const nativeRoutes: Routes<ApiContext> = {
     return jsonList(await explainServices(context, user, await inTurns(viewsOf(context.services, visible))));
   },
   "GET /mesarch/v1/services/*": async (context, { user }, name) => json(await serviceDetails(context, user, name)),
-  "PUT /mesarch/v1/services": (context, request) => applyBody(context, request),
-  // This is no option of the other endpoint, because release 0.3.0 would ignore the option and start the services empty.
-  "PUT /mesarch/v1/services-from-backup": (context, request) => applyBody(context, request, choiceIn(request)),
   "DELETE /mesarch/v1/services/*": command((services, id, options) => services.remove(id, options)),
   "PUT /mesarch/v1/scale/*": command((services, id, options, query) => services.scale(id, Number(query.get("instances") || NaN), options)),
-  "POST /mesarch/v1/restart/*": async (context, request, name) =>
-    report(context, request, await restartWithImages(context, request, resolveId(name))),
   "POST /mesarch/v1/rollback/*": command((services, id, options, query) => services.rollback(id, query.get("version") ?? undefined, options)),
   "GET /mesarch/v1/drain-impact": drainImpactResponse,
   "GET /mesarch/v1/removed": async (context, { user }) => {
@@ -95,7 +84,6 @@ export const nativeRoutes: Routes<ApiContext> = {
     return json(view);
   },
   ...volumeRoutes,
-  ...backupRoutes,
   "GET /mesarch/v1/secrets": (context, request) => {
     const { principal } = request.user;
     return listSecrets(context, request, principal, context.services.queries.secretNames(principal));
@@ -110,29 +98,7 @@ export const nativeRoutes: Routes<ApiContext> = {
     await services.removeSecret(user.principal, name);
     return { status: 204 };
   },
-  // Standby instances answer DNS queries from these.
-  "GET /mesarch/v1/discovery": (context, { user, query }) => json(namesFor(context, user).answers.after(query.get("after") ?? "")),
-  "GET /mesarch/v1/discovery/:name": (context, { user }, name) => json(namesFor(context, user).lookUp(name)),
 };
-
-async function applyBody(context: ApiContext, request: ApiRequest, fromBackup?: BackupChoice): Promise<ApiResponse> {
-  const definitions = await readBody(context, request, { keepsCounts: true });
-  const options = { ...changeOptions(request), prune: flag(request, "prune") };
-  const result = await applyWithImages(context, request, definitions.apps, (added) =>
-    applyAs(context, request.user, definitions, { ...options, ...added }, fromBackup),
-  );
-  return report(context, request, result, [
-    ...definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
-    ...lateReplacementWarnings(result.changes),
-    ...droppedCopyWarnings(definitions.apps, result.changes),
-    ...(await isolationWarnings(context, result.changes, { principal: request.user.project?.owner ?? request.user.principal })),
-  ]);
-}
-
-function namesFor({ names, principal }: ApiContext, user: User): ApiContext["names"] {
-  if (user.principal !== principal) throw new MesarchError("refused", "only the framework's own instances may read this; use DNS instead");
-  return names;
-}
 
 export async function serviceDetails(context: ApiContext, user: User, name: string): Promise<ServiceDetails> {
   const visible = await visibleService(context, user, name);
@@ -184,7 +150,7 @@ function* viewsOf(services: Services, visible: readonly Visible[]): Steps<Servic
   return views;
 }
 
-async function report(context: ApiContext, request: ApiRequest, result: ChangeResult, earlier: readonly string[] = []): Promise<ApiResponse> {
+export async function report(context: ApiContext, request: ApiRequest, result: ChangeResult, earlier: readonly string[] = []): Promise<ApiResponse> {
   const { services } = context;
   const { deploymentId, version, changes, warnings } = result;
   const waits = flag(request, "dryRun") ? await forecast(context, request.user, changes) : [];

@@ -2,7 +2,7 @@
 import { MesarchError, type User } from "../../../sdk/index.ts";
 import { resolveId } from "../definitions/ids.ts";
 import type { RemovalRecord } from "../machine/records.ts";
-import { nothingKept } from "../machine/volumes/volume-commands.ts";
+import { nothingKept } from "../machine/commands/volume-commands.ts";
 import type { ChangeOptions, ChangeResult } from "../views.ts";
 import { type ApiContext, changeAs, targetOf } from "./access.ts";
 import { ownersAffectedBy } from "./id-owners.ts";

@@ -2,7 +2,7 @@
 import type { ApiRequest, ApiResponse, User } from "../../../sdk/index.ts";
 import { json, jsonList } from "../../common/routes.ts";
 import { inTurns } from "../../common/turns.ts";
-import { findOutdatedServices, secretChangedAt } from "../machine/changes/secret-history.ts";
+import { findOutdatedServices, secretChangedAt } from "../machine/secrets/secret-history.ts";
 import { secretName } from "../machine/records.ts";
 import { type ApiContext, visibleServices } from "./access.ts";
 import { flag } from "./requests.ts";
@@ -33,7 +33,7 @@ export async function storeSecret(context: ApiContext, request: ApiRequest, owne
 }
 
 async function viewsOf(context: ApiContext, user: User, owner: string, names: readonly string[]): Promise<SecretView[]> {
-  const { read } = context.services.routing.machine;
+  const { read } = context.services.machine;
   const outdated = await inTurns(read((state) => findOutdatedServices(state, owner, names)));
   const ids = new Set(names.flatMap((name) => [...(outdated.get(name) ?? [])]));
   const visible = new Set((await visibleServices(context, user, [...ids])).map(({ id }) => id));

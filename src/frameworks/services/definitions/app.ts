@@ -1,6 +1,7 @@
 /** The normalized definition of a service, which Marathon calls an app. It is plain JSON data with all defaults filled in. */
 import type { FileAccess } from "../../../core/model/docker-annotations.ts";
 import type { DockerCheckSettings } from "../../../core/model/docker-health.ts";
+import type { LoopbackPort } from "../../../core/model/loopback-ports.ts";
 import type { Priority } from "../../../sdk/index.ts";
 import type { Constraint } from "../../common/constraints.ts";
 import type { Artifact } from "../../common/task-parts.ts";
@@ -77,6 +78,14 @@ export interface App {
   readonly files?: readonly MountedFile[] | undefined;
   /** Further short names in the service's group. */
   readonly aliases?: readonly string[] | undefined;
+  /** Services with `dockerNames` resolve such an alias only if they are in one of its network groups. */
+  readonly aliasGroups?: Readonly<Record<string, readonly string[]>> | undefined;
+  /** With `dockerNames`: short names that only this service resolves, each with the id of a service in its group. */
+  readonly links?: Readonly<Record<string, string>> | undefined;
+  /** An instance keeps its host name. With `stableAddresses`, it resolves only the short names of its network groups. */
+  readonly dockerNames?: true | undefined;
+  /** A container with an image may have as many open files as its agent, instead of 1,024. */
+  readonly raiseOpenFileLimit?: true | undefined;
   /** Leaves out `HOST`, `PORT…` and `MARATHON_…`. Many images give the first two another meaning. */
   readonly marathonVariables?: false | undefined;
   /** The image's `HEALTHCHECK` runs, with these overrides. An own `COMMAND` check takes only the timing from it. */
@@ -87,6 +96,8 @@ export interface App {
   readonly imageDigest?: string | undefined;
   /** Its containers resolve short names to addresses that outlast instances, and have Docker's resolver at 127.0.0.11. */
   readonly stableAddresses?: true | undefined;
+  /** Ports on the loopback interface of each instance's host that lead to services of its group. */
+  readonly loopbackPorts?: readonly LoopbackPort[] | undefined;
   /** The id of a service with one instance. This service runs on that instance's host, and mounts its volumes by `sharedPath`. */
   readonly volumesFrom?: string | undefined;
   /** An instance that exits with 0 stays ended until the service is changed or restarted. Absent: every instance is restarted. */

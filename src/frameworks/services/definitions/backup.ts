@@ -1,7 +1,9 @@
 /** Where and when the volumes of a service are backed up. */
 import { type Schedule, scheduleOf } from "../../cron/schedules/schedule.ts";
+import type { App, Image } from "./app.ts";
 
 export const KEEP_PERIODS = ["last", "hourly", "daily", "weekly", "monthly", "yearly"] as const;
+const NETWORK_PARAMETERS: ReadonlySet<string> = new Set(["dns", "dns-search", "dns-option", "add-host"]);
 
 export interface Backup {
   /** A restic repository, such as `s3:https://s3.example/bucket/path`. */
@@ -34,4 +36,9 @@ export function isBackupChoice(text: string): boolean {
 
 export function backupSchedule({ schedule, timeZone }: Pick<Backup, "schedule" | "timeZone">): Schedule {
   return scheduleOf(schedule, timeZone, 0, schedule.split(/\s+/).length === 5 ? "vixie" : undefined);
+}
+
+/** The Docker parameters that the backup task inherits from its service. They decide how it resolves the repository's name. */
+export function backupParameters({ container }: App): Image["parameters"] {
+  return container?.docker?.parameters.filter(({ key }) => NETWORK_PARAMETERS.has(key)) ?? [];
 }

@@ -19,6 +19,11 @@ export function hasOwnAddress(app: Pick<App, "networks" | "container">): boolean
   return network === undefined ? !usesHostNetwork(app) : network !== "host" && network !== "none";
 }
 
+/** A container in the network `none` has neither an address of its own nor that of the host. */
+export function isOnHostNetwork(app: Pick<App, "networks" | "container">): boolean {
+  return !hasOwnAddress(app) && parameterValues(app.container?.docker?.parameters, "network").at(-1) !== "none";
+}
+
 export function describeClient(client: AllowedClient | "*"): string {
   if (client === "*") return "every container";
   const { owner, group } = client;

@@ -6,6 +6,7 @@ import { parameterValues } from "../../../core/model/container-requests.ts";
 import { MOUNT_PARAMETERS, parseMountParameter } from "../../../core/model/docker-mounts.ts";
 import { dockerParameterName } from "../../../core/model/docker-parameter-name.ts";
 import { splitAssignment } from "../../../core/model/docker-values.ts";
+import { serverOf } from "../../../core/model/fetch-uri.ts";
 import { isHarmlessSysctl } from "../../../core/model/sysctls.ts";
 import { secretName } from "../machine/records.ts";
 import { type App, type Container, type Image, type Labels, type Port, usesHostNetwork, type Volume } from "./app.ts";
@@ -26,6 +27,9 @@ const HARMLESS_FIELDS: ReadonlySet<string> = new Set<keyof App>([
   ...(["upgradeStrategy", "backoffSeconds", "backoffFactor", "maxLaunchDelaySeconds", "killSelection", "unreachableStrategy"] as const),
   ...(["taskKillGracePeriodSeconds", "startOrder", "refillsVolumes", "minReadySeconds", "awaitOnlyStartOf", "restartPolicy", "autoscale"] as const),
   ...(["marathonVariables", "stableAddresses", "releaseStep", "progressDeadlineSeconds", "autoRollback", "outbound"] as const),
+  ...(["aliasGroups", "links", "dockerNames", "raiseOpenFileLimit"] as const),
+  // A service on the host's network could forward these ports itself.
+  "loopbackPorts",
 ]);
 
 const HARMLESS_PARAMETERS: ReadonlySet<string> = new Set([
@@ -47,7 +51,7 @@ const RULES: FieldRules = {
   aliases: (aliases, { id }, project) => (id === project ? aliases.map((alias) => `the alias ${alias}`) : []),
   secrets: (secrets, _app, project) =>
     Object.values(secrets).flatMap(({ source }) => (isProjectSecret(project, source) ? [] : [`the secret ${secretName(source)}`])),
-  fetch: (artifacts) => artifacts.map(({ uri }) => `fetching from ${/^https?:\/\//i.test(uri) ? (URL.parse(uri)?.origin ?? uri) : uri}`),
+  fetch: (artifacts) => artifacts.map(({ uri }) => `fetching from ${serverOf(uri) ?? uri}`),
   container: ofContainer,
   networks: (networks, app) =>
     hasNoNetwork(app) || isIdleHolder(app)
@@ -58,7 +62,7 @@ const RULES: FieldRules = {
     clients
       .filter((client) => client === "*" || client.owner !== undefined || !isProjectGroup(project, client.group!))
       .map((client) => `connections from ${describeClient(client)} to ${id}`),
-  ports: (ports) => ports.flatMap(ofPort),
+  ports: (ports, app) => ports.flatMap((port) => [...ofPort(port), ...ofMapping(port, app)]),
   routes: (routes, _app, project) => routes.flatMap((route) => [...ofRoute(route), ...ofRouteFeatures(route, project)]),
   labelRoutes: (routes) => routes.flatMap(ofRoute),
   dependencies: (ids, _app, project) => dependencyPrivileges(project, ids),
@@ -109,7 +113,8 @@ function ofRuntime({ container, user }: App): Privileges {
 }
 
 function ofContainer({ type: _type, docker, volumes, ...unknown }: Container, app: App): Privileges {
-  const privileges = [...(docker === undefined ? [] : ofImage(docker)), ...volumes.flatMap(ofVolume), ...ofUnknown(unknown)];
+  const published = parameterValues(docker?.parameters, "publish").map((value) => `the Docker parameter publish=${value} for ${app.id}`);
+  const privileges = [...(docker === undefined ? [] : ofImage(docker)), ...published, ...volumes.flatMap(ofVolume), ...ofUnknown(unknown)];
   // Access to the host as one user does not include that of another.
   const users = [app.user ?? [], parameterValues(docker?.parameters, "user")].flat();
   return users.length === 0 ? privileges : privileges.map((privilege) => `${privilege}, as ${users.join(" and ")}`);
@@ -151,13 +156,23 @@ function ofPort({ hostPort, protocol, labels, public: isPublic, containerPort, n
   return [...fixed, ...(isPublic === true ? [`the public port ${hostPort || containerPort || (name ?? 0)}/${protocol}`] : []), ...ofLabels(labels)];
 }
 
+/** Any container can connect to a mapped port, so the privilege is tied to one service, as with `allowFrom`. */
+function ofMapping({ hostPort, containerPort, name, protocol }: Port, { id, networks }: App): Privileges {
+  if (hostPort === undefined || usesHostNetwork({ networks })) return [];
+  if (hostPort !== 0) return [`the host port ${hostPort}/${protocol} for ${id}`];
+  return [`a host port for the port ${containerPort || (name ?? 0)}/${protocol} of ${id}`];
+}
+
 function ofRoute(route: Route): Privileges {
+  if (route.tls === "passthrough") {
+    return [`the route ${routeKey(route)} with TLS passthrough`, ...(route.httpPort ? [`httpPort for ${routeKey(route)}`] : [])];
+  }
   return [
     `the route ${routeKey(route)}${route.tls === undefined ? "" : ` with ${typeof route.tls === "object" ? `the certificate ${route.tls.secret}` : "TLS"}`}`,
   ];
 }
 
-/** A stripped prefix reaches paths that other routes may protect. See route-protection.ts for the removal of a protection. */
+/** A stripped prefix reaches paths that other routes may protect. See protections.ts for the removal of a protection. */
 function ofRouteFeatures(route: Route, project: string): Privileges {
   const { redirect, stripPrefix, basicAuth } = route;
   return [

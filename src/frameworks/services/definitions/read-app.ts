@@ -1,7 +1,7 @@
 /** Reads one of Marathon's app definitions. */
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { type App, isStateful, isStep, type Limit, roleOf, usesHostNetwork } from "./app.ts";
-import { parentOf, readAliases, readDependencies, readId, ROOT } from "./ids.ts";
+import { parentOf, readDependencies, readId, ROOT } from "./ids.ts";
 import { labelRoutesOf } from "./label-routes.ts";
 import { limits } from "./limits.ts";
 import { checkAutoscale, readAutoscale } from "./read-autoscale.ts";
@@ -15,6 +15,8 @@ import { checkEveryHost, readHostUpgradeStrategy } from "./read-every-host.ts";
 import { readFiles } from "./read-files.ts";
 import { readImageUse } from "./read-image-use.ts";
 import { readIsolation } from "./read-isolation.ts";
+import { readNames } from "./read-names.ts";
+import { readLoopbackPorts } from "./read-loopback-ports.ts";
 import { readNetworking } from "./read-networking.ts";
 import { checkStep, readRelease } from "./read-release.ts";
 import { readRoutes, type RoutesReader } from "./read-routes.ts";
@@ -89,8 +91,10 @@ function readFields(fields: Fields, base: string, routesIn: RoutesReader): App {
     taskKillGracePeriodSeconds: fields.get("taskKillGracePeriodSeconds")?.number(SECONDS),
     templates: readTemplates(fields.nonEmpty("templates"), container?.docker !== undefined),
     files: readFiles(fields.nonEmpty("files"), container, secrets),
-    aliases: readAliases(fields.nonEmpty("aliases")),
+    ...readNames(fields, id),
     stableAddresses: fields.get("stableAddresses")?.boolean() || undefined,
+    loopbackPorts: readLoopbackPorts(fields.nonEmpty("loopbackPorts"), { networks, container }),
+    raiseOpenFileLimit: fields.get("raiseOpenFileLimit")?.boolean() || undefined,
     marathonVariables: fields.get("marathonVariables")?.boolean() === false ? false : undefined,
     startOrder: readStartOrder(fields.nonEmpty("startOrder"), hasVolumes),
     refillsVolumes: readRefillsVolumes(fields.get("refillsVolumes"), hasVolumes),

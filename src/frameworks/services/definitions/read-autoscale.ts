@@ -60,8 +60,8 @@ export function checkAutoscale(document: Field, app: App): void {
     refuse("autoscale.cpuPercent", `cannot be exceeded, because the CPU limit is ${highest}% of the reserved cpus`, `Use less than ${highest}.`);
   }
   if (requestsPerSecond === undefined) return;
-  if (!routesOf(app).some(({ host, redirect }) => host !== undefined && redirect === undefined)) {
-    const remedy = "Add a route with a host, or use cpuPercent.";
+  if (!routesOf(app).some(({ host, redirect, tls }) => host !== undefined && redirect === undefined && tls !== "passthrough")) {
+    const remedy = "Add a route with a host and without tls: passthrough, or use cpuPercent.";
     refuse("autoscale.requestsPerSecond", "needs an HTTP route, because only the ingress counts requests", remedy);
   }
   if (app.primaryCheck !== undefined) {

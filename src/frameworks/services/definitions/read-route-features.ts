@@ -4,7 +4,7 @@ import { MAX_RANGES, parseRange } from "../../routing/address-ranges.ts";
 import { isDomain, type Route } from "./routes.ts";
 
 /** These determine how a request reaches an instance. */
-const FORWARDING_FIELDS = ["stripPrefix", "sticky", "protocol"];
+const FORWARDING_FIELDS = ["stripPrefix", "rewriteResponses", "sticky", "protocol"];
 export const HTTP_FEATURES: readonly string[] = ["basicAuth", "redirect", ...FORWARDING_FIELDS];
 
 export function readHttpFeatures(fields: Fields, { host, path }: Route): Route {
@@ -18,7 +18,16 @@ export function readHttpFeatures(fields: Fields, { host, path }: Route): Route {
   }
   const stripPrefix = fields.get("stripPrefix")?.boolean() || undefined;
   if (stripPrefix && path === undefined) fields.require("stripPrefix").refuse("needs a path", "Add the prefix as path, such as /api.");
-  return { basicAuth, stripPrefix, sticky: fields.get("sticky")?.boolean() || undefined, protocol: readProtocol(fields.get("protocol")) };
+  const rewrites = fields.get("rewriteResponses");
+  if (!stripPrefix) rewrites?.refuse("needs stripPrefix", "Remove it.");
+  const rewriteResponses = rewrites?.boolean() === false ? false : undefined;
+  return {
+    basicAuth,
+    stripPrefix,
+    rewriteResponses,
+    sticky: fields.get("sticky")?.boolean() || undefined,
+    protocol: readProtocol(fields.get("protocol")),
+  };
 }
 
 export function readAllow(field: Field | undefined): string[] | undefined {

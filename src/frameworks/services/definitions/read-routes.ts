@@ -7,12 +7,13 @@ import { hasExternalGroup } from "./label-routes.ts";
 import { limits } from "./limits.ts";
 import { HTTP_FEATURES, readAllow, readHttpFeatures } from "./read-route-features.ts";
 import { refuseDuplicates } from "./read-values.ts";
-import { hasOwnAddress, HTTP_PORTS, normalizeHost, normalizePath, portIndexOf, type Route, routeKey } from "./routes.ts";
+import { hasOwnAddress, HTTP_PORTS, normalizeHost, normalizePath, partsOf, PASSTHROUGH_REMEDY, portIndexOf, type Route, routeKey } from "./routes.ts";
 
 type Networking = Pick<App, "networks" | "ports">;
 export type RoutesReader = (field: Field | undefined, app: Networking & Pick<App, "labels">) => Route[] | undefined;
 
 const PORT = { min: 1, max: 65_535 } as const;
+const NO_SUCH_PORT = "leads to no TCP port of the service";
 const SOURCES = ["host", "publicPort"];
 const FIELDS = ["host", "path", "tls", "publicPort", "port", "portIndex"];
 
@@ -46,7 +47,31 @@ export function readRoutes(field: Field | undefined, networking: Networking): Ro
   const entries = field.list(limits.routes);
   const routes = entries.map((entry) => entry.object((fields) => readRoute(fields, networking)));
   refuseDuplicates(entries, routes.map(routeKey), "route");
+  for (const { host } of routes.filter(({ tls }) => tls === "passthrough")) {
+    const other = entries[routes.findIndex((route) => route.host === host && route.tls !== "passthrough")];
+    other?.refuse(`cannot share ${host} with a route that has tls: passthrough`, PASSTHROUGH_REMEDY);
+  }
+  warnOfBypasses(entries, routes, networking);
   return routes;
+}
+
+/** The ingress sees only the server name of a TLS connection. Its requests may name any other host that the program serves. */
+function warnOfBypasses(entries: readonly Field[], routes: readonly Route[], networking: Networking): void {
+  if (routes.every(({ tls }) => tls !== "passthrough")) return;
+  const portOf = (part: Route): unknown => networking.ports[portIndexOf(networking, part)] ?? part.port;
+  const all = routes.map((route) => ({ route, allow: route.allow?.toSorted().join(), ports: new Set(partsOf(route).map(portOf)) }));
+  const forwarding = all.filter(({ route }) => route.host !== undefined && route.redirect === undefined);
+  for (const [index, { route, allow, ports }] of all.entries()) {
+    if (route.tls !== "passthrough") continue;
+    const bypassed = forwarding.find(
+      (other) => (other.route.basicAuth !== undefined || (other.allow ?? allow) !== allow) && !ports.isDisjointFrom(other.ports),
+    );
+    if (bypassed === undefined) continue;
+    entries[index]!.warn(
+      `lets its clients send requests for ${routeKey(bypassed.route)}, without the restrictions of that route, because both lead to the same port`,
+      "Serve the two on different ports, or let the program refuse a request whose host differs from the TLS server name.",
+    );
+  }
 }
 
 /** Earlier releases ignored `routes`, so a file may use the field for another tool. */
@@ -63,10 +88,12 @@ function resemblesRoute(node: DocumentNode): boolean {
 
 function readRoute(fields: Fields, networking: Networking): Route {
   // Ignoring a misspelled `path` or `tls` would expose more than the user intends.
-  const known = [...FIELDS, "allow", ...HTTP_FEATURES];
+  const known = [...FIELDS, "httpPort", "allow", ...HTTP_FEATURES];
   fields.ignore(...known);
   for (const name of fields.unknownNames()) fields.get(name)?.refuse("is not a field of a route", `Use ${known.join(", ")}.`);
   const source = fields.get("publicPort") === undefined ? readHttpSource(fields) : readTcpSource(fields);
+  if (source.tls === "passthrough") return { ...source, ...readPassthrough(fields, networking) };
+  fields.get("httpPort")?.refuse("needs tls: passthrough", "Use port instead.");
   const features = { allow: readAllow(fields.get("allow")), ...(source.host !== undefined && readHttpFeatures(fields, source)) };
   const given: Route = Object.fromEntries(Object.entries(features).filter(([, value]) => value !== undefined));
   return { ...source, ...(given.redirect === undefined && readTarget(fields, networking)), ...given };
@@ -87,9 +114,41 @@ function readTls(field: Field | undefined, host: string): Route["tls"] {
   if (field === undefined) return undefined;
   if (field.node.kind === "object") return field.object((fields) => ({ secret: fields.require("secret").string(255) }));
   if (field.string() === "false") return undefined;
-  if (field.string() !== "auto") field.refuse("must name the source of the certificate", "Use auto, or { secret: NAME }.");
+  if (field.string() === "passthrough") return "passthrough";
+  if (field.string() !== "auto") {
+    field.refuse("must name a source of the certificate", "Use auto, { secret: NAME }, or passthrough if the service has the certificate.");
+  }
   if (host.startsWith("*")) field.refuse("cannot be auto for a wildcard", "Store a certificate as a secret, and use { secret: NAME }.");
   return "auto";
+}
+
+/** The ports default to those that clients know as 443 and 80. */
+function readPassthrough(fields: Fields, networking: Networking): Route {
+  const hasPath = normalizePath(fields.nonEmpty("path")?.string() ?? "") !== "";
+  for (const name of [...(hasPath ? ["path"] : []), ...HTTP_FEATURES]) {
+    const remedy = "Let the service do that itself, or use tls: auto and its HTTP port.";
+    fields.get(name)?.refuse("cannot be combined with tls: passthrough, because the ingress cannot read the encrypted requests", remedy);
+  }
+  const target = readTarget(fields, networking, portKnownAs(443, networking));
+  const httpPort = readHttpPort(fields.nonEmpty("httpPort"), networking, target);
+  const allow = readAllow(fields.get("allow"));
+  return { ...target, ...(httpPort !== undefined && { httpPort }), ...(allow && { allow }) };
+}
+
+function readHttpPort(field: Field | undefined, networking: Networking, target: Route): Route["httpPort"] {
+  if (field?.string() === "false") return false;
+  const port = field === undefined ? portKnownAs(80, networking) : readPort(field);
+  if (port === undefined) return undefined;
+  if (!isReachable(networking, { port })) field?.refuse(NO_SUCH_PORT, portRemedy(networking));
+  const index = portIndexOf(networking, target);
+  if (port !== target.port && (index < 0 || index !== portIndexOf(networking, { port }))) return port;
+  return field?.refuse("is also the port for TLS", "Set port to the port on which the program serves HTTPS.");
+}
+
+function portKnownAs(number: number, { ports }: Networking): number | undefined {
+  const tcp = ports.filter(({ protocol }) => protocol !== "udp");
+  const port = tcp.find(({ hostPort, servicePort }) => [hostPort, servicePort].includes(number)) ?? tcp.find((each) => each.containerPort === number);
+  return port && (port.containerPort || port.hostPort || port.servicePort);
 }
 
 function readTcpSource(fields: Fields): Route {
@@ -102,14 +161,21 @@ function readTcpSource(fields: Fields): Route {
   return { publicPort };
 }
 
-function readTarget(fields: Fields, networking: Networking): Route {
+function readTarget(fields: Fields, networking: Networking, defaultPort?: number): Route {
   const portField = fields.nonEmpty("port");
   const indexField = fields.get("portIndex");
   if (portField !== undefined) indexField?.refuse("cannot be combined with port", "Remove one of them.");
-  const port = portField && (/^\d+$/.test(portField.string()) ? portField.integer(PORT) : portField.string(63));
+  const port = (portField && readPort(portField)) ?? (indexField === undefined ? defaultPort : undefined);
   const target = { port, portIndex: indexField?.integer({ max: limits.ports }) };
-  if (portIndexOf(networking, target) >= 0 || (typeof port === "number" && hasOwnAddress(networking))) return target;
-  return (portField ?? indexField ?? fields.self).refuse("leads to no TCP port of the service", portRemedy(networking));
+  return isReachable(networking, target) ? target : (portField ?? indexField ?? fields.self).refuse(NO_SUCH_PORT, portRemedy(networking));
+}
+
+function readPort(field: Field): string | number {
+  return /^\d+$/.test(field.string()) ? field.integer(PORT) : field.string(63);
+}
+
+function isReachable(networking: Networking, target: Route): boolean {
+  return portIndexOf(networking, target) >= 0 || (typeof target.port === "number" && hasOwnAddress(networking));
 }
 
 function portRemedy(networking: Networking): string {

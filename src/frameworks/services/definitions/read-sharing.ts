@@ -1,4 +1,4 @@
-/** Reads `volumesFrom` and `sharedPath`. The checks that need the holder's definition are in machine/guests/guest-checks.ts. */
+/** Reads `volumesFrom` and `sharedPath`. The checks that need the holder's definition are in machine/volumes/guests/guest-checks.ts. */
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { type App, isStateful, sharedVolumes } from "./app.ts";
 import { parentOf, readId, segmentsOf } from "./ids.ts";

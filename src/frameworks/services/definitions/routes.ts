@@ -1,18 +1,23 @@
 /** The routes of a service, by which the ingress publishes its ports. */
 import type { App, Port } from "./app.ts";
 
+/** `secret` names a stored secret of the service's owner. It is no key of `secrets`, because changing those restarts instances. */
+export type CertificateSource = "auto" | { readonly secret: string };
+
 /** Has either `host` or `publicPort`. Without `port` and `portIndex`, it leads to the service's first port. */
 export interface Route {
   readonly host?: string | undefined;
   /** Undefined for all paths. */
   readonly path?: string | undefined;
-  /** `secret` names a stored secret of the service's owner. It is no key of `secrets`, because changing those restarts instances. */
-  readonly tls?: "auto" | { readonly secret: string } | undefined;
+  /** With `passthrough`, the instances have the certificate, and the route is the only one of its host. */
+  readonly tls?: CertificateSource | "passthrough" | undefined;
   /** In a route from labels, 0 is replaced with the service port when the definition is applied. */
   readonly publicPort?: number | undefined;
   /** The name of a port, or the number on which the program listens. */
   readonly port?: string | number | undefined;
   readonly portIndex?: number | undefined;
+  /** With `tls: passthrough`: like `port`, for the host's plain HTTP requests. Without one, they are redirected to HTTPS. */
+  readonly httpPort?: string | number | false | undefined;
   /** The addresses and ranges of the clients that may use it. */
   readonly allow?: readonly string[] | undefined;
   /** Like that of `tls`, it is a stored secret of the owner. It has the users and their passwords. */
@@ -20,6 +25,8 @@ export interface Route {
   /** A host, or an origin with a scheme. Such a route leads to no port. */
   readonly redirect?: string | undefined;
   readonly stripPrefix?: true | undefined;
+  /** With `stripPrefix`: the service's redirects and cookie paths do not get the prefix. */
+  readonly rewriteResponses?: false | undefined;
   readonly sticky?: true | undefined;
   /** Both mean HTTP/2 without TLS. */
   readonly protocol?: "h2c" | "grpc" | undefined;
@@ -30,6 +37,8 @@ export const HTTP_PORTS: readonly number[] = [80, 443];
 
 /** This host gets the HTTP requests for all names and addresses that have no routes of their own. */
 export const ANY_HOST = "*";
+
+export const PASSTHROUGH_REMEDY = "The ingress cannot see the paths of encrypted requests. Give one of the routes another host name.";
 
 export function routesOf(app: App | undefined): readonly Route[] {
   return app?.routes ?? app?.labelRoutes ?? [];
@@ -45,9 +54,26 @@ export function routeKey(route: Route): string {
   return claimedName(route) + (route.path ?? "");
 }
 
+/** A route to one port of a service. */
+export interface RoutePart extends Route {
+  readonly isHttpPart?: true;
+}
+
+/** A route with `httpPort` leads to two ports. Any other route is its own only part. */
+export function partsOf(route: Route): RoutePart[] {
+  return route.httpPort ? [route, { ...route, port: route.httpPort, portIndex: undefined, isHttpPart: true }] : [route];
+}
+
+/** Identifies a part in the cluster, and across the versions of its service. */
+export function partKey(part: RoutePart): string {
+  return routeKey(part) + (part.tls === "passthrough" && part.isHttpPart !== true ? " (TLS)" : "");
+}
+
 /** Describes what the route does besides forwarding. */
-export function featuresOf({ allow, basicAuth, redirect, stripPrefix, sticky, protocol }: Route): string[] {
+export function featuresOf({ tls, httpPort, allow, basicAuth, redirect, stripPrefix, sticky, protocol }: Route): string[] {
   const features = [
+    tls === "passthrough" ? "TLS passthrough" : undefined,
+    httpPort ? `HTTP to port ${httpPort}` : undefined,
     allow && `allow ${allow.slice(0, 3).join(" ")}${allow.length > 3 ? ` and ${allow.length - 3} more` : ""}`,
     basicAuth && "basicAuth",
     redirect && `redirect to ${redirect}`,

@@ -1,5 +1,6 @@
 /** Derives the definition of a new service that starts with a snapshot of another. */
 import { type App, type Port, usesHostNetwork } from "./app.ts";
+import { parentOf } from "./ids.ts";
 
 /** The result has one instance, and nothing that would take the original's clients or write to its backups. */
 export function stagingAppOf(app: App, id: string): App {
@@ -11,6 +12,8 @@ export function stagingAppOf(app: App, id: string): App {
     routes: (app.routes ?? app.labelRoutes) && [],
     labelRoutes: undefined,
     aliases: undefined,
+    aliasGroups: undefined,
+    links: parentOf(id) === parentOf(app.id) ? app.links : undefined,
     releaseStep: undefined,
     durability: undefined,
   };

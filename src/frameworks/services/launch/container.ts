@@ -1,5 +1,5 @@
 /** Builds the ContainerInfo of an instance. */
-import { fileAccessAnnotation } from "../../../core/model/docker-annotations.ts";
+import { fileAccessAnnotation, RAISE_OPEN_FILES_ANNOTATION } from "../../../core/model/docker-annotations.ts";
 import { FILL_FROM_PARAMETER, IMAGE_PATH_PARAMETER, mountParameter } from "../../../core/model/image-mounts.ts";
 import { GUEST_PARAMETER } from "../../../core/model/shared-volumes.ts";
 import { SHORT_TCP_TIMEOUTS_LABEL } from "../../../core/model/sysctls.ts";
@@ -14,11 +14,12 @@ import { containerPortOf, type Launch } from "./launch.ts";
 const DOCKER_NETWORKS = { host: "HOST", "container/bridge": "BRIDGE", container: "USER" } as const;
 
 /** Returns undefined for a plain process, which also runs on agents that cannot start containers. */
-export function containerOf(launch: Launch): ContainerInfo | undefined {
+export function containerOf(launch: Launch, hostname?: string): ContainerInfo | undefined {
   const { app } = launch;
   const image = pinnedImageOf(app);
   const volumes = (app.container?.volumes ?? []).flatMap((volume) => volumeOf(launch, volume));
   const parameters = [...(image?.parameters ?? []), ...volumeParameters(app.container?.volumes ?? [])];
+  if (app.raiseOpenFileLimit === true) parameters.push({ key: "annotation", value: RAISE_OPEN_FILES_ANNOTATION });
   for (const file of app.files ?? []) {
     volumes.push(fileVolumeOf(launch, file));
     parameters.push({ key: "annotation", value: fileAccessAnnotation(file) });
@@ -34,7 +35,7 @@ export function containerOf(launch: Launch): ContainerInfo | undefined {
   const pullConfig = type === "MESOS" ? image?.pullConfig && secretOf(launch, image.pullConfig.secret) : undefined;
   const network = DOCKER_NETWORKS[app.networks[0]!.mode];
   const container = containerInfoOf({ ...image, parameters, type, volumes, networks, network, networkGroups: networkGroupsOf(app), pullConfig });
-  return { ...container, ttyInfo: app.tty ? {} : undefined };
+  return { ...container, ...(hostname !== undefined && { hostname }), ttyInfo: app.tty ? {} : undefined };
 }
 
 export function labelsOf(labels: Labels): NonNullable<TaskInfo["labels"]> {

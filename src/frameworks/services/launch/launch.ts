@@ -1,3 +1,4 @@
+import type { LaunchFacts } from "../../../core/model/address-holds.ts";
 import type { CopyInstruction } from "../../../core/model/copy-tasks.ts";
 import type { App } from "../definitions/app.ts";
 import type { PeerReference } from "../definitions/templates.ts";
@@ -23,6 +24,8 @@ export interface Launch {
   /** Undefined without persistent volumes. `replaced`: the earlier ones were lost, and these have not been accepted or refilled. */
   readonly volumeState?: "new" | "kept" | "replaced" | "recovered" | undefined;
   readonly copyInstruction?: CopyInstruction | undefined;
+  /** Only an instance has them. */
+  readonly facts?: LaunchFacts | undefined;
   /** For a guest: the task whose volumes it mounts. */
   readonly holderTaskId?: string | undefined;
   /** It gets no traffic until its owner accepts the replacement of its volumes. */

@@ -1,6 +1,8 @@
 /** Builds the task of an instance from its service's definition. */
+import { FIXED_PORTS_LABEL, LAUNCH_FACTS_LABEL } from "../../../core/model/address-holds.ts";
 import { COPY_LABEL } from "../../../core/model/copy-tasks.ts";
-import { STABLE_ADDRESSES_LABEL } from "../../../core/model/group-table.ts";
+import { NAMES_OF_LABEL, STABLE_ADDRESSES_LABEL } from "../../../core/model/group-table.ts";
+import { LOOPBACK_PORTS_LABEL } from "../../../core/model/loopback-ports.ts";
 import { HELD_LABEL, INSTANCE_LABEL, START_INTERVAL_LABEL } from "../../../core/model/labels.ts";
 import { STOPS_LAST_LABEL } from "../../../core/model/machines.ts";
 import { INTERNAL_NETWORK_LABEL } from "../../../core/model/network-policy.ts";
@@ -16,8 +18,9 @@ import { diagnosisRequestOf } from "./diagnosis.ts";
 import { environmentOf } from "./environment.ts";
 import { guestRequestOf } from "./guest.ts";
 import { imageRequestOf, usesImageCheck } from "./image.ts";
-import type { Launch } from "./launch.ts";
+import { type Launch, wantedHostPorts } from "./launch.ts";
 import { loopbackRequestOf } from "./loopback.ts";
+import { hostnameOf, ownNamesOf } from "./names.ts";
 import { withTemplates } from "./templates.ts";
 
 /**
@@ -29,6 +32,7 @@ export function taskInfoOf(launch: Launch, shownName?: string): TaskInfo {
   const grace = app.taskKillGracePeriodSeconds;
   // The agent trusts these labels. New definitions cannot have them, but stored ones may.
   const { [COPY_LABEL]: _instruction, [GUEST_LABEL]: _mounts, ...ownLabels } = app.labels;
+  const fixedPorts = wantedHostPorts(app).filter((port) => port !== 0);
   const task: TaskInfo = {
     name: taskName(app.id),
     taskId: { value: taskId },
@@ -37,7 +41,7 @@ export function taskInfoOf(launch: Launch, shownName?: string): TaskInfo {
     limits: limitsOf(app),
     priority: app.priority,
     command: commandOf(launch),
-    container: containerOf(launch),
+    container: containerOf(launch, shownName === undefined ? hostnameOf(launch) : undefined),
     ...checksOf(launch),
     killPolicy: grace === undefined ? undefined : { gracePeriod: { nanoseconds: BigInt(Math.round(grace * 1e3)) * 1_000_000n } },
     labels: labelsOf({
@@ -47,6 +51,10 @@ export function taskInfoOf(launch: Launch, shownName?: string): TaskInfo {
       ...guestRequestOf(launch),
       ...loopbackRequestOf(launch),
       ...(app.stableAddresses && { [STABLE_ADDRESSES_LABEL]: shownName === undefined ? ownNamesOf(app).join(",") : "" }),
+      ...(app.dockerNames && { [NAMES_OF_LABEL]: app.id }),
+      ...(app.loopbackPorts && { [LOOPBACK_PORTS_LABEL]: JSON.stringify(app.loopbackPorts) }),
+      ...(fixedPorts.length > 0 && { [FIXED_PORTS_LABEL]: fixedPorts.join(",") }),
+      ...(launch.facts && { [LAUNCH_FACTS_LABEL]: JSON.stringify(launch.facts) }),
       ...(app.outbound === false && { [INTERNAL_NETWORK_LABEL]: "true" }),
       ...(app.everyHost && { [STOPS_LAST_LABEL]: "true" }),
       ...(launch.isHeld === true && { [HELD_LABEL]: "true" }),
@@ -85,11 +93,6 @@ export function launchRequestOf(app: App): LaunchRequest {
 /** `/shop/web` is `web.shop`, as in Marathon. */
 export function taskName(serviceId: string): string {
   return segmentsOf(serviceId).reverse().join(".");
-}
-
-/** The short names that lead an instance to itself. With a primary check, they must lead to the primary. */
-function ownNamesOf({ id, aliases = [], primaryCheck }: App): string[] {
-  return primaryCheck === undefined ? [...new Set([segmentsOf(id).at(-1)!, ...aliases])] : [];
 }
 
 function commandOf(launch: Launch): TaskInfo["command"] {

@@ -3,22 +3,23 @@ import type { PipelineChange, SchedulerEvent, TrackerCall } from "../../../sdk/i
 import type { Call } from "../../common/machine-runner.ts";
 import { drainTracker } from "../../common/tracking.ts";
 import type { ServicesEvent } from "../views.ts";
-import { prepareCopies } from "./copies/copy-offers.ts";
-import { holdDrains } from "./copies/drains.ts";
-import { requestSeal } from "./copies/kept-sets.ts";
-import { noteRenewal } from "./copies/leases.ts";
-import { followSetHosts } from "./copies/review.ts";
-import { wakeSet } from "./copies/sets.ts";
-import { lowerFormat } from "./copies/store-format.ts";
+import { prepareCopies } from "./volumes/copies/copy-offers.ts";
+import { holdDrains } from "./volumes/copies/drains.ts";
+import { requestSeal } from "./volumes/copies/kept-sets.ts";
+import { noteRenewal } from "./volumes/copies/leases.ts";
+import { followSetHosts } from "./volumes/copies/review.ts";
+import { wakeSet } from "./volumes/copies/sets.ts";
+import { lowerFormat } from "./volumes/copies/store-format.ts";
 import { fillOfferedHost } from "./every-host/launches.ts";
 import { receiveAgents, selectHosts } from "./every-host/selection.ts";
+import type { Feature, Loader } from "./feature.ts";
 import { reviewInstance } from "./instances/instances.ts";
-import { expireOneOff } from "./instances/one-offs.ts";
+import { expireOneOff } from "./tasks/one-offs.ts";
 import { killWhenDrained, noteUnknownEnd } from "./instances/orphans.ts";
 import { replaceBatch } from "./instances/replacements.ts";
-import { declineIfSilent, followHosts, reviewHosts } from "./instances/silent-hosts.ts";
-import { applyTaskChange } from "./instances/task-changes.ts";
-import { finishLoading, loadEntry } from "./load.ts";
+import { declineIfSilent, followHosts, reviewHosts } from "./tasks/silent-hosts.ts";
+import { applyTaskChange } from "./tasks/task-changes.ts";
+import { finishLoading, loadEntry, loadersOf } from "./load.ts";
 import {
   answerInverseOffers,
   awaitRenewals,
@@ -30,13 +31,10 @@ import {
 } from "./placement/draining.ts";
 import { rebalance, reviewDestination, scheduleSearch } from "./placement/rebalance.ts";
 import { converge } from "./rollout/converge.ts";
-import { pruneCertificates } from "./routing/acme-orders.ts";
-import { reviewIngresses } from "./routing/known-ingresses.ts";
-import { reviewStandbys } from "./routing/standbys.ts";
-import { isSettling, settleRestore } from "./routing/restores.ts";
+import { beginHold, reviewHold, reviewHoldsOn, sweepHolds, withoutHeldEnds } from "./instances/address-holds.ts";
+import { isSettling, settleRestore } from "./tasks/restores.ts";
 import type { Settings } from "./settings.ts";
-import { nextFollowerReview } from "./stable/followers.ts";
-import { type DeadlineKey, State } from "./state.ts";
+import { State } from "./state.ts";
 import { reviewHealth, scheduleReview } from "./views/health-review.ts";
 import { Queries } from "./views/queries.ts";
 import { beginRetentions, expireRemoval } from "./volumes/set-aside.ts";
@@ -62,7 +60,9 @@ const INSTANCES_PER_TAKE = 100;
 /** If a `take` is later than this, the process was paused or starved. */
 const MAX_LATENESS_MS = 1_000;
 
-const deadlineHandlers: Readonly<Record<DeadlineKey extends `${infer Kind}:${string}` ? Kind : never, (state: State, id: string) => void>> = {
+type DeadlineHandler = (state: State, id: string) => void;
+
+const deadlineHandlers: Readonly<Record<string, DeadlineHandler>> = {
   instance: (state, taskId) => reviewInstance(state, state.instances.byTaskId.get(taskId)!),
   service: (state, id) => void state.dirty.add(state.services.get(id)!),
   vacate: reviewAgent,
@@ -77,24 +77,33 @@ const deadlineHandlers: Readonly<Record<DeadlineKey extends `${infer Kind}:${str
   rebalance,
   oneOff: expireOneOff,
   seal: requestSeal,
-  standby: reviewStandbys,
+  hold: reviewHold,
+  holdSweep: sweepHolds,
 };
 
 /** All times are milliseconds since 1970, from a clock that never goes back. */
 export class ServicesMachine {
   readonly queries: Queries;
   readonly #state: State;
+  readonly #loaders: ReadonlyMap<string, Loader>;
+  readonly #deadlineHandlers: typeof deadlineHandlers;
   #trackerWakeAt: number | undefined;
 
-  constructor(settings: Settings, now: number) {
-    this.#state = new State(settings);
-    this.#state.now = now;
+  constructor(settings: Settings, features: readonly Feature[], now: number) {
+    this.#state = new State(settings, features, now);
+    this.#loaders = loadersOf(features);
+    this.#deadlineHandlers = Object.assign({}, deadlineHandlers, ...features.map(({ deadlines }) => deadlines));
     this.queries = new Queries(this.#state);
   }
 
-  /** Pass all stored entries in `LOAD_ORDER`, and then call `finishLoading`, before any other input. */
+  /** The prefixes of the stored entries. */
+  get loadOrder(): string[] {
+    return [...this.#loaders.keys()];
+  }
+
+  /** Pass all stored entries in `loadOrder`, and then call `finishLoading`, before any other input. */
   load(key: string, value: Uint8Array): void {
-    loadEntry(this.#state, key, value);
+    loadEntry(this.#state, this.#loaders.get(key.slice(0, key.indexOf("/") + 1))!, key, value);
   }
 
   finishLoading(): void {
@@ -129,8 +138,11 @@ export class ServicesMachine {
     if (event.type === "offers") for (const offer of event.offers) beginRetentions(state, offer);
     if (event.type === "agents") receiveAgents(state, event);
     if (event.type === "agents") for (const { agentId } of event.agents) reviewDestination(state, agentId);
+    if (event.type === "agents") for (const { agentId } of event.agents) reviewHoldsOn(state, agentId);
     if (event.type === "update") noteRenewal(state, event.status);
     if (event.type === "update") noteUnknownEnd(state, event.status);
+    if (event.type === "update") beginHold(state, event.status);
+    for (const feature of state.features) feature.handle?.(state, event);
     followSetHosts(state, event);
     if (event.type === "inverseOffers") for (const offer of event.offers) receiveInverseOffer(state, offer);
     else if (event.type === "inverseOfferRescinded") rescindInverseOffer(state, event.offerId);
@@ -161,7 +173,7 @@ export class ServicesMachine {
     let budget = INSTANCES_PER_TAKE;
     for (let key; budget-- > 0 && (key = state.deadlines.takeDue(now)) !== undefined;) {
       const colon = key.indexOf(":");
-      deadlineHandlers[key.slice(0, colon) as keyof typeof deadlineHandlers](state, key.slice(colon + 1));
+      this.#deadlineHandlers[key.slice(0, colon)]!(state, key.slice(colon + 1));
     }
     budget = INSTANCES_PER_TAKE;
     for (const service of state.dirty) {
@@ -176,23 +188,22 @@ export class ServicesMachine {
     answerInverseOffers(state);
     this.#drainTracker();
     reviewHealth(state, this.queries);
-    pruneCertificates(state);
     lowerFormat(state);
     const settledAt = settleRestore(state);
-    if (this.isReconciled && state.routing.servingSince === undefined) {
-      state.routing.servingSince = now;
+    if (this.isReconciled && state.servingSince === undefined) {
+      state.servingSince = now;
       for (const writer of state.copies.writers.values()) wakeSet(state, writer);
       for (const id of state.orphans.byService.keys()) if (state.services.has(id)) state.dirty.add(state.services.get(id)!);
     }
     const hasWork = state.dirty.size > 0 || state.instances.changedHosts.size > 0;
     const dueTimes = [state.deadlines.next(), state.reviews.next(), state.instances.silentHosts.expiresAt, this.#trackerWakeAt, settledAt];
-    dueTimes.push(reviewIngresses(state), nextFollowerReview(state));
+    dueTimes.push(...state.features.map((feature) => feature.finishStep?.(state)));
     const wakeAt = hasWork ? now : Math.min(...dueTimes.filter((time) => time !== undefined));
-    const isServing = state.routing.servingSince !== undefined && state.subscribedAt !== undefined;
-    state.routing.contact.run(now, isServing ? Math.max(now, wakeAt) + MAX_LATENESS_MS : now);
+    const isServing = state.servingSince !== undefined && state.subscribedAt !== undefined;
+    state.contact.run(now, isServing ? Math.max(now, wakeAt) + MAX_LATENESS_MS : now);
     const output = {
       writes: state.writes,
-      calls: holdDrains(state, state.calls),
+      calls: holdDrains(state, withoutHeldEnds(state, state.calls)),
       events: state.events,
       abandoned: state.abandoned,
       lookups: state.orphans.lookups.splice(0),

@@ -1,5 +1,5 @@
 /**
- * The durable state, as JSON under these keys. All other state is derived from it, or learned again by reconciliation.
+ * The durable state, as JSON under these keys and those of the features. All other state is derived from it, or learned again by reconciliation.
  *
  *     format                     see common/record-format.ts
  *     lineage                    see lineage.ts
@@ -11,7 +11,6 @@
  *     lost/<token>               VolumeRecord, written before that of the volume is deleted; releases up to 0.3.0 ignore it
  *     instance/<task id>         InstanceRecord, written before the task is launched
  *     ended/<id>@<place>         EndedRecord, written before that of its instance is deleted; releases up to 0.3.0 ignore it
- *     backup/<id>@<index>        BackupRecord, encrypted; for a restore, written before the record of a new service
  *     orphan/<task id>           OrphanRecord; releases up to 0.3.0 ignore this key and the next
  *     restore/state              RestoreRecord, once the agents have had time to report after a restore of etcd
  *     host/<id>@<agent id>       HostRecord, for a service with `everyHost`; release 0.2.0 ignores it
@@ -19,26 +18,18 @@
  *     failure/<id>               Failure, encrypted because its message can quote the definition
  *     history/<id>               HistoryRecord, encrypted for the same reason; release 0.2.0 ignores it
  *     past/<id>@<number>         PastPage, written before the history that no longer has its instances; releases up to 0.3.0 ignore it
- *     ingresses/known            IngressesRecord; releases up to 0.4.0 ignore it
- *     job-images                 see images/job-images.ts; releases up to 0.4.0 ignore it
- *     joined/@<owner>            JoinedRecord; releases up to 0.3.0 ignore it
  *     secret/<owner>/<name>      the value, encrypted
- *     changed/<owner>/<name>     SecretHistory, encrypted; releases up to 0.3.0 ignore this key and the next
- *     channel/<name>             a notification channel, encrypted; see notifications/stored-channels.ts
- *     grant/<target>             GrantRecord; release 0.2.0 ignores this key and the next two
- *     acme/settings              AcmeRecord, encrypted
- *     certificate/<host>         CertificateRecord, encrypted; written before each order, and after it
- *     standby/<digest>           StandbyRecord, encrypted; releases up to 0.3.0 ignore this key and the next
- *     orders/<owner>             OrderBudgetRecord
+ *     changed/<owner>/<name>     SecretHistory, encrypted; releases up to 0.3.0 ignore it
  */
 import type { HealthState } from "../../../core/model/workload-health.ts";
-import type { LaunchOrigin, Owner, Silence } from "../../../sdk/index.ts";
-import type { Certificate } from "../../routing/table.ts";
+import type { LaunchOrigin, Owner, Project, Silence } from "../../../sdk/index.ts";
 import type { App, Group, Network } from "../definitions/app.ts";
 import type { InstanceImage } from "../launch/image.ts";
-import type { Action, GrantView, HistoryEvent, InstancePort, RolloutFailure, StepView, StopReason } from "../views.ts";
-import type { SeedRecord, SetRecord } from "./copies/set-records.ts";
-import type { PastInstances } from "./views/past-instances.ts";
+import type { Action, HistoryEvent, InstancePort, RolloutFailure, StepView, StopReason } from "../views.ts";
+import type { SeedRecord, SetRecord } from "./volumes/copies/set-records.ts";
+import type { PastInstances } from "./history/past-instances.ts";
+
+const utf8 = new TextDecoder();
 
 export const RECORD_FORMAT = 1;
 /**
@@ -110,6 +101,8 @@ export interface RolloutAttempt {
   readonly wasScaled?: boolean | undefined;
   /** The routes of `rollbackTo` that the rollout has given up; see released-routes.ts. */
   readonly released?: ReleasedRoutes | undefined;
+  /** Set if a deploy token has changed the service since `rollbackTo` was current. A rollback then keeps this project's protections. */
+  readonly tokenProject?: Project | undefined;
   /** A lower number of instances takes effect only after the release step. */
   readonly defersScaling?: true | undefined;
   readonly failure?: RolloutFailure | undefined;
@@ -207,7 +200,7 @@ export interface InstanceRecord {
   readonly origin?: LaunchOrigin | undefined;
   readonly startedAt?: number | undefined;
   readonly stopReason?: StopReason | undefined;
-  /** Set while its primary check passes; see routing/primary.ts. */
+  /** Set while its primary check passes; see instances/primary.ts. */
   readonly primaryRank?: number | undefined;
   /** Its agent is being drained. */
   readonly isDisplaced?: boolean | undefined;
@@ -325,7 +318,7 @@ export interface VolumeRecord extends Location {
   /** See volumes/lifecycle.ts for these two. */
   readonly isImporting?: boolean | undefined;
   readonly isLost?: boolean | undefined;
-  /** It has a part of this backup; see backups/restores.ts. */
+  /** It has a part of this backup; see restores.ts of the backups. */
   readonly restoreFrom?: string | undefined;
   /** With `isLost`: the volume exists, but a restore of etcd has lost its record. Only its token and its agent are known. */
   readonly isUnrecorded?: true | undefined;
@@ -342,75 +335,9 @@ export interface Disk {
   readonly source?: { readonly type: "path" | "mount"; readonly root: string | undefined } | undefined;
 }
 
-export interface GrantRecord extends GrantView {
-  /** Undefined for a domain. */
-  readonly ports?: readonly [first: number, last: number] | undefined;
-}
-
-export interface AcmeRecord {
-  /** Changes whenever the settings are stored. */
-  readonly id: string;
-  readonly directory: string;
-  readonly email?: string | undefined;
-  /** PEM. If set, only these roots are trusted for the directory's server. */
-  readonly trustedRoots?: string | undefined;
-  readonly accountKey: string;
-  /** Applies to all orders. */
-  readonly limit?: AuthorityLimit | undefined;
-}
-
-/** The authority has asked for a pause. */
-export interface AuthorityLimit {
-  readonly directory: string;
-  readonly until: number;
-  readonly reason: string;
-  /** The domain that the authority named. Renewals in other domains continue. */
-  readonly domain?: string | undefined;
-}
-
-export type OrderKind = "renewal" | "other";
-
-export interface OrderBudgetRecord {
-  readonly principal: string;
-  /** The buckets are full again when the ACME settings are stored. */
-  readonly settingsId: string;
-  /** The times at which the token buckets are full. */
-  readonly buckets: Partial<Record<OrderKind, { readonly orders: number; readonly failures: number }>>;
-  readonly lastOrderAt: number;
-  readonly limit?: AuthorityLimit | undefined;
-}
-
-export interface StandbyRecord {
-  /** The key of the secret or CertificateRecord for which it stands in. */
-  readonly source: string;
-  readonly principal: string;
-  readonly certificate: Certificate;
-  readonly expiresAt: number;
-}
-
-export interface CertificateRecord {
-  readonly host: string;
-  readonly issued?: { readonly certificate: Certificate; readonly directory: string; readonly expiresAt: number; readonly renewAt: number };
-  /** The orders since the last one that succeeded. */
-  readonly attempt?:
-    | { readonly settingsId: string; readonly count: number; readonly retryAt: number; readonly error?: string | undefined }
-    | undefined;
-  /** Releases up to 0.3.0 store none of the following fields. */
-  readonly lastOrder?: { readonly principal: string; readonly kind: OrderKind; readonly startedAt: number } | undefined;
-  /** A user has asked for a renewal before its time. */
-  readonly isRequested?: true | undefined;
-  readonly limit?: AuthorityLimit | undefined;
-}
-
 /** `/db/password` and `db/password` are the same secret. */
 export function secretName(source: string): string {
   return source.startsWith("/") ? source.slice(1) : source;
-}
-
-export interface IngressesRecord {
-  /** The lineage in which the list has all ingresses, if any. */
-  readonly completeIn?: string | undefined;
-  readonly ingresses: readonly { readonly key: string; readonly leftAt?: number | undefined }[];
 }
 
 export const keys = {
@@ -423,10 +350,8 @@ export const keys = {
   lostVolume: (token: string): string => `lost/${token}`,
   instance: (taskId: string): string => `instance/${taskId}`,
   ended: (id: string, place: string): string => `ended${id}@${place}`,
-  backups: (id: string, index: number): string => `backup${id}@${index}`,
   orphan: (taskId: string): string => `orphan/${taskId}`,
   restore: "restore/state",
-  ingresses: "ingresses/known",
   host: (id: string, agentId: string): string => `host${id}@${agentId}`,
   silence: (agentId: string): string => `silent/${agentId}`,
   failure: (id: string): string => `failure${id}`,
@@ -434,10 +359,8 @@ export const keys = {
   pastPage: (id: string, number: number): string => `past${id}@${String(number).padStart(10, "0")}`,
   secret: (principal: string, name: string): string => `secret/${encodeURIComponent(principal)}/${name}`,
   secretHistory: (principal: string, name: string): string => `changed/${encodeURIComponent(principal)}/${name}`,
-  joined: (principal: string): string => `joined/@${encodeURIComponent(principal)}`,
-  grant: (target: string): string => `grant/${target}`,
-  acme: "acme/settings",
-  standby: (digest: string): string => `standby/${digest}`,
-  orderBudget: (principal: string): string => `orders/${encodeURIComponent(principal)}`,
-  certificate: (host: string): string => `certificate/${host}`,
 };
+
+export function parseRecord<T>(value: Uint8Array): T {
+  return JSON.parse(utf8.decode(value)) as T;
+}

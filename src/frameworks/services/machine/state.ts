@@ -3,27 +3,25 @@ import type { HealthState } from "../../../core/model/workload-health.ts";
 import { Deadlines, type PipelineChange, TaskTracker } from "../../../sdk/index.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import type { Failure, HistoryEvent, ServicesEvent } from "../views.ts";
-import type { AutoscaleState } from "./autoscale/autoscale-state.ts";
-import { BackupState } from "./backups/backup-state.ts";
 import { OwnerIndex } from "./changes/owner-index.ts";
-import type { SecretHistory } from "./changes/secret-history.ts";
-import { CopyState } from "./copies/copy-state.ts";
+import type { SecretHistory } from "./secrets/secret-history.ts";
+import { ContactClock } from "./contact-clock.ts";
+import { CopyState } from "./volumes/copies/copy-state.ts";
 import { Roster } from "./every-host/roster.ts";
-import { GuestState } from "./guests/guest-state.ts";
+import type { Feature } from "./feature.ts";
+import { GuestState } from "./volumes/guests/guest-state.ts";
 import { Counter, IdTree } from "./indexes.ts";
+import { HoldState } from "./instances/hold-state.ts";
 import { type Instance, InstanceState } from "./instances/instance-state.ts";
 import { OrphanState } from "./instances/orphan-state.ts";
-import { NetworkState } from "./network/network-state.ts";
 import type { PlacementTerms } from "./placement/placement.ts";
 import { PlacementState } from "./placement/placement-state.ts";
 import type { Move, MoveBackoff } from "./placement/rebalance-state.ts";
 import { type EndedRecord, type GroupRecord, type InstanceRecord, keys, type ServiceRecord, type VersionRecord } from "./records.ts";
 import { type Progress, RolloutState } from "./rollout/rollout-state.ts";
-import { RoutingState } from "./routing/routing-state.ts";
 import type { Settings } from "./settings.ts";
-import { StableState } from "./stable/stable-state.ts";
 import { Usage } from "./usage.ts";
-import type { PastInstances, PastPage } from "./views/past-instances.ts";
+import type { PastInstances, PastPage } from "./history/past-instances.ts";
 import { type VolumeHolder, VolumeState } from "./volumes/volume-state.ts";
 
 export interface Service extends VolumeHolder {
@@ -49,7 +47,7 @@ export interface Service extends VolumeHolder {
   /** See placement/moves.ts. */
   move?: Move | undefined;
   moveBackoff?: MoveBackoff | undefined;
-  /** See routing/primary.ts. */
+  /** See instances/primary.ts. */
   primary?: Instance | undefined;
   lastFailure: Failure | undefined;
   /** By index; see stability.ts. */
@@ -57,6 +55,8 @@ export interface Service extends VolumeHolder {
   history: History;
   /** It has had routes during this term or in a stored version, so an ingress may have connections to its instances. */
   wasRouted?: boolean;
+  /** When a held port last kept one of its tasks off an agent (28.3). */
+  portHeldAt?: number;
   /** For a holder: the task beside which its guests could start at its last convergence. */
   sharedTaskId?: string | undefined;
   /** For a guest: its images at its last convergence, which the copy of its holder keeps. */
@@ -67,7 +67,6 @@ export interface Service extends VolumeHolder {
   stepRetryAt?: number;
   /** A takeover resets it. */
   progress?: Progress | undefined;
-  autoscaling?: AutoscaleState | undefined;
 }
 
 export interface FailureSeries {
@@ -96,20 +95,25 @@ export interface Backoff {
   readonly until: number;
 }
 
-export type DeadlineKey =
-  `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphan" | "orphanLookup" | "replacements" | "selection" | "rebalance" | "oneOff" | "seal" | "standby"}:${string}`;
+/** A kind, for which machine.ts or a feature has a handler, and an id. */
+export type DeadlineKey = `${string}:${string}`;
 
 const utf8 = new TextEncoder();
 
 export class State {
   readonly settings: Settings;
+  readonly features: readonly Feature[];
+  readonly termStartedAt: number;
   /** Milliseconds since 1970. It never goes back. */
-  now: number = 0;
+  now: number;
   /** New instances wait while this is set. */
   isStoreFull: boolean = false;
   /** Undefined while the framework is disconnected. */
   subscribedAt: number | undefined;
-  readonly tracker = new TaskTracker({ orphans: "report" });
+  /** Since when ingresses and agents have been able to reach this term. */
+  servingSince: number | undefined;
+  readonly contact: ContactClock = new ContactClock();
+  readonly tracker: TaskTracker = new TaskTracker({ orphans: "report", avoidedPorts: (agentId) => this.holds.portsOn(agentId) });
   readonly deadlines = new Deadlines<DeadlineKey>();
   /** By service id; see views/health-review.ts. */
   readonly reviews = new Deadlines<string>();
@@ -124,8 +128,6 @@ export class State {
   readonly usage = new Usage();
   readonly owners: OwnerIndex = new OwnerIndex();
   readonly servicePorts = new Counter<number>();
-  /** The ids of the services whose current version has `autoscale`. */
-  readonly autoscaled = new Set<string>();
 
   readonly instances: InstanceState = new InstanceState();
   readonly orphans: OrphanState = new OrphanState();
@@ -133,12 +135,10 @@ export class State {
   readonly volumes: VolumeState = new VolumeState();
   readonly copies: CopyState = new CopyState();
   readonly guests: GuestState = new GuestState();
-  readonly backups: BackupState = new BackupState();
   readonly placement: PlacementState = new PlacementState();
   readonly roster: Roster = new Roster();
-  readonly routing: RoutingState = new RoutingState();
-  readonly stable: StableState = new StableState();
-  readonly network: NetworkState = new NetworkState();
+  readonly holds: HoldState = new HoldState();
+  readonly #parts = new Map<object, object>();
 
   /** The services whose instances must be compared with their definitions. */
   readonly dirty = new Set<Service>();
@@ -151,8 +151,17 @@ export class State {
   events: ServicesEvent[] = [];
   abandoned: string[] = [];
 
-  constructor(settings: Settings) {
+  constructor(settings: Settings, features: readonly Feature[], now: number) {
     this.settings = settings;
+    this.features = features;
+    this.termStartedAt = now;
+    this.now = now;
+  }
+
+  /** Returns a feature's part of the state, which is created at its first use. */
+  of<Part extends object>(kind: new () => Part): Part {
+    if (!this.#parts.has(kind)) this.#parts.set(kind, new kind());
+    return this.#parts.get(kind) as Part;
   }
 
   /** Has the form of a UUID, which Marathon's clients expect. */
@@ -174,8 +183,8 @@ export class State {
 }
 
 /** The time on the term's `ContactClock`. */
-export function contactTime({ routing, now }: State): number {
-  return routing.contact.read(now);
+export function contactTime({ contact, now }: State): number {
+  return contact.read(now);
 }
 
 export function currentVersion({ record, versions }: Service): VersionRecord {

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { ServiceReport, VersionSummary } from "../../../frameworks/services/api/pages.ts";
-import type { UsageView } from "../../../frameworks/services/usage/usage-view.ts";
+import type { UsageView } from "../../../frameworks/services/features/usage/usage-view.ts";
 import { Card } from "../../components/page.tsx";
 import { Empty, Loaded } from "../../components/states.tsx";
 import { type Column, Table } from "../../components/table.tsx";

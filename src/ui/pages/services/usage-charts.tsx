@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { ServiceReport, VersionSummary } from "../../../frameworks/services/api/pages.ts";
-import type { UsageSeries } from "../../../frameworks/services/usage/usage-view.ts";
+import type { UsageSeries } from "../../../frameworks/services/features/usage/usage-view.ts";
 import { TimeChart } from "../../components/time-chart.tsx";
 import type { ChartOptions } from "../../components/usage-chart.ts";
 import { formatClock, formatCount, formatSignificant, formatSize } from "../../format.ts";

@@ -1,6 +1,6 @@
 /** Derives what the charts of a service show from its usage history. */
 import type { VersionSummary } from "../../../frameworks/services/api/pages.ts";
-import type { RolloutMark, UsageSeries, UsageView } from "../../../frameworks/services/usage/usage-view.ts";
+import type { RolloutMark, UsageSeries, UsageView } from "../../../frameworks/services/features/usage/usage-view.ts";
 
 const SERIES = ["cpus", "memoryBytes", "requestsPerSecond", "errorsPerSecond", "instances"] as const;
 export type SeriesName = (typeof SERIES)[number];

@@ -1,5 +1,5 @@
 /** Explains in plain words why a task has ended, from its last status. */
-import { EXIT_STATUS_LABEL } from "../../../core/model/labels.ts";
+import { EXIT_STATUS_LABEL, MEMORY_SHORTAGE_LABEL } from "../../../core/model/labels.ts";
 import type { TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
 
 export interface Explanation {
@@ -73,6 +73,9 @@ export function explainEnding(state: string, { reason, healthy, labels }: LastSt
   if (title !== undefined) return { title, advice };
   if (state === "TASK_KILLED" && healthy === false) {
     return { title: "It was killed while its health check was failing", advice: "Check the health check, and its grace period." };
+  }
+  if (labels?.labels.some(({ key }) => key === MEMORY_SHORTAGE_LABEL) === true) {
+    return { title: "It was killed because its host ran short of memory", advice: "Request as much memory as it uses, or reduce what it uses." };
   }
   const exitStatus = Number(labels?.labels.find(({ key }) => key === EXIT_STATUS_LABEL)?.value);
   if (state === "TASK_FAILED" && exitStatus > 0) {

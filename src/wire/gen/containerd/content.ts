@@ -67,6 +67,8 @@ export interface WriteContentRequest {
 export interface WriteContentResponse {
   action: WriteAction;
   offset: number;
+  /** After STAT: the digest of the bytes that were written so far. */
+  digest: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -277,7 +279,7 @@ export const WriteContentRequest: MessageFns<WriteContentRequest> = {
 };
 
 function createBaseWriteContentResponse(): WriteContentResponse {
-  return { action: 0, offset: 0 };
+  return { action: 0, offset: 0, digest: "" };
 }
 
 export const WriteContentResponse: MessageFns<WriteContentResponse> = {
@@ -287,6 +289,9 @@ export const WriteContentResponse: MessageFns<WriteContentResponse> = {
     }
     if (message.offset !== 0) {
       writer.uint32(32).int64(message.offset);
+    }
+    if (message.digest !== "") {
+      writer.uint32(50).string(message.digest);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -310,6 +315,11 @@ export const WriteContentResponse: MessageFns<WriteContentResponse> = {
             message.offset = reader.int64Number();
             continue;
           }
+          case 6: {
+            if (tag !== 50) break;
+            message.digest = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -327,6 +337,7 @@ export const WriteContentResponse: MessageFns<WriteContentResponse> = {
     const message = createBaseWriteContentResponse();
     message.action = object.action ?? 0;
     message.offset = object.offset ?? 0;
+    message.digest = object.digest ?? "";
     return message;
   },
 };

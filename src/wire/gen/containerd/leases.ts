@@ -5,7 +5,7 @@
 // source: containerd/leases.proto
 
 /* eslint-disable */
-import { readUnknown, writeUnknown } from "../../protobuf/fields.ts";
+import { appended, readUnknown, writeUnknown } from "../../protobuf/fields.ts";
 import { Reader } from "../../protobuf/reader.ts";
 import { Writer } from "../../protobuf/writer.ts";
 import {
@@ -46,6 +46,34 @@ export interface DeleteRequest {
   id: string;
   /** Answered once the garbage is collected. */
   sync: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListRequest {
+  filters: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Lease {
+  id: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListResponse {
+  leases: Lease[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Resource {
+  id: string;
+  /** `content`, or `snapshots/` and the name of a snapshotter. */
+  type: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface AddResourceRequest {
+  id: string;
+  resource?: Resource | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -263,6 +291,256 @@ export const DeleteRequest: MessageFns<DeleteRequest> = {
   },
 };
 
+function createBaseListRequest(): ListRequest {
+  return { filters: [] };
+}
+
+export const ListRequest: MessageFns<ListRequest> = {
+  encode(message: ListRequest, writer: Writer = new Writer()): Writer {
+    for (const v of message.filters) {
+      writer.uint32(10).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ListRequest {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseListRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.filters = appended(message.filters, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ListRequest>): ListRequest {
+    return ListRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListRequest>): ListRequest {
+    const message = createBaseListRequest();
+    message.filters = object.filters?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseLease(): Lease {
+  return { id: "" };
+}
+
+export const Lease: MessageFns<Lease> = {
+  encode(message: Lease, writer: Writer = new Writer()): Writer {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Lease {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseLease();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.id = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Lease>): Lease {
+    return Lease.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Lease>): Lease {
+    const message = createBaseLease();
+    message.id = object.id ?? "";
+    return message;
+  },
+};
+
+function createBaseListResponse(): ListResponse {
+  return { leases: [] };
+}
+
+export const ListResponse: MessageFns<ListResponse> = {
+  encode(message: ListResponse, writer: Writer = new Writer()): Writer {
+    for (const v of message.leases) {
+      Lease.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ListResponse {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseListResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.leases = appended(message.leases, Lease.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ListResponse>): ListResponse {
+    return ListResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListResponse>): ListResponse {
+    const message = createBaseListResponse();
+    message.leases = object.leases?.map((e) => Lease.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseResource(): Resource {
+  return { id: "", type: "" };
+}
+
+export const Resource: MessageFns<Resource> = {
+  encode(message: Resource, writer: Writer = new Writer()): Writer {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.type !== "") {
+      writer.uint32(18).string(message.type);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Resource {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseResource();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.type = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Resource>): Resource {
+    return Resource.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Resource>): Resource {
+    const message = createBaseResource();
+    message.id = object.id ?? "";
+    message.type = object.type ?? "";
+    return message;
+  },
+};
+
+function createBaseAddResourceRequest(): AddResourceRequest {
+  return { id: "", resource: undefined };
+}
+
+export const AddResourceRequest: MessageFns<AddResourceRequest> = {
+  encode(message: AddResourceRequest, writer: Writer = new Writer()): Writer {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.resource !== undefined) {
+      Resource.encode(message.resource, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): AddResourceRequest {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseAddResourceRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.resource = Resource.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<AddResourceRequest>): AddResourceRequest {
+    return AddResourceRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AddResourceRequest>): AddResourceRequest {
+    const message = createBaseAddResourceRequest();
+    message.id = object.id ?? "";
+    message.resource = (object.resource !== undefined && object.resource !== null)
+      ? Resource.fromPartial(object.resource)
+      : undefined;
+    return message;
+  },
+};
+
 /** What is made under a lease stays until that ends, whether or not anything refers to it. */
 export type LeasesService = typeof LeasesService;
 export const LeasesService = {
@@ -284,11 +562,33 @@ export const LeasesService = {
     responseSerialize: (value: Nothing): Buffer => Buffer.from(Nothing.encode(value).finish()),
     responseDeserialize: (value: Buffer): Nothing => Nothing.decode(value),
   },
+  list: {
+    path: "/containerd.services.leases.v1.Leases/List" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListRequest): Buffer => Buffer.from(ListRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListRequest => ListRequest.decode(value),
+    responseSerialize: (value: ListResponse): Buffer => Buffer.from(ListResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListResponse => ListResponse.decode(value),
+  },
+  /** The resource need not exist yet. */
+  addResource: {
+    path: "/containerd.services.leases.v1.Leases/AddResource" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AddResourceRequest): Buffer => Buffer.from(AddResourceRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AddResourceRequest => AddResourceRequest.decode(value),
+    responseSerialize: (value: Nothing): Buffer => Buffer.from(Nothing.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Nothing => Nothing.decode(value),
+  },
 } as const;
 
 export interface LeasesServer extends UntypedServiceImplementation {
   create: handleUnaryCall<CreateRequest, CreateResponse>;
   delete: handleUnaryCall<DeleteRequest, Nothing>;
+  list: handleUnaryCall<ListRequest, ListResponse>;
+  /** The resource need not exist yet. */
+  addResource: handleUnaryCall<AddResourceRequest, Nothing>;
 }
 
 export interface LeasesClient extends Client {
@@ -315,6 +615,34 @@ export interface LeasesClient extends Client {
   ): ClientUnaryCall;
   delete(
     request: DeleteRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Nothing) => void,
+  ): ClientUnaryCall;
+  list(request: ListRequest, callback: (error: ServiceError | null, response: ListResponse) => void): ClientUnaryCall;
+  list(
+    request: ListRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListResponse) => void,
+  ): ClientUnaryCall;
+  list(
+    request: ListRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListResponse) => void,
+  ): ClientUnaryCall;
+  /** The resource need not exist yet. */
+  addResource(
+    request: AddResourceRequest,
+    callback: (error: ServiceError | null, response: Nothing) => void,
+  ): ClientUnaryCall;
+  addResource(
+    request: AddResourceRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: Nothing) => void,
+  ): ClientUnaryCall;
+  addResource(
+    request: AddResourceRequest,
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: Nothing) => void,

@@ -68,6 +68,13 @@ export interface CommitSnapshotRequest {
   snapshotter: string;
   name: string;
   key: string;
+  labels: { [key: string]: string };
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CommitSnapshotRequest_LabelsEntry {
+  key: string;
+  value: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -103,6 +110,18 @@ export interface ListSnapshotsRequest {
 
 export interface ListSnapshotsResponse {
   info: Info[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface UsageRequest {
+  snapshotter: string;
+  key: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface UsageResponse {
+  size: number;
+  inodes: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -449,7 +468,7 @@ export const RemoveSnapshotRequest: MessageFns<RemoveSnapshotRequest> = {
 };
 
 function createBaseCommitSnapshotRequest(): CommitSnapshotRequest {
-  return { snapshotter: "", name: "", key: "" };
+  return { snapshotter: "", name: "", key: "", labels: globalThis.Object.create(null) };
 }
 
 export const CommitSnapshotRequest: MessageFns<CommitSnapshotRequest> = {
@@ -463,6 +482,9 @@ export const CommitSnapshotRequest: MessageFns<CommitSnapshotRequest> = {
     if (message.key !== "") {
       writer.uint32(26).string(message.key);
     }
+    globalThis.Object.entries(message.labels).forEach(([key, value]: [string, string]) => {
+      CommitSnapshotRequest_LabelsEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
+    });
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
   },
@@ -490,6 +512,15 @@ export const CommitSnapshotRequest: MessageFns<CommitSnapshotRequest> = {
             message.key = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) break;
+            const entry4 = CommitSnapshotRequest_LabelsEntry.decode(reader, reader.uint32());
+            if (reader.skipsMapKey(entry4.key)) continue;
+            if (entry4.value !== undefined) {
+              message.labels[entry4.key] = entry4.value;
+            }
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -508,6 +539,70 @@ export const CommitSnapshotRequest: MessageFns<CommitSnapshotRequest> = {
     message.snapshotter = object.snapshotter ?? "";
     message.name = object.name ?? "";
     message.key = object.key ?? "";
+    message.labels = (globalThis.Object.entries(object.labels ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    return message;
+  },
+};
+
+function createBaseCommitSnapshotRequest_LabelsEntry(): CommitSnapshotRequest_LabelsEntry {
+  return { key: "", value: "" };
+}
+
+export const CommitSnapshotRequest_LabelsEntry: MessageFns<CommitSnapshotRequest_LabelsEntry> = {
+  encode(message: CommitSnapshotRequest_LabelsEntry, writer: Writer = new Writer()): Writer {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): CommitSnapshotRequest_LabelsEntry {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseCommitSnapshotRequest_LabelsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<CommitSnapshotRequest_LabelsEntry>): CommitSnapshotRequest_LabelsEntry {
+    return CommitSnapshotRequest_LabelsEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CommitSnapshotRequest_LabelsEntry>): CommitSnapshotRequest_LabelsEntry {
+    const message = createBaseCommitSnapshotRequest_LabelsEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };
@@ -845,6 +940,116 @@ export const ListSnapshotsResponse: MessageFns<ListSnapshotsResponse> = {
   },
 };
 
+function createBaseUsageRequest(): UsageRequest {
+  return { snapshotter: "", key: "" };
+}
+
+export const UsageRequest: MessageFns<UsageRequest> = {
+  encode(message: UsageRequest, writer: Writer = new Writer()): Writer {
+    if (message.snapshotter !== "") {
+      writer.uint32(10).string(message.snapshotter);
+    }
+    if (message.key !== "") {
+      writer.uint32(18).string(message.key);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): UsageRequest {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseUsageRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.snapshotter = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.key = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<UsageRequest>): UsageRequest {
+    return UsageRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UsageRequest>): UsageRequest {
+    const message = createBaseUsageRequest();
+    message.snapshotter = object.snapshotter ?? "";
+    message.key = object.key ?? "";
+    return message;
+  },
+};
+
+function createBaseUsageResponse(): UsageResponse {
+  return { size: 0, inodes: 0 };
+}
+
+export const UsageResponse: MessageFns<UsageResponse> = {
+  encode(message: UsageResponse, writer: Writer = new Writer()): Writer {
+    if (message.size !== 0) {
+      writer.uint32(8).int64(message.size);
+    }
+    if (message.inodes !== 0) {
+      writer.uint32(16).int64(message.inodes);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): UsageResponse {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseUsageResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.size = reader.int64Number();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.inodes = reader.int64Number();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<UsageResponse>): UsageResponse {
+    return UsageResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UsageResponse>): UsageResponse {
+    const message = createBaseUsageResponse();
+    message.size = object.size ?? 0;
+    message.inodes = object.inodes ?? 0;
+    return message;
+  },
+};
+
 /** File systems on top of each other: layers, which are committed, and active ones, which can be written to. */
 export type SnapshotsService = typeof SnapshotsService;
 export const SnapshotsService = {
@@ -908,6 +1113,16 @@ export const SnapshotsService = {
       Buffer.from(ListSnapshotsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListSnapshotsResponse => ListSnapshotsResponse.decode(value),
   },
+  /** Walks the files of an active snapshot, without those of its parents. */
+  usage: {
+    path: "/containerd.services.snapshots.v1.Snapshots/Usage" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: UsageRequest): Buffer => Buffer.from(UsageRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): UsageRequest => UsageRequest.decode(value),
+    responseSerialize: (value: UsageResponse): Buffer => Buffer.from(UsageResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): UsageResponse => UsageResponse.decode(value),
+  },
 } as const;
 
 export interface SnapshotsServer extends UntypedServiceImplementation {
@@ -917,6 +1132,8 @@ export interface SnapshotsServer extends UntypedServiceImplementation {
   remove: handleUnaryCall<RemoveSnapshotRequest, Nothing>;
   stat: handleUnaryCall<StatSnapshotRequest, StatSnapshotResponse>;
   list: handleServerStreamingCall<ListSnapshotsRequest, ListSnapshotsResponse>;
+  /** Walks the files of an active snapshot, without those of its parents. */
+  usage: handleUnaryCall<UsageRequest, UsageResponse>;
 }
 
 export interface SnapshotsClient extends Client {
@@ -1001,6 +1218,22 @@ export interface SnapshotsClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<ListSnapshotsResponse>;
+  /** Walks the files of an active snapshot, without those of its parents. */
+  usage(
+    request: UsageRequest,
+    callback: (error: ServiceError | null, response: UsageResponse) => void,
+  ): ClientUnaryCall;
+  usage(
+    request: UsageRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: UsageResponse) => void,
+  ): ClientUnaryCall;
+  usage(
+    request: UsageRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: UsageResponse) => void,
+  ): ClientUnaryCall;
 }
 
 export const SnapshotsClient = makeGenericClientConstructor(

@@ -1,4 +1,5 @@
 import test, { type ExecutionContext } from "ava";
+import { execFileSync } from "node:child_process";
 import { appendFile, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,11 +14,11 @@ import { ProcessHost } from "../process-host.ts";
 const MEBIBYTE = 1024 * 1024;
 const RUNS = ["a", "b"].map((digit) => digit.repeat(32));
 
-async function setUp(t: ExecutionContext) {
+async function setUp(t: ExecutionContext, options: { measured?: string } = {}) {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-disk-"));
   for (const runId of RUNS) await mkdir(join(directory, runId, "sandbox/deep"), { recursive: true });
   const clock = new ManualClock();
-  const counts = new Arrivals<readonly [runId: string, bytes: number]>();
+  const counts = new Arrivals<readonly [runId: string, bytes: number, grownBytes: number]>();
   const runs = new Set(RUNS);
   const use = new DiskUse({
     clock,
@@ -26,6 +27,7 @@ async function setUp(t: ExecutionContext) {
     runs: () => runs,
     onCount: (...count) => counts.push(count),
     onProblem: (problem) => t.fail(String(problem)),
+    ...options,
   });
   t.teardown(async () => {
     use[Symbol.dispose]();
@@ -52,14 +54,44 @@ test("disk usage is measured periodically and forgotten with the run", async (t)
   t.is(use.bytesOf(RUNS[1]!), undefined);
 });
 
+test("during a shortage, a run's growth is forgotten after five minutes", async (t) => {
+  const { directory, clock, counts, runs, use } = await setUp(t);
+  runs.delete(RUNS[1]!);
+  use.setShortage(true);
+  const growthAfter = async (ms: number): Promise<number> => {
+    await appendFile(join(directory, RUNS[0]!, "sandbox/log"), Buffer.alloc(MEBIBYTE, 1));
+    const before = use.bytesOf(RUNS[0]!);
+    clock.advance(ms);
+    await eventually(() => {
+      // No scan starts after the count, so none overlaps the next write.
+      if (use.bytesOf(RUNS[0]!) !== before) return true;
+      use.measureNow();
+      return false;
+    }, "the run has been measured");
+    const count = await counts.next(([, bytes]) => bytes === use.bytesOf(RUNS[0]!));
+    return Math.round(count[2] / MEBIBYTE);
+  };
+  t.deepEqual([await growthAfter(0), await growthAfter(0), await growthAfter(300_000), await growthAfter(0)], [0, 1, 2, 1]);
+});
+
 test("a sandbox that is slow to measure does not delay the others", async (t) => {
   const { clock, counts, use } = await setUp(t);
   clock.advance(15_000);
   // The next interval passes before the first scan has produced a result.
   clock.advance(15_000);
-  // The first scan may report its sandbox before it is killed, so a sandbox can be counted twice.
   while (new Set(counts.all.map(([runId]) => runId)).size < RUNS.length) await counts.next();
   t.true(RUNS.every((runId) => use.bytesOf(runId) !== undefined));
+});
+
+test("a result that waited while the agent was stalled is discarded, and the run is measured again", async (t) => {
+  const { directory, clock, counts, use } = await setUp(t, { measured: '"$run/sandbox/." $(: > "$run/reached")' });
+  use.measureNow();
+  // The stall: nothing is read until the scan has reported the first run, and that run has grown since.
+  const stall = 'until [ -e "$2/reached" ]; do sleep 0.01; done; head -c 1048576 /dev/urandom > "$1/sandbox/log"';
+  execFileSync("sh", ["-c", stall, "sh", ...RUNS], { cwd: directory });
+  clock.advance(15_000);
+  const [, bytes] = await counts.next(([runId]) => runId === RUNS[0]);
+  t.true(bytes >= MEBIBYTE);
 });
 
 test("a run that exceeds its disk limit is killed, and the reason survives an agent restart", async (t) => {

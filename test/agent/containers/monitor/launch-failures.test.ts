@@ -15,6 +15,7 @@ function controlGroups(ofMonitor: string[], ofTask: string[]): object {
     signal: nothing,
     exceededMemory: nothing,
     oomKills: () => 0,
+    outerMemoryLimits: () => [],
   };
 }
 

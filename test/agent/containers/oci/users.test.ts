@@ -30,6 +30,12 @@ test("a user and its groups are resolved in the image, by name or by number", as
   await t.throwsAsync(of("web:nobody"), { code: "invalid", message: /no group "nobody"/ });
 });
 
+test("without a user, root has the groups that the image gives it", async (t) => {
+  const image = await layer(t, "root:x:0:0::/:\n", "wheel:x:10:root\n");
+  t.deepEqual(await findContainerUser(undefined, [image]), { uid: 0, gid: 0, groups: [10] });
+  t.deepEqual(await findContainerUser(undefined, [await layer(t, "root:x:0:invalid::/:\n")]), { uid: 0, gid: 0, groups: [] });
+});
+
 test("a name that the image lacks is looked up on the host, or replaced, only where the run allows that", async (t) => {
   const image = [await layer(t, "web:x:33:34::/:\n")];
   const uid = Number(execFileSync("id", ["-u", "nobody"]));

@@ -167,6 +167,7 @@ test("13.2 after a restore, what the agents run beyond the backup is adopted, wi
   agent.report({ listed: true }, true);
   t.true(agent.confirmed);
   t.is(s.taskRow("t1")!.state, TASK_RUNNING);
+  t.true(s.taskRow("t1")!.adopted);
   t.is(s.tables.frameworks.get(framework.id)!.standing!.$case, "disconnectedAt");
   framework.resubscribe();
   agent.update("t1", TASK_FINISHED);

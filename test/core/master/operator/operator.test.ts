@@ -245,6 +245,13 @@ test("13.4 a page of the registry is bounded in rows and in text, and the next o
   t.true(pages >= 5);
 });
 
+test("the status reports whether a memory limit is required, also if it is not", (t) => {
+  const { s } = running();
+  const request = { allowStale: true, call: { $case: "getStatus", value: {} } } as const;
+  t.like(answerFromTables(s.tables, undefined, request, everybody), { value: { requiresMemoryLimit: false } });
+  t.like(answerFromTables(s.tables, undefined, request, { ...everybody, policy: { requiresMemoryLimit: true } }), { value: { requiresMemoryLimit: true } });
+});
+
 test("a standby answers questions from tables alone, and no orders", (t) => {
   const { s } = running();
   const status = answerFromTables(s.tables, undefined, { allowStale: true, call: { $case: "getStatus", value: {} } }, everybody);

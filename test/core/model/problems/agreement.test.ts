@@ -16,15 +16,15 @@ import { nextStep, PROBLEM_KINDS, problemSeries } from "../../../../src/core/mod
 import { channelProblem, restoreProblem, workloadProblems } from "../../../../src/core/model/problems/workloads.ts";
 import { agentView } from "../../../../src/core/views/records.ts";
 import { surveyHealth } from "../../../../src/frameworks/common/health-survey.ts";
-import { ClusterCheck } from "../../../../src/frameworks/services/alerts/cluster-check.ts";
+import { ClusterCheck } from "../../../../src/frameworks/services/features/notifications/alerts/cluster-check.ts";
 import { withHealth } from "../../../../src/frameworks/services/health.ts";
 import { measureServices } from "../../../../src/frameworks/services/metrics.ts";
 import { surveyProblems } from "../../../../src/frameworks/services/problems.ts";
-import { routingProblems } from "../../../../src/frameworks/services/routing-problems.ts";
+import { routingProblems } from "../../../../src/frameworks/services/features/routes/problems.ts";
 import { declarations } from "../../../../src/telemetry/metrics/instruments.ts";
 import { prometheusName } from "../../../../src/telemetry/metrics/prometheus.ts";
-import { Rig } from "../../../frameworks/services/alerts/rig.ts";
-import { CopyCluster } from "../../../frameworks/services/copies/copy-cluster.ts";
+import { Rig } from "../../../frameworks/services/features/notifications/alerts/rig.ts";
+import { CopyCluster } from "../../../frameworks/services/machine/volumes/copies/copy-cluster.ts";
 import { SimulatedCluster } from "../../../frameworks/services/driver.ts";
 import { memoryIo } from "../../../support/memory-io.ts";
 import { missingUnless } from "../../../support/prerequisites.ts";
@@ -107,7 +107,7 @@ async function observe({ cluster: create, leader, alarm, change = () => ({}), jo
     ...(status().backups?.masters ?? []).map(({ state }) => ["backupStatus", 1, { state }]),
     ...failing.map(({ name }) => ["jobHealth", 1, { cron_job: name, state: "failing" }]),
   ];
-  const services = { isCutOff: false, queries, routing: { machine: { read } } };
+  const services = { isCutOff: false, queries, machine: { read } };
   // The web UI and `status -o json` show this list.
   return { listed: listProblems(status(), readings).problems, status, readings, agents, operator, services, jobs, samples };
 }

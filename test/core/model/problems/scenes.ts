@@ -1,9 +1,9 @@
 /** Troubled clusters. The facts come from the real machines and the master's report, as far as these can produce them. */
 import { status as statusOf } from "../../../../src/core/views/queries.ts";
-import { reportIngress } from "../../../../src/frameworks/services/machine/routing/ingresses.ts";
+import { reportIngress } from "../../../../src/frameworks/services/features/routes/machine/ingresses.ts";
 import { MasterReport } from "../../../../src/master/reporting/master-report.ts";
 import { TaskState } from "../../../../src/sdk/index.ts";
-import { CopyCluster } from "../../../frameworks/services/copies/copy-cluster.ts";
+import { CopyCluster } from "../../../frameworks/services/machine/volumes/copies/copy-cluster.ts";
 import { SimulatedCluster } from "../../../frameworks/services/driver.ts";
 import { Scenario } from "../../master/kit/scenario.ts";
 

@@ -1,10 +1,10 @@
 /** Tests the permissions for listing copies, moving and recovering. */
 import test from "ava";
-import { handleRequest } from "../../../../src/frameworks/services/api/api.ts";
-import { apply } from "../../../../src/frameworks/services/machine/changes/apply.ts";
-import { move, recover } from "../../../../src/frameworks/services/machine/copies/copy-commands.ts";
+import { handleRequest } from "../../../../src/frameworks/services/assembly/endpoints.ts";
+import { apply } from "../../../../src/frameworks/services/machine/commands/apply.ts";
+import { move, recover } from "../../../../src/frameworks/services/machine/commands/copy-commands.ts";
 import { MesarchError } from "../../../../src/sdk/index.ts";
-import { CopyCluster, SECOND, VOLUME } from "../copies/copy-cluster.ts";
+import { CopyCluster, SECOND, VOLUME } from "../machine/volumes/copies/copy-cluster.ts";
 import { clientOf, idle, userOf } from "./in-process.ts";
 
 /** The service /web belongs to alice. */
@@ -17,8 +17,8 @@ function start(fields: object = {}) {
     (command) =>
     async (...args) =>
       cluster.command((state) => command(state, ...args));
-  const routing = { machine: { read: (view) => cluster.command(view) } };
-  const services = { queries, routing, apply: shell(apply), move: shell(move), recover: shell(recover) };
+  const machine = { read: (view) => cluster.command(view) };
+  const services = { queries, machine, apply: shell(apply), move: shell(move), recover: shell(recover) };
   const context = { services, names: { checkFree: () => {}, warningsOf: () => [] }, signal: new AbortController().signal };
   return { cluster, queries, context, call: clientOf(context) };
 }

@@ -11,6 +11,7 @@ function boxed(id: string, fields: object = {}, docker: object = {}, volumes: ob
 }
 const shop = (...apps: object[]): object => ({ id: "shop", apps });
 const parameter = (key: string, value: string): object => boxed("web", {}, { parameters: [{ key, value }] });
+const mapped = (id: string, ...portMappings: object[]): object => boxed(id, { container: { docker: { image: "app:1" }, portMappings } });
 const hostPath = (path: string, fields: object = {}): object => boxed("web", fields, {}, [{ containerPath: "/x", hostPath: path, mode: "RW" }]);
 
 async function start(t: ExecutionContext) {
@@ -82,6 +83,7 @@ const GAINS: Readonly<Record<string, object>> = {
   "the image file:/srv/b.tar": boxed("web", {}, {}, [{ containerPath: "/x", image: "file:/srv/b.tar" }]),
   "the route shop.example": boxed("web", { routes: [{ host: "shop.example", port: 80 }] }),
   "the host port 31000": boxed("web", { container: { docker: { image: "app:1" }, portMappings: [{ containerPort: 80, hostPort: 31_000 }] } }),
+  "a host port for the port 80/tcp of /shop/web": mapped("web", { containerPort: 80, hostPort: 0 }),
   "a dependency on /shop2/web": boxed("web", { dependencies: ["../shop2/web"] }),
   "the secret other": boxed("web", { secrets: { key: { source: "/other" } } }),
   "the secret shop2/key": boxed("web", { secrets: { key: { source: "shop2/key" } } }),
@@ -108,6 +110,36 @@ test("a privilege covers neither another user nor a longer path, and the idle ho
   await succeed(APPLY, shop(hostPath("/srv", { user: "daemon" }), holder));
   for (const app of [hostPath("/srv"), hostPath("/srv/link", { user: "daemon" }), { ...holder, cmd: "serve" }]) {
     t.like(await call(APPLY, shop(app), "ci"), { code: "refused" }, JSON.stringify(app));
+  }
+});
+
+test("a host port opens no other container, and a port without one is no privilege", async (t) => {
+  const { call, succeed } = await start(t);
+  const ports = [
+    { containerPort: 80, hostPort: 0 },
+    { containerPort: 81, hostPort: 31_000 },
+    { containerPort: 82, hostPort: 0, public: true },
+  ];
+  const bridged = (id: string): object => ({ ...mapped(id, { containerPort: 80 }), networks: [{ mode: "container/bridge" }] });
+  const parameters = Object.entries({ network: "bridge", p: "31001:80" }).map(([key, value]) => ({ key, value }));
+  const published = (id: string): object => boxed(id, { networks: [{ mode: "host" }], ports: [31_001], requirePorts: true }, { parameters });
+  await succeed(APPLY, shop(mapped("web", ...ports), bridged("old"), published("older")));
+  const moved = [...ports.map((port) => mapped("db", port)), bridged("db"), published("db")];
+  for (const app of [...moved, mapped("web", { containerPort: 83, hostPort: 0 })]) {
+    t.regex((await call(APPLY, shop(app), "ci")).message, /may not add .* (host port|publish)/, JSON.stringify(app));
+  }
+  await succeed(APPLY, shop(mapped("web", { containerPort: 83 }, ...ports), mapped("db", { containerPort: 80 })), "ci");
+});
+
+test("a deployer fetches only from a server that every parser of URLs takes for the project's", async (t) => {
+  const { call, succeed } = await start(t);
+  const fetching = (uri: string): object => shop(boxed("web", { fetch: [uri] }));
+  await succeed(APPLY, fetching("http://files.example/a"));
+  for (const rest of ["\\@other.example/a", ":80\\@other.example/a", "\\.other.example/a", "#@other.example/a", "@other.example/a", ":443/a"]) {
+    t.regex((await call(APPLY, fetching(`http://files.example${rest}`), "ci")).message, /may not add .* fetching from/, rest);
+  }
+  for (const uri of ["http://files.example/b@2?c=\\", "HTTP://Files.example:80/b", "http://ann:p%40ss@files.example/b"]) {
+    await succeed(APPLY, fetching(uri), "ci");
   }
 });
 

@@ -223,6 +223,27 @@ test("a failure has a remedy if its status shows one", (t) => {
   t.regex(cluster.service().lastFailure.remedy, /^Raise mem/);
 });
 
+test("the remedy for a service that fits on no agent also names its Compose key", async (t) => {
+  const resourceLimits = { mem: "unlimited" };
+  const world = start();
+  t.regex((await world.dryRun({ mem: 2048 })).at(-1), /Lower mem, which is in MiB, or add a larger agent\.$/);
+  t.regex((await world.dryRun({ cpus: 64, resourceLimits })).at(-1), /Lower deploy\.resources\.reservations\.cpus in its Compose file/);
+  world.deploy({ mem: 2048, resourceLimits });
+  t.regex((await world.view()).waiting[0].remedy, /^Lower mem_reservation in its Compose file, or mem in its definition, or add/);
+});
+
+test("the remedy for a lack of memory names the limit or the reservation, also by its Compose key", (t) => {
+  const remedyFor = (mem, status) => {
+    const { cluster, deploy } = start();
+    deploy({ resourceLimits: { mem } });
+    cluster.report(cluster.liveTasks("/web")[0], { state: TaskState.TASK_FAILED, ...status });
+    cluster.run(0);
+    return cluster.service().lastFailure.remedy;
+  };
+  t.regex(remedyFor(512, { reason: TaskStatus_Reason.REASON_CONTAINER_LIMITATION_MEMORY }), /^Raise mem_limit .* resourceLimits\.mem/);
+  t.regex(remedyFor("unlimited", { labels: { labels: [{ key: "mesarch.memory_shortage", value: "true" }] } }), /Raise mem_reservation/);
+});
+
 test("a check's failure survives a takeover, and goes when the check passes", (t) => {
   const { cluster, deploy } = start();
   deploy({ cmd: "sick", healthChecks: [{ protocol: "COMMAND", command: { value: "curl localhost" } }] });

@@ -1,8 +1,9 @@
 /** The API of the services framework without a server or masters. */
 import { EventEmitter, on } from "node:events";
 import type { ExecutionContext } from "ava";
-import { handleRequest } from "../../../../src/frameworks/services/api/api.ts";
-import { ServiceNames } from "../../../../src/frameworks/services/dns/service-names.ts";
+import { handleRequest } from "../../../../src/frameworks/services/assembly/endpoints.ts";
+import { features } from "../../../../src/frameworks/services/assembly/features.ts";
+import { ServiceNames } from "../../../../src/frameworks/services/features/names/dns/service-names.ts";
 import { Services } from "../../../../src/frameworks/services/services.ts";
 import { MemoryStore, MesarchError, type User } from "../../../../src/sdk/index.ts";
 
@@ -54,7 +55,7 @@ export async function startApi(t: ExecutionContext, options: object = {}) {
   const session = { leader: {}, events: on(new EventEmitter(), "event", { signal }), ...Object.fromEntries(calls) };
   const services = await Services.start(
     { number: 1, generation: 0, session, store: new MemoryStore(), signal },
-    { log: { warn: () => {} }, ...options },
+    { features, log: { warn: () => {} }, ...options },
   );
   const context = { services, names: new ServiceNames(services), url: "http://localhost", signal };
   const call = clientOf(context);

@@ -1,5 +1,6 @@
 /** Compares the number of services that a request visits in a small cluster and in a larger one. */
 import test from "ava";
+import { policyFeedOf } from "../../../../src/frameworks/services/features/isolation/policy-feed.ts";
 import { systemClock } from "../../../../src/sdk/index.ts";
 import { clientOf, idle, startApi } from "./in-process.ts";
 
@@ -23,9 +24,9 @@ async function visitsOf(t, count: number, route: string, body?: unknown): Promis
   );
   await succeed("PUT /mesarch/v1/secrets/key", "first");
   // In a cluster with containers, agents ask for policies as soon as a term begins.
-  await context.services.policies.poll({ agentId: "a" }, context.signal);
+  await policyFeedOf(context.services.machine).poll({ agentId: "a" }, context.signal);
   const visited = new Set();
-  for (const service of context.services.routing.machine.read(({ services }) => services.values())) {
+  for (const service of context.services.machine.read(({ services }) => services.values())) {
     const { record } = service;
     Object.defineProperty(service, "record", { get: () => (visited.add(service), record) });
   }

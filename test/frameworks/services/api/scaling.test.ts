@@ -1,5 +1,5 @@
 import test from "ava";
-import { apply } from "../../../../src/frameworks/services/machine/changes/apply.ts";
+import { apply } from "../../../../src/frameworks/services/machine/commands/apply.ts";
 import { SimulatedCluster } from "../driver.ts";
 import { clientOf, idle, startApi } from "./in-process.ts";
 

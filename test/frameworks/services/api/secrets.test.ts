@@ -1,7 +1,7 @@
 import test from "ava";
 import { grantText } from "../../../../src/core/model/caller.ts";
-import * as commands from "../../../../src/frameworks/services/machine/commands.ts";
-import { putSecret, removeSecret } from "../../../../src/frameworks/services/machine/changes/secrets.ts";
+import * as commands from "../../../../src/frameworks/services/machine/commands/commands.ts";
+import { putSecret, removeSecret } from "../../../../src/frameworks/services/machine/secrets/secrets.ts";
 import { OwnerRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import { SimulatedCluster } from "../driver.ts";
 import { clientOf } from "./in-process.ts";
@@ -18,7 +18,7 @@ function start() {
     get queries() {
       return cluster.machine.queries;
     },
-    routing: { machine: { read } },
+    machine: { read },
     putSecret: async (...args) => cluster.command((state) => putSecret(state, ...args)),
   };
   const call = clientOf({ services });

@@ -1,7 +1,7 @@
 /** The responses of `/v2` for tasks that are not ready, are being stopped, or wait for an offer. */
 import test from "ava";
-import { apply } from "../../../../src/frameworks/services/machine/changes/apply.ts";
-import { kill, killAndScale, remove } from "../../../../src/frameworks/services/machine/commands.ts";
+import { apply } from "../../../../src/frameworks/services/machine/commands/apply.ts";
+import { kill, killAndScale, remove } from "../../../../src/frameworks/services/machine/commands/commands.ts";
 import { SimulatedCluster } from "../driver.ts";
 import { clientOf, send } from "./in-process.ts";
 

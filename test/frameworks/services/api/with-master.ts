@@ -1,6 +1,6 @@
 /** The API of the services framework on a simulated cluster, whose master answers the requests of a trial placement. */
 import { readSnapshot } from "../../../../src/frameworks/common/waiting/snapshot.ts";
-import { apply } from "../../../../src/frameworks/services/machine/changes/apply.ts";
+import { apply } from "../../../../src/frameworks/services/machine/commands/apply.ts";
 import { ListQuery } from "../../../../src/wire/gen/mesarch/v1/lists.ts";
 import { updateQuotaRequest } from "../../../../src/sdk/operator/quota.ts";
 import { SimulatedCluster } from "../driver.ts";

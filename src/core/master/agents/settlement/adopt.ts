@@ -111,6 +111,7 @@ function taskRow(
     runId: held.runId,
     group: held.group,
     launchedAt: clusterClock(state, now),
+    adopted: true,
     ...(isConfidential(state, held.frameworkId, held.info) && { confidential: true }),
   };
 }

@@ -2,12 +2,11 @@
 import { type App, roleOf } from "../../definitions/app.ts";
 import { claimedInstances } from "../../definitions/autoscale.ts";
 import { ROOT } from "../../definitions/ids.ts";
-import { raiseFormat } from "../copies/store-format.ts";
-import { changesIsolation } from "../network/members.ts";
+import { routesOf } from "../../definitions/routes.ts";
+import { raiseFormat } from "../volumes/copies/store-format.ts";
+import { changesIsolation } from "../instances/task-isolation.ts";
 import { type GroupRecord, keys, type ServiceRecord, type VersionRecord } from "../records.ts";
-import { neighborhoodOf } from "../routing/primary.ts";
-import { claimAddress, releaseAddress } from "../stable/addresses.ts";
-import { indexMember } from "../stable/members.ts";
+import { neighborhoodOf } from "../instances/primary.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 
 /** The caller adds its versions, and then calls `countCurrent`. */
@@ -33,8 +32,7 @@ export function addService(state: State, record: ServiceRecord): Service {
   state.usage.add(record.owner.principal, { objects: 1 });
   state.owners.add(record.owner, record.id);
   state.dirty.add(service);
-  claimAddress(state, service);
-  indexMember(state, record.id);
+  for (const feature of state.features) feature.serviceAdded?.(state, service);
   return service;
 }
 
@@ -44,8 +42,7 @@ export function deleteService(state: State, service: Service): void {
   state.events.push({ type: "service", change: "removed", id, owner, version, app: currentVersion(service).app });
   countCurrent(state, service, -1);
   state.services.delete(id);
-  releaseAddress(state, service);
-  indexMember(state, id);
+  for (const feature of state.features) feature.serviceDeleted?.(state, service);
   state.tree.delete(id);
   state.usage.add(owner.principal, { objects: -1 });
   state.owners.delete(owner, id);
@@ -64,16 +61,16 @@ export function countCurrent(state: State, service: Service, sign: 1 | -1): void
   const { app } = currentVersion(service);
   state.usage.add(service.record.owner.principal, { instances: sign * claimedInstances(app), everyHost: app.everyHost ? sign : 0 });
   state.owners.countRole(service.record.owner.principal, roleOf(app), sign);
-  if (sign > 0 && app.autoscale !== undefined) state.autoscaled.add(app.id);
-  else state.autoscaled.delete(app.id);
   for (const { servicePort } of app.ports) state.servicePorts.add(servicePort, sign);
-  if (app.primaryCheck !== undefined) state.routing.primaryChecks.add(neighborhoodOf(service), sign);
+  if (app.primaryCheck !== undefined) state.instances.primaryChecks.add(neighborhoodOf(service), sign);
 }
 
 export function addVersion(state: State, service: Service, record: VersionRecord, bytes: number): void {
   const replaced = service.versions.get(record.version)?.bytes ?? 0;
   service.versions.set(record.version, { ...record, bytes });
   state.usage.add(service.record.owner.principal, { bytes: bytes - replaced });
+  // A late ingress may still have a route that the current version has dropped.
+  service.wasRouted ||= routesOf(record.app).length > 0;
   state.lastVersionAt = Math.max(state.lastVersionAt, Date.parse(record.version));
   if (record.app.volumesFrom === undefined) return;
   state.guests.services.add(record.app.volumesFrom, service);
@@ -130,7 +127,9 @@ export function setGroup(state: State, id: string, record: GroupRecord | undefin
     state.usage.add(record.owner.principal, { objects: 1, bytes: groupBytes(record) });
   }
   if (id === ROOT || old?.owner.principal === record?.owner.principal) return;
-  for (const each of state.tree.subtree(id)) if (state.services.has(each)) indexMember(state, each);
+  for (const each of state.tree.subtree(id)) {
+    if (state.services.has(each)) for (const feature of state.features) feature.ownersChanged?.(state, each);
+  }
 }
 
 export function groupBytes({ dependencies }: Pick<GroupRecord, "dependencies">): number {

@@ -5,18 +5,14 @@ import type { Action, ChangeOptions, ChangeResult, ServiceChange } from "../../v
 import { forgetInstance, reviewInstance, stopInstance } from "../instances/instances.ts";
 import { type DeploymentPart, keys } from "../records.ts";
 import { awaitDependencies, emitDeployment, joinDeployment, leaveDeployment } from "../rollout/deployments.ts";
-import { releasedAfter } from "../rollout/released-routes.ts";
-import { attemptFor, pendingStepsAfter, scalesUpdate } from "../rollout/rollout-attempts.ts";
+import { attemptFor, pendingStepsAfter, scalesUpdate, tokenProjectAfter } from "../rollout/rollout-attempts.ts";
 import { stopAbandonedDependents } from "../rollout/rollout-failures.ts";
 import { progressAfterScaling } from "../rollout/rollout-progress.ts";
 import { isHalted, rulesFor } from "../rollout/rollout-rules.ts";
 import { dropWaitingStep } from "../rollout/step-launches.ts";
-import { indexRoutes } from "../routing/claims.ts";
-import { readdressDisplaced } from "../stable/addresses.ts";
-import { membersChanged } from "../stable/members.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
 import { Usage } from "../usage.ts";
-import { recordEvent } from "../views/history.ts";
+import { recordEvent } from "../history/history.ts";
 import { transferVolumes } from "../volumes/removals.ts";
 import { skipFutileRestarts } from "../volumes/volume-constraints.ts";
 import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
@@ -43,7 +39,7 @@ export function change(state: State, request: Request, options: ChangeOptions): 
   const deploymentId = state.newId();
   // A large change takes several writes. With dependencies first, no prefix of them starts a service too early.
   for (const proposed of proposal.changes)
-    commit(state, proposed, { id: deploymentId, version: proposal.version, requestId: options.requestId }, request.owner, options.author);
+    commit(state, proposed, { id: deploymentId, version: proposal.version, requestId: options.requestId }, request.owner, options);
   for (const { id, edit, runVersion } of proposal.changes) {
     if (edit.image?.digest !== undefined) pinVersion(state, state.services.get(id)!, runVersion, edit.image.digest);
   }
@@ -74,7 +70,7 @@ function commit(
   proposed: Proposed,
   { id, version, requestId }: Pick<DeploymentPart, "id" | "version" | "requestId">,
   creator: Owner | undefined,
-  author: string | undefined,
+  { author, project }: ChangeOptions,
 ): void {
   const { action, after, runVersion, edit } = proposed;
   const existing = state.services.get(proposed.id);
@@ -95,10 +91,12 @@ function commit(
   const isStepPending = after !== undefined && pendingSteps?.includes(runVersion) === true;
   const attempt = attemptFor(state, service, proposed, isStepPending);
   const progress = scalesUpdate(service, proposed) ? progressAfterScaling(service, indexes) : undefined;
+  const ofFeatures = state.features.map((feature) => feature.deploymentFields?.(state, service, proposed, { ...attempt, author }));
   const deployment: DeploymentPart = {
     ...rules,
     ...attempt,
-    released: releasedAfter(state, service, proposed, attempt.rollbackTo, author),
+    ...Object.assign({}, ...ofFeatures),
+    tokenProject: tokenProjectAfter(service, attempt, project),
     // An autoscaler can act between an apply and its repetition, which must still be recognized.
     requestId: action === "scale" && edit.resumes !== true ? service.record.deployment?.requestId : requestId,
     isHalted: action !== "restart" && isHalted(service),
@@ -127,9 +125,7 @@ function commit(
     resetBackoffs(service, isScaling ? indexes : []);
     state.events.push({ type: "service", change: "defined", id: proposed.id, owner: service.record.owner, app: after, version });
   }
-  indexRoutes(state, service);
-  readdressDisplaced(state);
-  membersChanged(state, proposed.id);
+  for (const feature of state.features) feature.serviceChanged?.(state, service);
   joinDeployment(state, service);
   awaitDependencies(state, service);
   if (action === "restart" && edit.runVersion !== "new") skipFutileRestarts(state, service);

@@ -21,6 +21,10 @@ export class OwnerIndex {
     if (byUser.size === 0) this.#ids.delete(principal);
   }
 
+  idsOf(principal: string): string[] {
+    return [...(this.#ids.get(principal)?.values() ?? [])].flatMap((ids) => [...ids]);
+  }
+
   /** Returns the ids of the principal's services that have another default user. */
   withOtherUser({ principal, defaultUser }: Owner): string[] {
     return [...(this.#ids.get(principal) ?? [])].flatMap(([user, ids]) => (user === defaultUser ? [] : [...ids]));

@@ -8,12 +8,11 @@ import { routesOf } from "../../definitions/routes.ts";
 import { checkLaunchable } from "../../launch/launchable.ts";
 import { stepAppOf } from "../../launch/release-step.ts";
 import type { ChangeOptions, ChangeResult, ResolvedImage, RolloutFailure, ServiceChange } from "../../views.ts";
-import { checkAutoscaled, manualScalingWarnings, withAutoscaledCount } from "../autoscale/requested-counts.ts";
-import type { SeedRecord } from "../copies/set-records.ts";
-import { checkGuests } from "../guests/guest-checks.ts";
+import type { SeedRecord } from "../volumes/copies/set-records.ts";
+import type { Admission } from "../feature.ts";
+import { checkGuests } from "../volumes/guests/guest-checks.ts";
 import { isHalted } from "../rollout/rollout-rules.ts";
 import { isStopped } from "../rollout/rollout-view.ts";
-import { RouteAdmission, withServicePorts } from "../routing/admission.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
 import { Usage } from "../usage.ts";
 import { imageVolumeWarnings } from "../views/image-notices.ts";
@@ -25,8 +24,9 @@ import { dependenciesAfter, dependencyOrder, type Overlay } from "./dependency-o
 import { pullsAgain, withImageDigest } from "./image-digests.ts";
 import { withInheritedMounts } from "./image-edits.ts";
 import { checkRoles } from "./owners.ts";
-import { readSecret } from "./secrets.ts";
-import { servicePortAssigner } from "./service-ports.ts";
+import { requireProtections } from "./project-protections.ts";
+import { readSecret } from "../secrets/secrets.ts";
+import { servicePortAssigner, withServicePorts } from "./service-ports.ts";
 
 /** The change that a command requests for one service. */
 export interface Edit {
@@ -41,8 +41,6 @@ export interface Edit {
   readonly isRollback?: boolean | undefined;
   /** The failure that causes this automatic rollback. */
   readonly rolledBack?: RolloutFailure | undefined;
-  /** The keys of the routes that this automatic rollback may claim without a grant. */
-  readonly regains?: readonly string[] | undefined;
   /** If the definition is unchanged, a rollout of it that was cancelled or has stopped continues. */
   readonly resumes?: boolean | undefined;
   /** The key of a removal whose volumes the service gets back. */
@@ -51,6 +49,8 @@ export interface Edit {
   readonly seed?: SeedRecord | undefined;
   /** The command asks for the number of instances in `app`. Otherwise an autoscaled service keeps its own. */
   readonly setsCount?: boolean | undefined;
+  /** The number of instances that the document names, which `app` may not have. */
+  readonly namedCount?: number | undefined;
   /** The indexes to give up when scaling down. */
   readonly dropped?: readonly number[] | undefined;
 }
@@ -92,15 +92,16 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     request.edits.flatMap(({ app }) => app ?? []),
   );
   const edits = [...request.edits, ...bystanders(state, request)].map((requested) => {
-    const edit = withAutoscaledCount(state, withInheritedMounts(state, requested, options));
+    const edit = withInheritedMounts(state, requested, options);
     const service = state.services.get(edit.id);
     return { ...edit, app: edit.app && withServicePorts(assignPorts(edit.app, service && currentVersion(service).app)) };
   });
-  const routes = new RouteAdmission(state, edits, options);
-  const changes = edits.map((edit) => {
+  const ownerOf = (id: string): string => (state.services.get(id)?.record.owner ?? request.owner!).principal;
+  const admission: Admission = { options, ownerOf, warnings: [] };
+  const admitted = state.features.reduce<readonly Edit[]>((result, feature) => feature.admit?.(state, result, admission) ?? result, edits);
+  const changes = admitted.map((edit) => {
     const service = state.services.get(edit.id);
-    const app = edit.app && routes.admit(edit.app, (service?.record.owner ?? request.owner!).principal);
-    return effectOf(service, withImageDigest(service, { ...edit, app }), version);
+    return effectOf(service, withImageDigest(service, edit), version);
   });
   const overlay: Overlay = { apps: new Map(changes.map(({ id, after }) => [id, after])), groups };
   checkNames(state, overlay);
@@ -113,11 +114,10 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     changes,
     groups: Array.from(groups.keys(), (id) => ({ id, owner: state.groups.get(id)?.owner })),
     warnings: [
-      ...routes.warnings,
+      ...admission.warnings,
       ...missingDependencies(state, overlay),
       ...imageVolumeWarnings(state, changes),
       ...constraintWarnings(state, changes),
-      ...manualScalingWarnings(changes),
       ...orphanVolumeWarnings(state, changes, request.owner?.principal),
       ...keptVolumeWarnings(
         state,
@@ -127,11 +127,12 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     ],
   };
   options.admit?.(proposal);
+  if (options.project !== undefined) requireProtections(state, options.project, changes);
   if (options.authorized !== undefined && !sameContent(targetsOf(proposal), targetsOf(options.authorized))) {
     throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });
   }
   for (const change of changes) checkRunnable(state, change, change.owner ?? request.owner!, options);
-  for (const change of changes) checkAutoscaled(change);
+  for (const change of changes) for (const feature of state.features) feature.check?.(change);
   checkGuests(state, changes, request.owner);
   if (options.force !== true) checkLocks(state, changes);
   checkCapacity(state, changes, groups, request.owner, options.isAdmin === true);

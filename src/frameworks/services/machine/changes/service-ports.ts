@@ -1,5 +1,6 @@
 /** Assigns service ports, which load balancers listen on. */
 import type { App } from "../../definitions/app.ts";
+import { type Route, routeKey } from "../../definitions/routes.ts";
 import type { State } from "../state.ts";
 
 /** Marathon's range begins here. */
@@ -23,4 +24,12 @@ export function servicePortAssigner(state: State, apps: readonly App[]): (app: A
     });
     return { ...app, ports };
   };
+}
+
+/** Completes the routes from labels with the service ports that were assigned. Of two equal routes, the first one stays. */
+export function withServicePorts(app: App): App {
+  if (app.labelRoutes === undefined) return app;
+  const complete = (route: Route): Route => (route.publicPort === 0 ? { ...route, publicPort: app.ports[route.portIndex!]!.servicePort } : route);
+  const routes = app.labelRoutes.map(complete).filter(({ publicPort }) => publicPort !== 0);
+  return { ...app, labelRoutes: Array.from(Map.groupBy(routes, routeKey).values(), ([first]) => first!) };
 }

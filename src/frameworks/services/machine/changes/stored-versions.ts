@@ -3,7 +3,7 @@
  * is pending is stored with a dependency on its own service, which no user can define. That release then waits instead of rolling it out.
  */
 import { keys, type VersionRecord } from "../records.ts";
-import { closedKeysOf, withOriginalRoutes, withStoredRoutes } from "../routing/stored-routes.ts";
+import { closedKeysOf, withOriginalRoutes, withStoredRoutes } from "./stored-routes.ts";
 import type { Service, State } from "../state.ts";
 
 /** The digest is stored outside the definition. Earlier releases would show it to Marathon's clients, and restart when a PUT lacks it. */

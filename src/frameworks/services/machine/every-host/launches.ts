@@ -1,6 +1,6 @@
 /** Creates the instance of an empty slot. It is pinned to its agent, so it is served before the tasks that could run anywhere. */
 import type { Offer } from "../../../../sdk/index.ts";
-import { launchInstance } from "../instances/launches.ts";
+import { launchInstance } from "../tasks/launches.ts";
 import { backoffKey, type State } from "../state.ts";
 import type { Coverage, Slot } from "./roster.ts";
 import { examineAgent, reviewCoverage, SELECTION_BUDGET } from "./selection.ts";

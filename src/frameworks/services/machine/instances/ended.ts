@@ -5,10 +5,10 @@
 import { TaskState, type TaskStatus } from "../../../../sdk/index.ts";
 import { limits } from "../../definitions/limits.ts";
 import type { InstanceView } from "../../views.ts";
-import { guestsOf, holderOf } from "../guests/holders.ts";
+import { guestsOf, holderOf } from "../volumes/guests/holders.ts";
 import { type EndedRecord, keys } from "../records.ts";
 import { backoffKey, currentVersion, isDeploying, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";
-import { recordInstanceEvent } from "../views/history.ts";
+import { recordInstanceEvent } from "../history/history.ts";
 import type { Instance } from "./instance-state.ts";
 import { holdsIndex, isStaying } from "./lifecycle.ts";
 

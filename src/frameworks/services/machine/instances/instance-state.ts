@@ -3,10 +3,10 @@ import { type Silence, SilentHosts, type TaskStatus } from "../../../../sdk/inde
 import type { App } from "../../definitions/app.ts";
 import type { Diagnosis } from "../../launch/diagnosis.ts";
 import type { InstanceView, OneOffView } from "../../views.ts";
-import { MultiMap } from "../indexes.ts";
+import { Counter, MultiMap } from "../indexes.ts";
 import type { MoveBackoff } from "../placement/rebalance-state.ts";
 import type { InstanceRecord, VersionRecord } from "../records.ts";
-import type { Drain } from "../routing/drains.ts";
+import type { Drain } from "./drains.ts";
 import type { Service } from "../state.ts";
 import type { VolumeWait } from "../volumes/volume-state.ts";
 import { ImageHosts } from "./image-hosts.ts";
@@ -95,6 +95,8 @@ export class InstanceState {
   /** By task id. */
   readonly oneOffs = new Map<string, OneOff>();
 
+  /** The number of services with a primary check, by `neighborhoodOf`. */
+  readonly primaryChecks = new Counter<string>();
   readonly imageHosts: ImageHosts = new ImageHosts();
 
   readonly silentHosts: SilentHosts = new SilentHosts();

@@ -4,18 +4,17 @@ import { isStateful } from "../../definitions/app.ts";
 import { healthChecksOf } from "../../launch/checks.ts";
 import { withImageCheck } from "../../launch/image.ts";
 import type { InstanceChange, StopReason } from "../../views.ts";
-import { secretKeysOf } from "../changes/secret-history.ts";
-import { isReplacedWriter } from "../copies/sets.ts";
-import { guestInstancesOf, hasDrainingGuests, recordHolderEnd } from "../guests/guest-instances.ts";
+import { secretKeysOf } from "../secrets/secret-history.ts";
+import { isReplacedWriter } from "../volumes/copies/sets.ts";
+import { backendsChanged, instancesChanged } from "../feature.ts";
+import { guestInstancesOf, hasDrainingGuests, recordHolderEnd } from "../volumes/guests/guest-instances.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { type InstanceRecord, keys } from "../records.ts";
 import { availableAt } from "../rollout/rollout-rules.ts";
-import { backendsChanged } from "../routing/claims.ts";
-import { beginDrain, DRAIN_CHECK_MS, isDraining, mayBeInEarlierTable } from "../routing/drains.ts";
-import { reviewPrimary } from "../routing/primary.ts";
-import { mayBeBackend, membersChanged } from "../stable/members.ts";
+import { DRAIN_CHECK_MS, isDraining, newDrain } from "./drains.ts";
+import { reviewPrimary } from "./primary.ts";
 import { currentVersion, runsOnEveryHost, type Service, type State, updateInstance, updateService } from "../state.ts";
-import { recordInstanceEvent, recordPastInstance } from "../views/history.ts";
+import { recordInstanceEvent, recordPastInstance } from "../history/history.ts";
 import { healthOf, instanceView } from "../views/instance-view.ts";
 import { isCreated } from "../volumes/lifecycle.ts";
 import { finishRefill, isHeld } from "../volumes/losses.ts";
@@ -76,7 +75,7 @@ export function forgetInstance(state: State, instance: Instance): void {
   publishListing(state, instance);
   publishPrimary(state, instance);
   service.instances.delete(record.taskId);
-  membersChanged(state, record.serviceId);
+  instancesChanged(state, record.serviceId);
   state.instances.byTaskId.delete(record.taskId);
   for (const key of secretKeysOf(instance)) state.instances.bySecret.delete(key, instance);
   state.instances.unconfirmed.delete(instance);
@@ -103,8 +102,8 @@ export function stopInstance(state: State, instance: Instance, stopReason: StopR
   stopGuests(state, instance);
   // No other instance becomes primary before this one has ended, so waiting for its clients would only prolong the outage.
   const handsOver = instance === instance.service.primary && stopReason !== "removed" && instance.service.record.indexes.length > 0;
-  const mayHaveClients =
-    !handsOver && (instance.wasReady || instance.isPassing || instance.phase === "unconfirmed" || mayBeInEarlierTable(state, instance));
+  const mayBeInEarlierTable = (): boolean => state.features.some((feature) => feature.mayBeInEarlierTable?.(state, instance));
+  const mayHaveClients = !handsOver && (instance.wasReady || instance.isPassing || instance.phase === "unconfirmed" || mayBeInEarlierTable());
   const needsDrain = mayHaveClients || (!handsOver && mayBeBackend(state, instance));
   const delayMs = mayHaveClients ? state.settings.deregistrationMs : needsDrain ? DRAIN_CHECK_MS : 0;
   if (earlier === undefined) instance.killAt = state.now + delayMs;
@@ -113,7 +112,7 @@ export function stopInstance(state: State, instance: Instance, stopReason: StopR
   reviewInstance(state, instance);
   // The drain needs the revision that lacks the instance, and the review does not publish that for a silent host.
   publishListing(state, instance);
-  if (earlier === undefined && needsDrain) beginDrain(state, instance);
+  if (earlier === undefined && needsDrain) instance.drain = newDrain(state, instance.record);
 }
 
 /** Call it before the holder's own change is stored, so that no takeover finds guests that have outlasted it. */
@@ -137,7 +136,7 @@ export function reviewInstance(state: State, instance: Instance): void {
     return at !== undefined && at <= state.now;
   };
   const { taskId, stopReason } = instance.record;
-  membersChanged(state, instance.record.serviceId);
+  instancesChanged(state, instance.record.serviceId);
   updateSilence(state, instance);
   const isSilent = instance.silence !== undefined;
   instance.needsRestart = stopReason === undefined && !isSilent && (hasFailedPrimaryCheck(instance) || isDue(secondaryCheckDeadline(instance)));
@@ -191,8 +190,12 @@ export function publishListing(state: State, instance: Instance): void {
   if (published.isListed === isListed(instance)) return;
   published.isListed = !published.isListed;
   instance.wasReady = true;
-  backendsChanged(state, instance.service);
+  backendsChanged(state, instance.record.serviceId);
   emitInstance(state, instance, "readiness");
+}
+
+function mayBeBackend(state: State, instance: Instance): boolean {
+  return state.features.some((feature) => feature.mayBeBackend?.(state, instance));
 }
 
 function publishPrimary(state: State, instance: Instance): void {

@@ -1,7 +1,7 @@
 /** The part of the machine's state that concerns orphans: instances whose records were lost with a restore of etcd. */
 import { MultiMap } from "../indexes.ts";
-import type { OrphanLaunch, OrphanRecord } from "../records.ts";
-import type { Drain } from "../routing/drains.ts";
+import type { OrphanLaunch, OrphanRecord, RestoreRecord } from "../records.ts";
+import type { Drain } from "./drains.ts";
 import type { TaskStatus, TaskView } from "../../../../sdk/index.ts";
 
 export interface Orphan {
@@ -34,6 +34,11 @@ export class OrphanState {
   readonly unconfirmed = new Set<Orphan>();
   /** The orphans whose first lookup has not finished, or whose failed lookup prolongs the wait after a restore. */
   readonly undescribed = new Set<Orphan>();
+  /** The ids of the services of which this term has seen an instance from before a restore. */
+  readonly survivingServices = new Set<string>();
+  restore: RestoreRecord | undefined;
+  /** After a restore: when to check again whether all agents have reported. */
+  agentCheckAt: number = 0;
   /** Output: the task ids to look up. */
   readonly lookups: string[] = [];
 }

@@ -7,10 +7,9 @@ import { imageFactsIn } from "../../../../core/model/image-facts.ts";
 import { HELD_LABEL, labelOf } from "../../../../core/model/labels.ts";
 import { isTerminal, type TaskStatus } from "../../../../sdk/index.ts";
 import { isStateful } from "../../definitions/app.ts";
+import { backendsChanged } from "../feature.ts";
 import { keys, type OrphanLaunch, type OrphanRecord } from "../records.ts";
-import { backendsChangedFor, noteSurvivor } from "../routing/claims.ts";
-import { DRAIN_CHECK_MS, isAwaitingIngresses, isAwaitingTables, newDrain } from "../routing/drains.ts";
-import { indexMember } from "../stable/members.ts";
+import { DRAIN_CHECK_MS, mayHaveTraffic, newDrain } from "./drains.ts";
 import { currentVersion, type State } from "../state.ts";
 import { orphanLaunchOf } from "./orphan-launches.ts";
 import type { LookupResult, Orphan } from "./orphan-state.ts";
@@ -54,6 +53,13 @@ function register(state: State, record: OrphanRecord): Orphan {
   return orphan;
 }
 
+/** Call it for each instance that was launched before a restore. An ingress may have kept a route to it. */
+export function noteSurvivor(state: State, serviceId: string): void {
+  if (state.orphans.survivingServices.has(serviceId)) return;
+  state.orphans.survivingServices.add(serviceId);
+  for (const feature of state.features) feature.backendsChanged?.(state, serviceId);
+}
+
 function registerEnded(state: State, record: OrphanRecord): Orphan {
   const { serviceId } = parseTaskId(record.taskId);
   const orphan = { record, serviceId, status: {}, addresses: [] };
@@ -90,9 +96,9 @@ function retryLookup(state: State, orphan: Orphan): void {
 }
 
 /** Its service may have created an empty volume in place of the orphan's already, and must not serve clients from that. */
-function prolongsSettling({ settings, routing, services }: State, { serviceId }: Orphan): boolean {
+function prolongsSettling({ settings, orphans, services }: State, { serviceId }: Orphan): boolean {
   const service = services.get(serviceId);
-  return settings.isRestored === true && routing.restore === undefined && service !== undefined && isStateful(currentVersion(service).app);
+  return settings.isRestored === true && orphans.restore === undefined && service !== undefined && isStateful(currentVersion(service).app);
 }
 
 /** The masters forget a task some time after its end, so "not_found" is final. */
@@ -118,7 +124,7 @@ export function noteUnknownEnd(state: State, status: TaskStatus): void {
 
 /** Returns false if it has left no volume that matters. */
 function keepEnded(state: State, { taskId, launch, isStopping, isLossRecorded }: OrphanRecord): boolean {
-  const isDecided = isStopping === true || isLossRecorded === true || state.routing.restore?.isAccepted === true;
+  const isDecided = isStopping === true || isLossRecorded === true || state.orphans.restore?.isAccepted === true;
   if (isDecided || (launch !== undefined && !hasUnrecordedVolume(state, launch))) return false;
   saveOrphan(state, registerEnded(state, { taskId, launch, hasEnded: true }), {});
   return true;
@@ -182,14 +188,12 @@ export function stopOrphan(state: State, orphan: Orphan): void {
 }
 
 function scheduleKill(state: State, orphan: Orphan): void {
-  orphan.drain = newDrain(state);
+  orphan.drain = newDrain(state, { taskId: orphan.record.taskId, serviceId: orphan.serviceId });
   state.deadlines.set(`orphan:${orphan.record.taskId}`, state.now + state.settings.deregistrationMs);
 }
 
 export function killWhenDrained(state: State, taskId: string): void {
-  const { drain, serviceId } = state.orphans.byTaskId.get(taskId)!;
-  if (isAwaitingIngresses(state, taskId, drain!) || isAwaitingTables(state, serviceId, drain!))
-    state.deadlines.set(`orphan:${taskId}`, state.now + DRAIN_CHECK_MS);
+  if (mayHaveTraffic(state, state.orphans.byTaskId.get(taskId)!.drain!)) state.deadlines.set(`orphan:${taskId}`, state.now + DRAIN_CHECK_MS);
   else state.tracker.kill(taskId);
 }
 
@@ -200,8 +204,8 @@ export function saveOrphan(state: State, orphan: Orphan, changes: Partial<Orphan
 }
 
 function noteChange(state: State, { serviceId }: Orphan): void {
-  backendsChangedFor(state, serviceId);
-  indexMember(state, serviceId);
+  backendsChanged(state, serviceId);
+  for (const feature of state.features) feature.ownersChanged?.(state, serviceId);
   const service = state.services.get(serviceId);
   if (service !== undefined) state.dirty.add(service);
 }

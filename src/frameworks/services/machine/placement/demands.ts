@@ -9,7 +9,7 @@ import { type App, isStateful, persistentVolumes, roleOf } from "../../definitio
 import { wantedHostPorts } from "../../launch/launch.ts";
 import { stepAppOf } from "../../launch/release-step.ts";
 import type { ServiceChange } from "../../views.ts";
-import { holderOf, sharedVolumeOf, stopsFirst } from "../guests/holders.ts";
+import { holderOf, sharedVolumeOf, stopsFirst } from "../volumes/guests/holders.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import type { VolumeRecord } from "../records.ts";
 import { capacityOf } from "../rollout/rollout.ts";
@@ -161,7 +161,8 @@ function needsOf(app: App, volume: VolumeRecord | undefined): Needs {
 
 function demandOf(state: State, subject: Subject, volume?: VolumeRecord): Demand {
   const { app, principal, service, runVersion, wanted = app.instances } = subject;
-  if (volume !== undefined) return { ...needsOf(app, volume), agentId: volume.agentId, ...forTrial(volumeRules(state, service!, volume)) };
+  if (volume !== undefined)
+    return { ...needsOf(app, volume), agentId: volume.agentId, ...forTrial(volumeRules(state, service!, volume, { app, purpose: "trial" })) };
   const spreads = countSpreads(service, runVersion, app, subject.drained);
   const siblings = { spreads: () => spreads, wanted: () => wanted };
   const chosen = new Set<string | undefined>();

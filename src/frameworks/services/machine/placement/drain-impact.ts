@@ -1,6 +1,6 @@
 /** Predicts what the loss of some agents means for a service. */
 import type { DrainImpact } from "../../drain-views.ts";
-import { drainTargetOf } from "../copies/drains.ts";
+import { drainTargetOf } from "../volumes/copies/drains.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { mayServe } from "../instances/orphan-traffic.ts";
 import { currentVersion, isRemoving, runsOnEveryHost, type State } from "../state.ts";

@@ -1,7 +1,7 @@
 /** Moves instances off agents that are drained or about to be maintained, and answers the inverse offers for them. */
 import type { InverseOffer } from "../../../../sdk/index.ts";
-import { drainTargetOf, moveForDrain } from "../copies/drains.ts";
-import { wakeSetsOn } from "../copies/sets.ts";
+import { drainTargetOf, moveForDrain } from "../volumes/copies/drains.ts";
+import { wakeSetsOn } from "../volumes/copies/sets.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { stopInstance } from "../instances/instances.ts";
 import { runsOnEveryHost, type Service, type State, updateInstance } from "../state.ts";

@@ -8,12 +8,12 @@ import type { Placement } from "../../../../sdk/index.ts";
 import { backoffMs } from "../../../../util/base/backoff.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { reviewInstance, stopInstance } from "../instances/instances.ts";
-import { createInstance, requestMove } from "../instances/launches.ts";
+import { createInstance, requestMove } from "../tasks/launches.ts";
 import { isOutOfContact } from "../instances/lifecycle.ts";
 import { awaitedPortsOf } from "../rollout/awaited-ports.ts";
 import { isHeldForLoopback, isYetToListen } from "../rollout/rollout-rules.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State, updateInstance } from "../state.ts";
-import { recordInstanceEvent } from "../views/history.ts";
+import { recordInstanceEvent } from "../history/history.ts";
 import { isArriving, isAtRest, tieOfService } from "./rebalance-rules.ts";
 import type { Move, MoveBackoff } from "./rebalance-state.ts";
 

@@ -4,11 +4,12 @@ import type { Siblings } from "../../../common/placement/constraint-rule.ts";
 import { firstObstacle, type PlacementRule } from "../../../common/placement/rule.ts";
 import { agentRules, maintenanceRule } from "../../../common/placement/rules.ts";
 import { type App, isStateful, persistentVolumes } from "../../definitions/app.ts";
-import { guestConstraintRule, guestRoomRule, holderRule } from "../guests/guest-rules.ts";
-import type { Location } from "../records.ts";
+import { guestConstraintRule, guestRoomRule, holderRule } from "../volumes/guests/guest-rules.ts";
+import type { VolumeRecord } from "../records.ts";
 import type { Service, State } from "../state.ts";
 import { chooseDisks } from "../volumes/disks.ts";
 import { isNeededOn } from "./drain-capacity.ts";
+import { heldPortRule } from "./held-port-rule.ts";
 
 export interface Task {
   readonly app: App;
@@ -34,6 +35,7 @@ export function rulesOf(state: State, { app, principal, siblings, isPinned, purp
     ...(isStateful(app) ? [diskRule(app), guestConstraintRule(state, app.id, principal)] : []),
     ...(isStateful(app) && purpose !== "copy" ? [guestRoomRule(state, app, principal)] : []),
     storeRule(state, principal),
+    ...(purpose === "copy" ? [] : [heldPortRule(state, { app, principal, isTrial: purpose === "trial" })]),
   ];
 }
 
@@ -43,15 +45,16 @@ export function acceptsAgent(state: State, { app, principal, siblings }: Task, a
   return firstObstacle([...agentRules(state.placement, app, siblings), storeRule(state, principal)], agent) === undefined;
 }
 
-/** For an instance whose volume exists. Only maintenance can keep it off the volume's agent, and only if the service can do without it. */
-export function volumeRules(state: State, service: Service, volume: Location): PlacementRule[] {
+/** For an instance whose volume exists. A held port keeps it off the volume's agent, and maintenance if the service can do without it. */
+export function volumeRules(state: State, service: Service, volume: VolumeRecord, { app, purpose }: Pick<Task, "app" | "purpose">): PlacementRule[] {
   const availability = availabilityRule(state);
   const obstacle: PlacementRule["obstacle"] = (offer, spend) => {
     const found = availability.obstacle(offer, spend);
     return found && offer.unavailability !== undefined && isNeededOn(service, volume) ? undefined : found;
   };
   // Its resources are reserved, so it makes no claim.
-  return [{ obstacle, claim: () => undefined }];
+  const available: PlacementRule = { obstacle, claim: () => undefined };
+  return [available, heldPortRule(state, { app, principal: service.record.owner.principal, volume, isTrial: purpose === "trial" })];
 }
 
 /** A claim needs to name only the window, because the masters make no room on a draining agent. */

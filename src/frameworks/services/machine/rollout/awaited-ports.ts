@@ -1,6 +1,6 @@
 /** Decides which undeclared ports an update waits for. A service whose old instances listen on none is a worker, and waits for nothing. */
 import { type App, usesHostNetwork } from "../../definitions/app.ts";
-import { routesOf } from "../../definitions/routes.ts";
+import { partsOf, routesOf } from "../../definitions/routes.ts";
 import type { Instance } from "../instances/instance-state.ts";
 
 /** Linux gives a program that asks for any port one from here on, so the next instance gets another. */
@@ -14,7 +14,9 @@ export function awaitedPortsOf(app: App, old: readonly Instance[]): number[] | u
   const servers = old.flatMap(({ record }) => (record.openPorts === undefined ? [] : [record]));
   if (servers.length === 0 || usesHostNetwork(app)) return undefined;
   const declared = app.ports.flatMap(({ protocol, containerPort }) => (protocol === "udp" ? [] : [containerPort]));
-  const routed = routesOf(app).flatMap(({ port }) => (typeof port === "number" && !declared.includes(port) ? [port] : []));
+  const routed = routesOf(app)
+    .flatMap(partsOf)
+    .flatMap(({ port }) => (typeof port === "number" && !declared.includes(port) ? [port] : []));
   if (routed.length > 0) return [...new Set(routed)];
   if (declared.length > 0) return undefined;
   const common = servers[0]!.openPorts!.filter((port) => servers.every(({ openPorts }) => openPorts!.includes(port)));

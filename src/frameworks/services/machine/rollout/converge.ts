@@ -1,34 +1,32 @@
 /** Brings the instances of one service one step closer to its definition. */
 import { isStateful } from "../../definitions/app.ts";
-import { dropBackups } from "../backups/backup-tasks.ts";
-import { awaitsRestore, isRestoring } from "../backups/restores.ts";
-import { reviewBackups } from "../backups/review.ts";
 import { deleteService } from "../changes/catalog.ts";
-import { wakeHolderForImages } from "../copies/copy-images.ts";
-import { reviewSets } from "../copies/review.ts";
-import { isLaunchHeld } from "../copies/sets.ts";
+import { wakeHolderForImages } from "../volumes/copies/copy-images.ts";
+import { reviewSets } from "../volumes/copies/review.ts";
+import { isLaunchHeld } from "../volumes/copies/sets.ts";
 import { convergeHosts } from "../every-host/converge.ts";
 import { reviewCoverage } from "../every-host/selection.ts";
-import { awaitsOrphan } from "../guests/guest-orphans.ts";
-import { awaitsHolderData } from "../guests/guest-views.ts";
-import { holderOf, runningHolder, stopsFirst } from "../guests/holders.ts";
-import { wakeGuests } from "../guests/wake-guests.ts";
+import { awaitsData, isRestoring } from "../feature.ts";
+import { awaitsOrphan } from "../volumes/guests/guest-orphans.ts";
+import { awaitsHolderData } from "../volumes/guests/guest-views.ts";
+import { holderOf, runningHolder, stopsFirst } from "../volumes/guests/holders.ts";
+import { wakeGuests } from "../volumes/guests/wake-guests.ts";
 import { dropEnded, endedAtCurrent, reviewEnded, staysEnded } from "../instances/ended.ts";
 import { restartUnhealthy } from "../instances/health-restarts.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { publishListing, stopInstance } from "../instances/instances.ts";
-import { launchInstance } from "../instances/launches.ts";
+import { launchInstance } from "../tasks/launches.ts";
 import { isInRollout, isOutOfContact, lifecycleOf } from "../instances/lifecycle.ts";
 import { awaitsPort } from "../instances/listing.ts";
-import { dropOneOffs } from "../instances/one-offs.ts";
-import { replaceOrphans } from "../instances/orphan-replacement.ts";
+import { dropOneOffs } from "../tasks/one-offs.ts";
+import { replaceOrphans } from "../tasks/orphan-replacement.ts";
 import { queueReplacements, silentInstances } from "../instances/replacements.ts";
 import { resolveSurplus } from "../instances/surplus.ts";
 import { reviewMove } from "../placement/moves.ts";
 import type { EndedRecord } from "../records.ts";
-import { isSettling } from "../routing/restores.ts";
+import { isSettling } from "../tasks/restores.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, runsOnEveryHost, type Service, type State, updateService } from "../state.ts";
-import { recordEvent } from "../views/history.ts";
+import { recordEvent } from "../history/history.ts";
 import { stageOf } from "../volumes/lifecycle.ts";
 import { indexesAwaitingOwner } from "../volumes/losses.ts";
 import { awaitsLookup } from "../volumes/orphan-volumes.ts";
@@ -60,7 +58,7 @@ export function converge(state: State, service: Service): void {
   // After a takeover, nothing is decided on partial knowledge. The master answers a reconciliation immediately.
   if (service.instances.values().some(({ phase }) => phase === "unconfirmed")) return;
   reviewSets(state, service);
-  reviewBackups(state, service);
+  for (const feature of state.features) feature.review?.(state, service);
   wakeGuests(state, service);
   restartUnhealthy(state, service);
   advanceRollout(state, service);
@@ -114,8 +112,8 @@ function advanceRollout(state: State, service: Service): void {
   if (needsStep(service)) advanceStep(state, service);
   else if (part.phase === "blocked") updateService(state, service, { deployment: { ...part, phase: "rolling" } });
   // Another version cannot help an instance that waits for its owner or for a restore, so no deadline runs meanwhile.
-  const awaitsData = !needsStep(service) && (indexesAwaitingOwner(service).length > 0 || isRestoring(state, service));
-  if (awaitsData || awaitsHolderData(state, service)) service.progress = undefined;
+  const lacksData = !needsStep(service) && (indexesAwaitingOwner(service).length > 0 || isRestoring(state, service));
+  if (lacksData || awaitsHolderData(state, service)) service.progress = undefined;
   else watchProgress(state, service);
   wakeDependentsAfterStart(state, service);
 }
@@ -133,7 +131,7 @@ function withdrawFailedVersion(state: State, service: Service): void {
 /** Instances that name each other in their templates first reserve their volumes and ports, and start when all of them have done so. */
 function nextStep(state: State, service: Service, index: number, unplaced: ReadonlySet<number>, lastNewIndex: number): "wait" | "reserve" | "launch" {
   const volume = service.volumes.get(index);
-  if (awaitsRestore(state, service, index)) return volume === undefined ? "reserve" : "wait";
+  if (awaitsData(state, service, index)) return volume === undefined ? "reserve" : "wait";
   if (volume !== undefined && stageOf(volume) === "importing") return "wait";
   const isNamed = unplaced.has(index);
   // An index that has run on its volumes never waits for its turn: after an outage, its peers may need it in order to become ready.
@@ -230,7 +228,7 @@ function remove(state: State, service: Service): void {
   for (const instance of service.instances.values()) stopInstance(state, instance, "removed");
   giveUpStep(state, service, "its service was removed");
   dropOneOffs(state, service);
-  dropBackups(state, service);
+  for (const feature of state.features) feature.serviceRemoving?.(state, service);
   transferVolumes(state, service);
   if (service.instances.size > 0) return;
   leaveDeployment(state, service, "succeeded");

@@ -1,7 +1,7 @@
 /** Tracks which services belong to which deployment, and which services wait for others. */
 import { ancestorsOf } from "../../definitions/ids.ts";
 import type { DeploymentView } from "../../views.ts";
-import { needsHolderFirst } from "../guests/guest-dependencies.ts";
+import { needsHolderFirst } from "../volumes/guests/guest-dependencies.ts";
 import { endedAtCurrent } from "../instances/ended.ts";
 import { currentVersion, isDeploying, type Service, type State } from "../state.ts";
 import type { Deployment } from "./rollout-state.ts";

@@ -1,4 +1,5 @@
 /** Decides what a change inherits from the rollout that it takes over. Call these before the service's record changes. */
+import type { Project } from "../../../../sdk/index.ts";
 import { isStep } from "../../definitions/app.ts";
 import type { Proposed } from "../changes/proposal.ts";
 import { onlyScales } from "../changes/scaling.ts";
@@ -32,6 +33,28 @@ export function attemptFor(state: State, service: Service, proposed: Proposed, i
   };
 }
 
+/** Returns the version to which the service's rollout can return after the change. `proposed` is undefined if the change omits the service. */
+export function rollbackToAfter(state: State, service: Service, proposed: Proposed | undefined): string | undefined {
+  if (proposed !== undefined && proposed.action !== "none") return attemptFor(state, service, proposed, false).rollbackTo;
+  return unfinishedRollbackTo(service);
+}
+
+function unfinishedRollbackTo(service: Service): string | undefined {
+  const { deployment } = service.record;
+  return isDeploying(service) || deployment?.isHalted === true ? deployment!.rollbackTo : undefined;
+}
+
+/** `project` is that of the deploy token that makes the change, if one does. */
+export function tokenProjectAfter(
+  { record: { deployment } }: Service,
+  { rollbackTo }: RolloutAttempt,
+  project: Project | undefined,
+): Project | undefined {
+  if (rollbackTo === undefined) return undefined;
+  if (project !== undefined) return { id: project.id, owner: project.owner };
+  return deployment?.rollbackTo === rollbackTo ? deployment.tokenProject : undefined;
+}
+
 /** Release 0.3.0 records only that another deployment has continued the attempt, which is usually a scaling. */
 export function wasScaledDuring({ wasScaled, attemptId }: RolloutAttempt): boolean {
   return wasScaled ?? attemptId !== undefined;
@@ -45,8 +68,8 @@ export function scalesUpdate(service: Service, proposed: Proposed): boolean {
 /** A correction of an unfinished rollout returns to the version before both. A rollback is never rolled back. */
 function rollbackTargetOf(service: Service, { after, edit, runVersion }: Proposed): string | undefined {
   if (edit.isRollback === true || isStep(after!)) return undefined;
-  const { deployment, proven } = service.record;
-  const inherited = isDeploying(service) || deployment?.isHalted === true ? service.versions.get(deployment!.rollbackTo ?? "") : undefined;
+  const { proven } = service.record;
+  const inherited = service.versions.get(unfinishedRollbackTo(service) ?? "");
   const target = inherited ?? (currentVersion(service).runVersion === proven[0] ? currentVersion(service) : undefined);
   return target?.runVersion === runVersion ? undefined : target?.version;
 }

@@ -2,13 +2,13 @@
 import { MesarchError } from "../../../../sdk/index.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { change } from "../changes/commit.ts";
+import { withProtections } from "../changes/project-protections.ts";
 import { countAfter } from "../changes/scaling.ts";
-import { holderWait } from "../guests/guest-views.ts";
+import { holderWait } from "../volumes/guests/guest-views.ts";
 import { backoffKey, currentVersion, type Service, type State, updateService } from "../state.ts";
 import { noticesOf } from "../views/notices.ts";
 import { lookupNotices } from "../views/orphan-views.ts";
 import { giveUpStep } from "./release-steps.ts";
-import { regainableRoutes } from "./released-routes.ts";
 import { wasScaledDuring } from "./rollout-attempts.ts";
 import { clearFailure, failRollout } from "./rollout-failures.ts";
 import { scoreOf } from "./rollout-progress.ts";
@@ -37,8 +37,8 @@ export function watchProgress(state: State, service: Service): void {
     return failRollout(state, service, { code: "crash_loop", message, isStopped: true });
   }
   const seconds = app.progressDeadlineSeconds ?? DEFAULT_DEADLINE_SECONDS;
-  // Nothing can progress without a leader, so the deadline begins again with each subscription.
-  const since = Math.max(progress.at, state.subscribedAt ?? state.now);
+  // Nothing can progress without a leader, so the deadline begins again with each subscription. A held port is not the version's fault either.
+  const since = Math.max(progress.at, state.subscribedAt ?? state.now, service.portHeldAt ?? 0);
   progress.deadlineAt = since + seconds * 1_000 + plannedWaitMs(state, service);
   if (progress.deadlineAt > state.now) state.deadlines.setEarlier(`service:${app.id}`, progress.deadlineAt);
   else expire(state, service, seconds);
@@ -109,10 +109,11 @@ export function rollBackIfAsked(state: State, service: Service): boolean {
   const target = service.versions.get(part.rollbackTo ?? "");
   if (target === undefined) return false;
   const instances = wasScaledDuring(part) ? countAfter(app, target.app) : target.app.instances;
-  const undo = { isRollback: true, rolledBack: part.failure, regains: regainableRoutes(state, service) };
-  const edit = { ...undo, id: app.id, app: { ...target.app, instances }, runVersion: target.runVersion };
+  const undo = { isRollback: true, rolledBack: part.failure };
+  const [earlier, project] = [{ ...target.app, instances }, part.tokenProject];
+  const edit = { ...undo, id: app.id, app: project ? withProtections(state, project, earlier, app) : earlier, runVersion: target.runVersion };
   try {
-    change(state, { edits: [edit] }, { force: true, requestId: part.requestId });
+    change(state, { edits: [edit] }, { force: true, requestId: part.requestId, project });
     return true;
   } catch (error) {
     if (!(error instanceof MesarchError)) throw error;

@@ -6,7 +6,7 @@ import { ancestorsOf } from "../../definitions/ids.ts";
 import type { RolloutFailure } from "../../views.ts";
 import type { Proposed } from "../changes/proposal.ts";
 import { currentVersion, type Service, type State, updateService } from "../state.ts";
-import { recordEvent } from "../views/history.ts";
+import { recordEvent } from "../history/history.ts";
 import { countFailure, dependenciesOf, emitDeployment, wakeDependents } from "./deployments.ts";
 import { failureOf, isStopped, needsStep } from "./rollout-view.ts";
 import { dropWaitingStep } from "./step-launches.ts";

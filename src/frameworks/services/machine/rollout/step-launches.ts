@@ -3,7 +3,7 @@ import type { LaunchContext, TaskInfo } from "../../../../sdk/index.ts";
 import type { Launch } from "../../launch/launch.ts";
 import { stepAppOf, stepTaskOf, stepTimeoutMs } from "../../launch/release-step.ts";
 import { newStepTaskId } from "../instances/task-ids.ts";
-import { originOf, requestSingleTask } from "../instances/task-requests.ts";
+import { originOf, requestSingleTask } from "../tasks/task-requests.ts";
 import type { Location } from "../records.ts";
 import { currentVersion, type Service, type State, updateService } from "../state.ts";
 import { attemptOf } from "./rollout-view.ts";

@@ -1,4 +1,5 @@
 /** Suggests what to change in a definition whose instance has failed. */
+import { labelOf, MEMORY_SHORTAGE_LABEL } from "../../../../core/model/labels.ts";
 import { exitStatus, MesarchError, TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
 
@@ -20,7 +21,18 @@ export function failureRemedy(app: App, status: TaskStatus | undefined, error: u
   if (status.state === TaskState.TASK_FAILED && status.reason === Reason.REASON_CONTAINER_LAUNCH_FAILED) return launchRemedy(app, status);
   if (status.state === TaskState.TASK_ERROR && status.reason !== Reason.REASON_TASK_UNAUTHORIZED)
     return "Correct the definition or the host, and apply it again.";
-  return BY_REASON.get(status.reason) ?? BY_EXIT_STATUS.get(exitStatus(status));
+  return memoryRemedy(app, status) ?? BY_REASON.get(status.reason) ?? BY_EXIT_STATUS.get(exitStatus(status));
+}
+
+/** A definition does not record that it came from a Compose file, but all of those have `resourceLimits.mem`. */
+function memoryRemedy({ resourceLimits, mem }: App, status: TaskStatus): string | undefined {
+  if (labelOf(status, MEMORY_SHORTAGE_LABEL) !== undefined) {
+    return resourceLimits?.mem === undefined
+      ? "Find what else uses the host's memory, or make its agent offer less."
+      : `Only ${mem} MiB are reserved for it. Raise mem_reservation in its Compose file, or mem in its definition, to what the program needs.`;
+  }
+  if (status.reason !== Reason.REASON_CONTAINER_LIMITATION_MEMORY || resourceLimits?.mem === undefined) return undefined;
+  return "Raise mem_limit in its Compose file, or resourceLimits.mem in its definition, or make the program use less memory.";
 }
 
 /** Lists the parts of this definition that an agent needs before it can start the program. */

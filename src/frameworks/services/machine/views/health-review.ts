@@ -4,7 +4,7 @@ import type { ServiceView } from "../../views.ts";
 import { openSeries } from "../instances/stability.ts";
 import { scheduleSearch } from "../placement/rebalance.ts";
 import type { Service, State } from "../state.ts";
-import { recordEvent, REVIEW_DELAY_MS, storeHistory } from "./history.ts";
+import { recordEvent, REVIEW_DELAY_MS, storeHistory } from "../history/history.ts";
 import type { Queries } from "./queries.ts";
 
 /** One call handles services until it has looked at about this many instances and events. */

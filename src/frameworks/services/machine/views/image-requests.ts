@@ -1,15 +1,20 @@
 /** Collects what an agent needs to resolve the tag of a definition, and chooses the agents to ask. */
+import { projectOfService } from "../../../../core/model/network-policy.ts";
 import { MesarchError } from "../../../../sdk/index.ts";
 import { firstObstacle } from "../../../common/placement/rule.ts";
 import { agentRules } from "../../../common/placement/rules.ts";
 import type { AgentSnapshot } from "../../../common/waiting/snapshot.ts";
 import type { App } from "../../definitions/app.ts";
-import { readSecret } from "../changes/secrets.ts";
+import { isOnHostNetwork } from "../../definitions/isolation.ts";
+import { readSecret } from "../secrets/secrets.ts";
 import type { State } from "../state.ts";
 
 export interface TagRequest {
   readonly reference: string;
   readonly credentials: string | undefined;
+  /** The identity with which the agent connects (25.7). */
+  readonly owner?: string;
+  readonly project?: string | undefined;
   /** Addresses, in the order in which they are asked. */
   readonly agents: readonly string[];
 }
@@ -24,7 +29,8 @@ export function tagRequestOf(state: State, app: App, principal: string, agents: 
   try {
     const source = app.container!.type === "MESOS" ? pullConfig && app.secrets[pullConfig.secret]?.source : undefined;
     const credentials = source === undefined ? undefined : new TextDecoder().decode(readSecret(state, { principal }, source));
-    return { reference: image, credentials, agents: agentsFor(state, app, agents) };
+    const project = isOnHostNetwork(app) ? undefined : projectOfService(app.id);
+    return { reference: image, credentials, owner: principal, project, agents: agentsFor(state, app, agents) };
   } catch (error) {
     if (error instanceof MesarchError) return undefined;
     throw error;

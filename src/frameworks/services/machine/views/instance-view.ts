@@ -3,9 +3,9 @@ import { containerPortOf } from "../../launch/launch.ts";
 import type { InstancePort, InstanceView } from "../../views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { appearsUnreachable, isListed } from "../instances/listing.ts";
-import { isPrimary } from "../routing/primary.ts";
+import { isPrimary } from "../instances/primary.ts";
 import { persistenceId } from "../volumes/volume-resources.ts";
-import { checkResultsOf } from "./check-results.ts";
+import { checkResultsOf } from "../history/check-results.ts";
 
 export function instanceView(instance: Instance): InstanceView {
   const { record, phase, status, addresses, silence, hold } = instance;

@@ -6,7 +6,7 @@ import { isArriving } from "../placement/rebalance-rules.ts";
 import { isHalted, isHeldForLoopback, isYetToListen, LISTEN_TIMEOUT_MS } from "../rollout/rollout-rules.ts";
 import { currentVersion, isDeploying, type Service } from "../state.ts";
 import { needsGrowth } from "../volumes/reservation-plan.ts";
-import { checkNotices } from "./check-results.ts";
+import { checkNotices } from "../history/check-results.ts";
 import { imageNotices } from "./image-notices.ts";
 
 const LOOPBACK = "answers only on loopback, not at the address that discovery publishes";

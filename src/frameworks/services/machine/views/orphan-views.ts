@@ -1,7 +1,7 @@
 /** Shows the instances that a restore of etcd has left without records. */
 import { TaskState } from "../../../../sdk/index.ts";
 import type { Notice, OrphanView } from "../../views.ts";
-import { undecidedOrphans } from "../instances/orphan-replacement.ts";
+import { undecidedOrphans } from "../tasks/orphan-replacement.ts";
 import { isServing, isStillHeld, orphansOf, withTraffic } from "../instances/orphan-traffic.ts";
 import { isAbandoned } from "../instances/orphans.ts";
 import { isRemoving, type Service, type State } from "../state.ts";

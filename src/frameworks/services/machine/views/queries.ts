@@ -1,7 +1,7 @@
 /** Read-only views of the state. Ids must be absolute; see `resolveId`. The caller filters the results by its user's permissions. */
+import { hasMountAnnotations } from "../../../../core/model/local-mounts.ts";
 import { isUnhealthy } from "../../../../core/model/workload-health.ts";
 import type { Owner, RejectedOffer } from "../../../../sdk/index.ts";
-import type { AccessRequest, JobImage, ServiceAccess } from "../../../common/service-access.ts";
 import type { Steps } from "../../../common/steps.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import type { Outcome, Shortfall, Trial } from "../../../common/waiting/trial.ts";
@@ -9,12 +9,9 @@ import type { IndexCopiesView } from "../../copy-views.ts";
 import type { App } from "../../definitions/app.ts";
 import type { DrainImpact } from "../../drain-views.ts";
 import { withHealth } from "../../health.ts";
-import { type Survey, surveyUses } from "../../images/uses.ts";
 import { tenantOf } from "../../launch/tenant.ts";
 import type {
-  AcmeView,
   DeploymentView,
-  GrantView,
   GroupView,
   HistoryEvent,
   InstanceCounts,
@@ -28,12 +25,9 @@ import type {
   Waiting,
 } from "../../views.ts";
 import type { VolumeUsageView } from "../../volume-views.ts";
-import { autoscaleNotices, autoscaleView, isGrowing } from "../autoscale/autoscale-views.ts";
-import { backupViews, restoreWaits } from "../backups/backup-views.ts";
-import { jobAccess } from "../changes/job-access.ts";
-import { copyWaits, indexViews } from "../copies/index-views.ts";
+import { copyWaits, indexViews } from "../volumes/copies/index-views.ts";
 import { describeHostWait, hostNotices } from "../every-host/notices.ts";
-import { holderWait, sharingView } from "../guests/guest-views.ts";
+import { holderWait, sharingView } from "../volumes/guests/guest-views.ts";
 import { endedViews, staysEnded } from "../instances/ended.ts";
 import { appearsUnreachable } from "../instances/listing.ts";
 import { unstableIndexes } from "../instances/stability.ts";
@@ -45,10 +39,7 @@ import { spreadNotices } from "../placement/spread-notices.ts";
 import { keys, type RemovalRecord } from "../records.ts";
 import { blockerOf, dependenciesOf, deploymentView } from "../rollout/deployments.ts";
 import { failureOf, needsStep, rolloutView, servingVersion, stepView } from "../rollout/rollout-view.ts";
-import { acmeCounts, routeViews } from "../routing/route-views.ts";
-import { getsTraffic, primaryNotices } from "../routing/primary.ts";
-import { stableAddressOf } from "../stable/addresses.ts";
-import { isFollowed } from "../stable/members.ts";
+import { getsTraffic, primaryNotices } from "../instances/primary.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State } from "../state.ts";
 import { unplacedPeers } from "../volumes/peers.ts";
 import { removalView } from "../volumes/removals.ts";
@@ -56,14 +47,14 @@ import { volumesOf } from "../volumes/storage-changes.ts";
 import { volumeNotices } from "../volumes/volume-notices.ts";
 import { volumeUsageViews } from "../volumes/volume-usage.ts";
 import { volumeProblem } from "../volumes/volume-waits.ts";
-import { uploadNotices } from "./image-notices.ts";
+import { leftOutEditsOf, uploadNotices } from "./image-notices.ts";
 import { instanceView, shownHealthOf } from "./instance-view.ts";
 import { noticesOf } from "./notices.ts";
 import { lookupNotices, orphanNotices, orphanViews } from "./orphan-views.ts";
 import { silenceNotices } from "./silence-notices.ts";
 import type { AgentSnapshot } from "../../../common/waiting/snapshot.ts";
 import { type TagRequest, tagRequestOf } from "./image-requests.ts";
-import { type PastInstances, pastInstancesOf } from "./past-instances.ts";
+import { type PastInstances, pastInstancesOf } from "../history/past-instances.ts";
 
 /** Bounds the search for unhealthy dependencies. */
 const MAX_GROUP_MEMBERS = 500;
@@ -91,6 +82,7 @@ export class Queries {
     const desired = record.indexes.length - ended;
     const deploymentId = isDeploying(service) ? record.deployment!.id : undefined;
     const waiting = waitingOf(this.#state, service);
+    const { features } = this.#state;
     const sharing = sharingView(this.#state, service);
     const volumeUsage = volumeUsageViews(this.#state, service);
     const tenant = tenantOf(id, record.owner, (group) => this.groupOwner(group));
@@ -101,7 +93,7 @@ export class Queries {
       app,
       version,
       runVersion,
-      status: statusOf(service, counts, desired),
+      status: statusOf(this.#state, service, counts, desired),
       desired,
       ...(ended > 0 && { ended }),
       restarts: service.history.restarts,
@@ -119,16 +111,14 @@ export class Queries {
         ...noticesOf(service),
         ...volumeNotices(this.#state, service),
         ...uploadNotices(this.#state, service),
-        ...autoscaleNotices(this.#state, service),
+        ...features.flatMap((feature) => feature.notices?.(this.#state, service) ?? []),
         ...spreadNotices(this.#state, service),
       ],
       ...((service.volumes.size > 0 || record.seed !== undefined) && { copies: indexViews(this.#state, service, false) }),
       ...(volumeUsage.length > 0 && { volumeUsage }),
       ...(sharing && { sharing }),
-      volumeBackups: backupViews(this.#state, service),
-      routes: routeViews(this.#state, id),
-      ...((app.stableAddresses === true || isFollowed(this.#state, id)) && { stableAddress: stableAddressOf(record) }),
-      ...(app.autoscale && { autoscaling: autoscaleView(service) }),
+      ...(hasMountAnnotations(app.container?.docker?.parameters) && { leftOutEdits: leftOutEditsOf(service) }),
+      ...featureViews(this.#state, service),
       rollout: rolloutView(service),
       releaseStep: stepView(this.#state, service),
     });
@@ -332,27 +322,9 @@ export class Queries {
     return [...new Set([...unhealthy, ...ids.filter((each) => services.has(each))])];
   }
 
-  routes(id: string): RouteView[] {
-    return routeViews(this.#state, id) ?? [];
-  }
-
-  grants(): GrantView[] {
-    const grants = Array.from(this.#state.routing.grants.values(), ({ target, principal }) => ({ target, principal }));
-    return grants.sort((a, b) => (a.target < b.target ? -1 : 1));
-  }
-
-  acme(): AcmeView {
-    const { directory, email } = this.#state.routing.acme ?? {};
-    return { isEnabled: directory !== undefined, directory, email };
-  }
-
-  /** The result has the values of secrets. */
-  jobAccess(request: AccessRequest): ServiceAccess {
-    return jobAccess(this.#state, request);
-  }
-
-  surveyImages(jobs: readonly JobImage[]): Steps<Survey> {
-    return surveyUses(this.#state, jobs);
+  routes(id: string): readonly RouteView[] {
+    const service = this.#state.services.get(id);
+    return (service && featureViews(this.#state, service).routes) ?? [];
   }
 
   tagRequest(app: App, principal: string, agents: readonly AgentSnapshot[]): TagRequest | undefined {
@@ -371,14 +343,18 @@ export class Queries {
     const byState = { waiting: 0, unconfirmed: 0, staging: 0, running: 0, unreachable: 0, ended: 0, ready: 0, silent: 0 };
     for (const { phase, isReady, silence } of instances.byTaskId.values()) byState[isReady ? "ready" : silence === undefined ? phase : "silent"] += 1;
     for (const [state, count] of Object.entries(byState)) if (state !== "ended") yield ["instance", state, count];
-    for (const [state, count] of Object.entries(acmeCounts(this.#state))) yield ["certificate", state, count];
+    for (const feature of this.#state.features) yield* feature.counts?.(this.#state) ?? [];
   }
 }
 
-function statusOf(service: Service, { ready }: InstanceCounts, wanted: number): ServiceView["status"] {
+function featureViews(state: State, service: Service): Partial<ServiceView> {
+  return Object.assign({}, ...state.features.map((feature) => feature.view?.(state, service)));
+}
+
+function statusOf(state: State, service: Service, { ready }: InstanceCounts, wanted: number): ServiceView["status"] {
   if (isRemoving(service)) return "removing";
   if (isDeploying(service)) return failureOf(service) === undefined ? "deploying" : "degraded";
-  if (ready < wanted && isGrowing(service)) return "deploying";
+  if (ready < wanted && state.features.some((feature) => feature.isGrowing?.(state, service))) return "deploying";
   return currentVersion(service).app.instances === 0 ? "suspended" : ready < wanted ? "degraded" : "running";
 }
 
@@ -441,5 +417,6 @@ function waitingOf(state: State, service: Service): Waiting[] {
     entry.indexes.push(record.index);
     byMessage.set(message, entry);
   }
-  return [...waiting, ...copyWaits(state, service), ...restoreWaits(state, service), ...byMessage.values()];
+  const ofFeatures = state.features.flatMap((feature) => feature.waits?.(state, service) ?? []);
+  return [...waiting, ...copyWaits(state, service), ...ofFeatures, ...byMessage.values()];
 }

@@ -1,11 +1,11 @@
 /** Explains what happens to a service's instances on silent hosts, and why. */
 import type { Notice } from "../../views.ts";
-import { recoveryAdvice } from "../copies/index-views.ts";
-import { outlookOfHolder } from "../guests/guest-views.ts";
+import { recoveryAdvice } from "../volumes/copies/index-views.ts";
+import { outlookOfHolder } from "../volumes/guests/guest-views.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { lifecycleOf } from "../instances/lifecycle.ts";
 import { beyondLimit, type Exclusivity, exclusivityOf, MAX_REPLACED_PER_INDEX, silentInstances } from "../instances/replacements.ts";
-import { getsTraffic } from "../routing/primary.ts";
+import { getsTraffic } from "../instances/primary.ts";
 import type { Service, State } from "../state.ts";
 
 const NOT_REPLACED: Readonly<Record<Exclusivity, string>> = {

@@ -70,5 +70,5 @@ function isNewLoss(state: State, service: Service | undefined, { record }: Descr
   if (record.launch.volumeToken === undefined || record.isLossRecorded === true) return false;
   const volume = service?.volumes.get(record.launch.index);
   // A service of the backup can create a volume while the agents are still reporting. No client has used it yet.
-  return volume === undefined || (state.routing.restore === undefined && !predatesRestore(state, volume.token));
+  return volume === undefined || (state.orphans.restore === undefined && !predatesRestore(state, volume.token));
 }

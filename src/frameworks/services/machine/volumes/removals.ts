@@ -1,10 +1,10 @@
 /** Keeps the volumes of a removed service, until they expire, are purged, or return to the restored service. */
 import type { RemovalView } from "../../views.ts";
-import { resumeSet, suspendSet, watchKeptSet } from "../copies/kept-sets.ts";
+import { resumeSet, suspendSet, watchKeptSet } from "./copies/kept-sets.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { keys, type RemovalRecord, type VolumeRecord } from "../records.ts";
-import { withStoredRoutes } from "../routing/stored-routes.ts";
+import { withStoredRoutes } from "../changes/stored-routes.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { stageOf } from "./lifecycle.ts";
 import { forgetLoss, moveLosses } from "./losses.ts";

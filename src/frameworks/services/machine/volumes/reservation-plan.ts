@@ -35,13 +35,19 @@ export interface ReservationPlan {
 }
 
 /** Returns undefined if the offer lacks one of the volumes. What does not fit the offer is left out of the plan. */
-export function planReservation(stored: VolumeRecord, app: App, offer: Offer, mayChangePorts: boolean): ReservationPlan | undefined {
+export function planReservation(
+  stored: VolumeRecord,
+  app: App,
+  offer: Offer,
+  mayChangePorts: boolean,
+  heldPorts: readonly number[],
+): ReservationPlan | undefined {
   const volumes = offeredVolumes(stored, offer);
   if (volumes === undefined) return undefined;
   const disks = stored.disks.map((disk, position) => ({ ...disk, size: volumes[position]!.scalar!.value! }));
   const reserved = offeredFor(stored, offer).filter(({ disk }) => disk?.persistence === undefined);
   const unreserved = offer.resources.filter(({ reservations }) => reservations.length === 0);
-  const newPorts = choosePorts(stored, app, reserved, new OfferPool({ ...offer, resources: unreserved }), mayChangePorts);
+  const newPorts = choosePorts(stored, app, reserved, new OfferPool({ ...offer, resources: unreserved }, 0, heldPorts), mayChangePorts);
   const record = { ...stored, disks, ports: stored.ports && { ...stored.ports, ...newPorts } };
   const toReserve = reservedPorts(record, Object.values(newPorts));
 

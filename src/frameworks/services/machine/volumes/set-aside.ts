@@ -3,14 +3,14 @@
  * purged and released like those of a removed service.
  */
 import type { Offer } from "../../../../sdk/index.ts";
-import { resumeSet } from "../copies/kept-sets.ts";
-import { forgetSeed } from "../copies/seeds.ts";
+import { resumeSet } from "./copies/kept-sets.ts";
+import { forgetSeed } from "./copies/seeds.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { reviewInstance, stopInstance } from "../instances/instances.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import type { RemovalRecord, SetAside, VolumeRecord } from "../records.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
-import { recordEvent } from "../views/history.ts";
+import { recordEvent } from "../history/history.ts";
 import { forgetLoss } from "./losses.ts";
 import { keepVolume, purgeRemoval, saveRemoval } from "./removals.ts";
 import { awaitHostAgain, CONFIRMATION_MS } from "./retention.ts";

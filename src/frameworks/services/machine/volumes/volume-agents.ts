@@ -4,14 +4,14 @@
  * gone sends it early, and can still be cancelled.
  */
 import { TaskState, type TaskStatus } from "../../../../sdk/index.ts";
-import { forgetCopiesOn, outlivesAgent } from "../copies/gone-agents.ts";
-import { wakeSetsOn } from "../copies/sets.ts";
+import { forgetCopiesOn, outlivesAgent } from "./copies/gone-agents.ts";
+import { wakeSetsOn } from "./copies/sets.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { forgetInstance } from "../instances/instances.ts";
 import { uncountLocations } from "../placement/placement.ts";
 import { keys, type VolumeRecord } from "../records.ts";
 import type { State } from "../state.ts";
-import { recordEvent } from "../views/history.ts";
+import { recordEvent } from "../history/history.ts";
 import { hasData } from "./lifecycle.ts";
 import { recordLoss } from "./losses.ts";
 import { purgeRemoval } from "./removals.ts";

@@ -1,8 +1,8 @@
 /** Compares offers with the volumes that instances wait for. The offers decide, because operators can resize and destroy volumes too. */
 import { type Offer, sameContent } from "../../../../sdk/index.ts";
-import { recoveryAdvice } from "../copies/index-views.ts";
+import { recoveryAdvice } from "./copies/index-views.ts";
 import type { Instance } from "../instances/instance-state.ts";
-import { requestOffer } from "../instances/launches.ts";
+import { requestOffer } from "../tasks/launches.ts";
 import type { State } from "../state.ts";
 import { planReservation, RESOURCE_WAIT_MS } from "./reservation-plan.ts";
 import { waitingOn } from "./volume-agents.ts";
@@ -20,7 +20,7 @@ export function prepareVolumes(state: State, offer: Offer): boolean {
     const volume = service.volumes.get(record.index)!;
     if (volume.role !== offer.allocationInfo?.role) continue;
     const wait = instance.volumeWait!;
-    const plan = planReservation(volume, app, offer, state.now >= (wait.waitsUntil ?? Infinity));
+    const plan = planReservation(volume, app, offer, state.now >= (wait.waitsUntil ?? Infinity), state.holds.portsOn(volume.agentId));
     wait.agent = undefined;
     wait.absentSince = plan === undefined ? (wait.absentSince ?? state.now) : undefined;
     if (plan === undefined) continue;

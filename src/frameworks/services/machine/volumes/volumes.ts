@@ -5,10 +5,10 @@
  * Only a retired record leads to a DESTROY. An unknown volume is left alone, because a restored backup may lack its record.
  */
 import type { Offer } from "../../../../sdk/index.ts";
-import { isWriter } from "../copies/copy-state.ts";
-import { copyVolumes, isLatestWriter } from "../copies/sets.ts";
-import { raiseFormat } from "../copies/store-format.ts";
-import { endWatch } from "../copies/task-slots.ts";
+import { isWriter } from "./copies/copy-state.ts";
+import { copyVolumes, isLatestWriter } from "./copies/sets.ts";
+import { raiseFormat } from "./copies/store-format.ts";
+import { endWatch } from "./copies/task-slots.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { predatesRestore } from "../instances/task-ids.ts";
 import { uncountLocations } from "../placement/placement.ts";

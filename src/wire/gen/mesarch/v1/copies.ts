@@ -55,6 +55,7 @@ export interface FetchSnapshotRequest {
   snapshot?: string | undefined;
   leaseSerial?: number | undefined;
   needsAll?: boolean | undefined;
+  project?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -68,7 +69,11 @@ export interface SnapshotAnswer {
   set?: SnapshotAnswer_VolumeSet | undefined;
   problem?: SnapshotAnswer_Problem | undefined;
   snapshot?: string | undefined;
-  parent?: string | undefined;
+  parent?:
+    | string
+    | undefined;
+  /** Why the data waits for a slot on the source: project | share | host */
+  waitsFor?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -255,6 +260,7 @@ function createBaseFetchSnapshotRequest(): FetchSnapshotRequest {
     snapshot: undefined,
     leaseSerial: undefined,
     needsAll: undefined,
+    project: undefined,
   };
 }
 
@@ -289,6 +295,9 @@ export const FetchSnapshotRequest: MessageFns<FetchSnapshotRequest> = {
     }
     if (message.needsAll !== undefined) {
       writer.uint32(80).bool(message.needsAll);
+    }
+    if (message.project !== undefined) {
+      writer.uint32(90).string(message.project);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -352,6 +361,11 @@ export const FetchSnapshotRequest: MessageFns<FetchSnapshotRequest> = {
             message.needsAll = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 90) break;
+            message.project = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -383,6 +397,7 @@ export const FetchSnapshotRequest: MessageFns<FetchSnapshotRequest> = {
     message.snapshot = object.snapshot ?? undefined;
     message.leaseSerial = object.leaseSerial ?? undefined;
     message.needsAll = object.needsAll ?? undefined;
+    message.project = object.project ?? undefined;
     return message;
   },
 };
@@ -445,7 +460,13 @@ export const SnapshotPart: MessageFns<SnapshotPart> = {
 };
 
 function createBaseSnapshotAnswer(): SnapshotAnswer {
-  return { set: undefined, problem: undefined, snapshot: undefined, parent: undefined };
+  return {
+    set: undefined,
+    problem: undefined,
+    snapshot: undefined,
+    parent: undefined,
+    waitsFor: undefined,
+  };
 }
 
 export const SnapshotAnswer: MessageFns<SnapshotAnswer> = {
@@ -461,6 +482,9 @@ export const SnapshotAnswer: MessageFns<SnapshotAnswer> = {
     }
     if (message.parent !== undefined) {
       writer.uint32(34).string(message.parent);
+    }
+    if (message.waitsFor !== undefined) {
+      writer.uint32(42).string(message.waitsFor);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -494,6 +518,11 @@ export const SnapshotAnswer: MessageFns<SnapshotAnswer> = {
             message.parent = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) break;
+            message.waitsFor = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -517,6 +546,7 @@ export const SnapshotAnswer: MessageFns<SnapshotAnswer> = {
       : undefined;
     message.snapshot = object.snapshot ?? undefined;
     message.parent = object.parent ?? undefined;
+    message.waitsFor = object.waitsFor ?? undefined;
     return message;
   },
 };

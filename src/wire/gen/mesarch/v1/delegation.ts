@@ -21,6 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { TaskInfo } from "../../mesos/v1/mesos.ts";
+import { FetchSnapshotRequest } from "./copies.ts";
 
 export const protobufPackage = "mesarch.v1";
 
@@ -123,6 +124,32 @@ export interface AuthorizeResponse {
    * `unauthenticated` is set too.
    */
   agent?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CheckAssignmentRequest {
+  /** The principal of the agent that asks for the data. */
+  agentPrincipal: string;
+  data?:
+    | //
+    /** Only a trusted framework may ask. */
+    { $case: "images"; value: UploadedImages }
+    | //
+    /** Only the agent that is its source may ask. */
+    { $case: "snapshot"; value: FetchSnapshotRequest }
+    | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The task must have one of them. */
+export interface UploadedImages {
+  owner: string;
+  digests: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CheckAssignmentResponse {
+  isAssigned: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -490,6 +517,185 @@ export const AuthorizeResponse: MessageFns<AuthorizeResponse> = {
   },
 };
 
+function createBaseCheckAssignmentRequest(): CheckAssignmentRequest {
+  return { agentPrincipal: "", data: undefined };
+}
+
+export const CheckAssignmentRequest: MessageFns<CheckAssignmentRequest> = {
+  encode(message: CheckAssignmentRequest, writer: Writer = new Writer()): Writer {
+    if (message.agentPrincipal !== "") {
+      writer.uint32(10).string(message.agentPrincipal);
+    }
+    switch (message.data?.$case) {
+      case "images":
+        UploadedImages.encode(message.data.value, writer.uint32(18).fork()).join();
+        break;
+      case "snapshot":
+        FetchSnapshotRequest.encode(message.data.value, writer.uint32(26).fork()).join();
+        break;
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): CheckAssignmentRequest {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseCheckAssignmentRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.agentPrincipal = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.data = { $case: "images", value: UploadedImages.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.data = { $case: "snapshot", value: FetchSnapshotRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<CheckAssignmentRequest>): CheckAssignmentRequest {
+    return CheckAssignmentRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CheckAssignmentRequest>): CheckAssignmentRequest {
+    const message = createBaseCheckAssignmentRequest();
+    message.agentPrincipal = object.agentPrincipal ?? "";
+    switch (object.data?.$case) {
+      case "images": {
+        if (object.data?.value !== undefined && object.data?.value !== null) {
+          message.data = { $case: "images", value: UploadedImages.fromPartial(object.data.value) };
+        }
+        break;
+      }
+      case "snapshot": {
+        if (object.data?.value !== undefined && object.data?.value !== null) {
+          message.data = { $case: "snapshot", value: FetchSnapshotRequest.fromPartial(object.data.value) };
+        }
+        break;
+      }
+    }
+    return message;
+  },
+};
+
+function createBaseUploadedImages(): UploadedImages {
+  return { owner: "", digests: [] };
+}
+
+export const UploadedImages: MessageFns<UploadedImages> = {
+  encode(message: UploadedImages, writer: Writer = new Writer()): Writer {
+    if (message.owner !== "") {
+      writer.uint32(10).string(message.owner);
+    }
+    for (const v of message.digests) {
+      writer.uint32(18).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): UploadedImages {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseUploadedImages();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.owner = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.digests = appended(message.digests, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<UploadedImages>): UploadedImages {
+    return UploadedImages.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UploadedImages>): UploadedImages {
+    const message = createBaseUploadedImages();
+    message.owner = object.owner ?? "";
+    message.digests = object.digests?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseCheckAssignmentResponse(): CheckAssignmentResponse {
+  return { isAssigned: false };
+}
+
+export const CheckAssignmentResponse: MessageFns<CheckAssignmentResponse> = {
+  encode(message: CheckAssignmentResponse, writer: Writer = new Writer()): Writer {
+    if (message.isAssigned !== false) {
+      writer.uint32(8).bool(message.isAssigned);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): CheckAssignmentResponse {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseCheckAssignmentResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.isAssigned = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<CheckAssignmentResponse>): CheckAssignmentResponse {
+    return CheckAssignmentResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CheckAssignmentResponse>): CheckAssignmentResponse {
+    const message = createBaseCheckAssignmentResponse();
+    message.isAssigned = object.isAssigned ?? false;
+    return message;
+  },
+};
+
 export type DelegationServiceService = typeof DelegationServiceService;
 export const DelegationServiceService = {
   /**
@@ -505,6 +711,18 @@ export const DelegationServiceService = {
     responseSerialize: (value: AuthorizeResponse): Buffer => Buffer.from(AuthorizeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AuthorizeResponse => AuthorizeResponse.decode(value),
   },
+  /** Whether an agent has a task that needs the data for which it asks (21.1, 23.6). Every master answers. It is safe to repeat. */
+  checkAssignment: {
+    path: "/mesarch.v1.DelegationService/CheckAssignment" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CheckAssignmentRequest): Buffer =>
+      Buffer.from(CheckAssignmentRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CheckAssignmentRequest => CheckAssignmentRequest.decode(value),
+    responseSerialize: (value: CheckAssignmentResponse): Buffer =>
+      Buffer.from(CheckAssignmentResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CheckAssignmentResponse => CheckAssignmentResponse.decode(value),
+  },
 } as const;
 
 export interface DelegationServiceServer extends UntypedServiceImplementation {
@@ -513,6 +731,8 @@ export interface DelegationServiceServer extends UntypedServiceImplementation {
    * `launch` needs the leader. It is safe to repeat.
    */
   authorize: handleUnaryCall<AuthorizeRequest, AuthorizeResponse>;
+  /** Whether an agent has a task that needs the data for which it asks (21.1, 23.6). Every master answers. It is safe to repeat. */
+  checkAssignment: handleUnaryCall<CheckAssignmentRequest, CheckAssignmentResponse>;
 }
 
 export interface DelegationServiceClient extends Client {
@@ -534,6 +754,22 @@ export interface DelegationServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AuthorizeResponse) => void,
+  ): ClientUnaryCall;
+  /** Whether an agent has a task that needs the data for which it asks (21.1, 23.6). Every master answers. It is safe to repeat. */
+  checkAssignment(
+    request: CheckAssignmentRequest,
+    callback: (error: ServiceError | null, response: CheckAssignmentResponse) => void,
+  ): ClientUnaryCall;
+  checkAssignment(
+    request: CheckAssignmentRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CheckAssignmentResponse) => void,
+  ): ClientUnaryCall;
+  checkAssignment(
+    request: CheckAssignmentRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CheckAssignmentResponse) => void,
   ): ClientUnaryCall;
 }
 

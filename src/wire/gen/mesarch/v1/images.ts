@@ -32,7 +32,18 @@ export const protobufFileName = "mesarch/v1/images.proto";
 export interface ResolveImageRequest {
   reference: string;
   /** A Docker config.json, which takes precedence over the agent's credentials. */
-  credentials?: string | undefined;
+  credentials?:
+    | string
+    | undefined;
+  /**
+   * The owner of the service, whose identity the connections get on an isolated network. Only the services framework may name one;
+   * any other framework has its own.
+   */
+  owner?:
+    | string
+    | undefined;
+  /** The network group of the service's project. Absent for a service on the host's network. */
+  project?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -70,7 +81,7 @@ export interface ImageBlobPart {
 }
 
 function createBaseResolveImageRequest(): ResolveImageRequest {
-  return { reference: "", credentials: undefined };
+  return { reference: "", credentials: undefined, owner: undefined, project: undefined };
 }
 
 export const ResolveImageRequest: MessageFns<ResolveImageRequest> = {
@@ -80,6 +91,12 @@ export const ResolveImageRequest: MessageFns<ResolveImageRequest> = {
     }
     if (message.credentials !== undefined) {
       writer.uint32(18).string(message.credentials);
+    }
+    if (message.owner !== undefined) {
+      writer.uint32(26).string(message.owner);
+    }
+    if (message.project !== undefined) {
+      writer.uint32(34).string(message.project);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -103,6 +120,16 @@ export const ResolveImageRequest: MessageFns<ResolveImageRequest> = {
             message.credentials = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) break;
+            message.owner = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) break;
+            message.project = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -120,6 +147,8 @@ export const ResolveImageRequest: MessageFns<ResolveImageRequest> = {
     const message = createBaseResolveImageRequest();
     message.reference = object.reference ?? "";
     message.credentials = object.credentials ?? undefined;
+    message.owner = object.owner ?? undefined;
+    message.project = object.project ?? undefined;
     return message;
   },
 };

@@ -468,7 +468,11 @@ export interface Status {
     | MissingMasters
     | undefined;
   /** Absent in the responses of releases up to 0.4.0. */
-  faults?: Faults | undefined;
+  faults?:
+    | Faults
+    | undefined;
+  /** Whether the answering master has --require-memory-limit. Absent in the responses of releases up to 0.4.0. */
+  requiresMemoryLimit?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3751,6 +3755,7 @@ function createBaseStatus(): Status {
     backups: undefined,
     missingMasters: undefined,
     faults: undefined,
+    requiresMemoryLimit: undefined,
   };
 }
 
@@ -3839,6 +3844,9 @@ export const Status: MessageFns<Status> = {
     }
     if (message.faults !== undefined) {
       Faults.encode(message.faults, writer.uint32(1362).fork()).join();
+    }
+    if (message.requiresMemoryLimit !== undefined) {
+      writer.uint32(1368).bool(message.requiresMemoryLimit);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3996,6 +4004,11 @@ export const Status: MessageFns<Status> = {
             message.faults = Faults.decode(reader, reader.uint32());
             continue;
           }
+          case 171: {
+            if (tag !== 1368) break;
+            message.requiresMemoryLimit = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -4061,6 +4074,7 @@ export const Status: MessageFns<Status> = {
     message.faults = (object.faults !== undefined && object.faults !== null)
       ? Faults.fromPartial(object.faults)
       : undefined;
+    message.requiresMemoryLimit = object.requiresMemoryLimit ?? undefined;
     return message;
   },
 };

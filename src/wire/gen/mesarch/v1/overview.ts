@@ -59,7 +59,10 @@ export interface EtcdMember {
   usedBytes: number;
   /** Why it is not healthy, if that is known. */
   error: string;
-  /** For how long it has not been healthy. Absent while it is, and in the responses of releases up to 0.4.0. */
+  /**
+   * For how long it has not been healthy. Absent while it is, for a learner or a member of another cluster, and in the
+   * responses of releases up to 0.4.0.
+   */
   downMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }

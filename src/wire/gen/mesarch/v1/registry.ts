@@ -514,7 +514,11 @@ export interface TaskRecord {
     | boolean
     | undefined;
   /** The priority that a task has from its role, or an executor from its first task. Absent if that is `normal`, or `info` has one. */
-  priority?: string | undefined;
+  priority?:
+    | string
+    | undefined;
+  /** The definition is only what its agent has reported (9.3), so it entitles that agent to no data. */
+  adopted?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3050,6 +3054,7 @@ function createBaseTaskRecord(): TaskRecord {
     sealedDefinition: undefined,
     needsEncryption: undefined,
     priority: undefined,
+    adopted: undefined,
   };
 }
 
@@ -3141,6 +3146,9 @@ export const TaskRecord: MessageFns<TaskRecord> = {
     }
     if (message.priority !== undefined) {
       writer.uint32(1282).string(message.priority);
+    }
+    if (message.adopted !== undefined) {
+      writer.uint32(1360).bool(message.adopted);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3299,6 +3307,11 @@ export const TaskRecord: MessageFns<TaskRecord> = {
             message.priority = reader.string();
             continue;
           }
+          case 170: {
+            if (tag !== 1360) break;
+            message.adopted = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -3353,6 +3366,7 @@ export const TaskRecord: MessageFns<TaskRecord> = {
     message.sealedDefinition = object.sealedDefinition ?? undefined;
     message.needsEncryption = object.needsEncryption ?? undefined;
     message.priority = object.priority ?? undefined;
+    message.adopted = object.adopted ?? undefined;
     return message;
   },
 };

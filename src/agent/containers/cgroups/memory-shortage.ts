@@ -1,0 +1,64 @@
+/** Decides which runs give way when their host runs short of memory. */
+import type { MemoryClaim, RunLimits } from "../../../core/interfaces/containers.ts";
+
+/** The memory of the host, or of a control group that limits all runs together. */
+export interface MemorySupply {
+  readonly totalBytes: number;
+  /** Includes the page cache that the kernel can reclaim. */
+  readonly availableBytes: number;
+}
+
+export interface MemoryUse extends MemoryClaim {
+  readonly runId: string;
+  readonly usedBytes: number;
+}
+
+const KILLED_FIRST = 1_000;
+/** Below this, the kernel would drop the code of the daemons from its cache again and again, long before it kills a process. */
+const RESERVE = { bytes: 256 * 1024 ** 2, share: 0.05 } as const;
+
+export function isShort({ totalBytes, availableBytes }: MemorySupply): boolean {
+  return availableBytes < Math.min(RESERVE.bytes, RESERVE.share * totalBytes);
+}
+
+/** Whether the run has a reservation, but no limit. */
+export function isUnlimited({ memoryBytes = Infinity, keptMemoryBytes }: RunLimits): boolean {
+  return keptMemoryBytes !== undefined && memoryBytes === Infinity;
+}
+
+/** Returns the unlimited run that is furthest beyond its reservation, if any is beyond it. */
+export function chooseVictim(uses: readonly MemoryUse[]): MemoryUse | undefined {
+  return uses.filter((use) => excessOf(use) > 0).toSorted((a, b) => excessOf(b) - excessOf(a))[0];
+}
+
+/**
+ * Returns the `oom_score_adj` with which a run starts. The kernel kills batch tasks first and then, as in Mesos, tasks whose limit exceeds
+ * their request. It adds a process's share of `totalBytes` in thousandths, so a task within its request never gets beyond 1000.
+ */
+export function oomScoreOf({ memoryBytes = Infinity, keptMemoryBytes = memoryBytes, isBatch }: RunLimits, totalBytes: number): number {
+  if (isBatch === true) return KILLED_FIRST;
+  return keptMemoryBytes < memoryBytes ? Math.max(0, KILLED_FIRST - Math.ceil((KILLED_FIRST * keptMemoryBytes) / totalBytes)) : 0;
+}
+
+/**
+ * Returns the scores that put the unlimited runs beyond their reservations ahead of all others, by run id. The kernel compares single
+ * processes, so with the initial scores it would spare a run whose memory is in many small processes or in a tmpfs.
+ */
+export function rank(uses: readonly MemoryUse[], totalBytes: number): Map<string, number> {
+  const hasVictim = chooseVictim(uses) !== undefined;
+  const scoreOf = (use: MemoryUse): number => {
+    if (excessOf(use) > 0) return KILLED_FIRST;
+    // A batch task then ranks as if it had no limit: behind the victims, and still ahead of the daemons.
+    return oomScoreOf(hasVictim && use.isBatch === true ? { ...use, isBatch: false, memoryBytes: Infinity } : use, totalBytes);
+  };
+  return new Map(uses.filter(({ hasOwnOomScore }) => hasOwnOomScore !== true).map((use) => [use.runId, scoreOf(use)]));
+}
+
+/** Whether the run's score can differ from 0. */
+export function isRanked({ memoryBytes = Infinity, keptMemoryBytes = Infinity, isBatch }: RunLimits): boolean {
+  return keptMemoryBytes < (isBatch === true ? Infinity : memoryBytes);
+}
+
+function excessOf(use: MemoryUse): number {
+  return isUnlimited(use) ? use.usedBytes - use.keptMemoryBytes! : 0;
+}

@@ -1,0 +1,23 @@
+/** Turns a task's request for loopback ports into the settings of its container's relay. */
+import type { RunSpec } from "../../core/interfaces/containers.ts";
+import { parseResolver } from "../../core/model/container-dns.ts";
+import { labelOf } from "../../core/model/labels.ts";
+import { LOOPBACK_PORTS_LABEL, parseLoopbackPorts } from "../../core/model/loopback-ports.ts";
+import { DNS_SEARCH_VARIABLE } from "../../core/model/service-dns.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+
+/** Call it when the container has its name files, because the relay asks the same name servers. Throws `invalid`. */
+export function withLoopbackRelay(spec: RunSpec, task: TaskInfo | undefined): RunSpec {
+  const { container } = spec;
+  const label = labelOf(task, LOOPBACK_PORTS_LABEL);
+  const domain = spec.environment[DNS_SEARCH_VARIABLE];
+  if (label === undefined || domain === undefined || container === undefined || container.network !== undefined) return spec;
+  const wanted = parseLoopbackPorts(label);
+  if (wanted === undefined) throw new MesarchError("invalid", `the label ${LOOPBACK_PORTS_LABEL} is not a list of loopback ports`);
+  const ports = wanted.map(({ address = "127.0.0.1", port, service, targetPort, optional }) => {
+    return { address, port, name: `${service}.${domain}`, targetPort, optional: optional === true };
+  });
+  const { nameservers = [] } = parseResolver(container.nameFiles?.["resolv.conf"] ?? "");
+  return { ...spec, container: { ...container, loopbackRelay: { ports, nameservers } } };
+}

@@ -1,0 +1,274 @@
+/**
+ * Lets a filled directory follow the changes of its image, as long as no task has written to it (24.9). Beside its marker, it has:
+ *
+ *     <name>.files       the list of the image that it got last
+ *     <name>.state       the image that each service named last, and the outcome of the last update
+ *     <name>.updating    the files that an update is displacing; see file-edits.ts
+ *     <name>.displaced   the same, once the update is complete. They are deleted by the next one
+ */
+import { type FileHandle, opendir, rename } from "node:fs/promises";
+import { posix } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { type FillUpdates, isOverwriting, type LeftOutEdits } from "../../core/model/local-mounts.ts";
+import { BULK_TIMEOUT_MS, runProgram } from "../../util/programs/run-program.ts";
+import { walkPath } from "../util/path-walk.ts";
+import { applyEdits, isEdited, returnDisplaced, type Versions } from "./file-edits.ts";
+import {
+  DIRECTORY,
+  EMPTY_FILE,
+  entryOf,
+  type FileList,
+  type ListedFile,
+  listFiles,
+  nameOf,
+  pathIn,
+  readLines,
+  readList,
+  writeLines,
+} from "./file-list.ts";
+import { markPrivateFiles } from "./private-files.ts";
+
+/** Every status of the task repeats the names. */
+const REPORTED = { names: 10, nameLength: 120 } as const;
+/** Bounds each list of the state, so that it fits one line. */
+const MAX_REMEMBERED = 128;
+const MAX_MOUNT_POINT_LENGTH = 256;
+/** A new directory with more subdirectories than this counts as data. */
+const MAX_EMPTY_DIRECTORIES = 256;
+const ITEMS_PER_STEP = 2_000;
+
+export interface UpdateRequest extends Omit<FillUpdates, "target"> {
+  readonly reference: string;
+  /** The relative paths at which the task mounts something else. The runtime creates those. */
+  readonly mountPoints: readonly string[];
+}
+
+export interface FilledDirectory {
+  readonly state: FileHandle;
+  readonly target: FileHandle;
+  /** Its components in the volume. */
+  readonly path: readonly string[];
+  readonly signal: AbortSignal;
+}
+
+export type LeftOut = Omit<LeftOutEdits, "target">;
+
+interface UpdateState {
+  /** The reference of the last update, whether or not that was left out. */
+  readonly reference: string | undefined;
+  readonly leftOut: LeftOut | undefined;
+  /** Hashes of a service and the reference that it named last. */
+  readonly services: readonly (readonly [service: string, reference: string])[];
+  readonly mountPoints: readonly string[];
+}
+
+interface Comparison {
+  readonly versions: Versions;
+  readonly isWritten: boolean;
+  readonly hasList: boolean;
+}
+
+export class DirectoryUpdate {
+  readonly #directory: FilledDirectory;
+  readonly #request: UpdateRequest;
+  readonly #name: string;
+  readonly #stored: UpdateState;
+
+  private constructor(directory: FilledDirectory, request: UpdateRequest, stored: UpdateState) {
+    this.#directory = directory;
+    this.#request = request;
+    this.#name = nameOf(directory.path);
+    this.#stored = stored;
+  }
+
+  static async open(directory: FilledDirectory, request: UpdateRequest): Promise<DirectoryUpdate> {
+    let stored: UpdateState = { reference: undefined, leftOut: undefined, services: [], mountPoints: [] };
+    await readLines(directory.state, `${nameOf(directory.path)}.state`, (line) => {
+      if (isState(line)) stored = line;
+      return false;
+    });
+    return new DirectoryUpdate(directory, request, stored);
+  }
+
+  /** A service that only restarts with an earlier image must not undo the update by another one. */
+  get isNeeded(): boolean {
+    const [service, reference] = this.#service;
+    return this.#stored.reference !== this.#request.reference && !this.#stored.services.some(([a, b]) => a === service && b === reference);
+  }
+
+  /** Call it when no update is needed. Returns the outcome of the last one, if that was for the same image. */
+  async skip(): Promise<LeftOut | undefined> {
+    const { reference, leftOut } = this.#stored;
+    const state = this.#stateWith(reference, leftOut);
+    if (JSON.stringify(state) !== JSON.stringify(this.#stored)) await writeLines(this.#directory.state, `${this.#name}.state`, [state]);
+    if (reference !== this.#request.reference || leftOut === undefined) return undefined;
+    return { names: leftOut.names, count: leftOut.count, ...(leftOut.includesWrites === true && { includesWrites: true }) };
+  }
+
+  /** Records the files of the first fill, before they are moved into place. Too many of them are not recorded. */
+  async recordFill(draft: FileHandle): Promise<void> {
+    const { state, path, signal } = this.#directory;
+    const list = await listFiles(draft, { signal, includes: () => true }).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== "refused") throw error;
+      return undefined;
+    });
+    await markPrivateFiles(state, path, list);
+    await this.#record(list);
+  }
+
+  /** Undoes an interrupted step of an update, and returns the displaced files that tasks have written since. */
+  async recover(): Promise<void> {
+    const { state, target, signal } = this.#directory;
+    for (const suffix of ["displaced", "updating"]) {
+      if ((await entryOf(state, `${this.#name}.${suffix}`))?.isDirectory() !== true) continue;
+      await using displaced = await walkPath(pathIn(state), [`${this.#name}.${suffix}`]);
+      await returnDisplaced(displaced, target, suffix === "updating", signal);
+      if (suffix === "updating") await this.#retireDisplaced();
+    }
+  }
+
+  /** `draft` has the files of the new image. With `soleOwner`, they all belong to that user, and no owner is changed. */
+  async apply(draft: FileHandle, soleOwner: number | undefined): Promise<LeftOut | undefined> {
+    const { state, target, path, signal } = this.#directory;
+    const next = await listFiles(draft, { signal, includes: (name) => !this.#isSeparate(name) });
+    const mountPoints = new Set(this.#stateWith(undefined, undefined).mountPoints);
+    const { versions, isWritten, hasList } = await this.#compare(next, mountPoints);
+    const edits: string[] = [];
+    await inSteps(namesOf(versions), (name) => void (isEdited(versions, name, soleOwner === undefined) && edits.push(name)));
+    const overwrites = isOverwriting(this.#request.reference);
+    if (edits.length > 0 && isWritten && !overwrites) return this.#record(undefined, edits, !hasList);
+    await markPrivateFiles(state, path, next);
+    // A user may have copied a task's data back into the image. It must keep counting as written, or a later image could delete it.
+    const copiedBack: string[] = [];
+    if (hasList && !overwrites) await inSteps(next.keys(), (name) => void (hasArrivedFirst(versions, name) && copiedBack.push(name)));
+    if (edits.length === 0) return this.#record(await revert(versions, copiedBack));
+    const { uid, gid } = await state.stat();
+    await using displaced = await walkPath(pathIn(state), [`${this.#name}.updating`], { createFor: { uid, gid, groups: [] } });
+    const leftOut = await applyEdits({ ...versions, target, draft, displaced, mountPoints, soleOwner, overwrites, signal }, edits);
+    await this.#retireDisplaced();
+    await returnDisplaced(displaced, target, false, signal);
+    await runProgram("/bin/sh", ["-c", "sync -f /proc/self/fd/3/."], { timeoutMs: BULK_TIMEOUT_MS, descriptor: state.fd });
+    // The edits that were left out stay edits.
+    return this.#record(await revert(versions, [...leftOut, ...copiedBack]), leftOut);
+  }
+
+  /** An entry that has the next version already holds back no update: it may be from an interrupted one, or that of an outer directory. */
+  async #compare(next: FileList, mountPoints: ReadonlySet<string>): Promise<Comparison> {
+    const { state, target, signal } = this.#directory;
+    const recorded = await readList(state, `${this.#name}.files`);
+    const budget = { directories: MAX_EMPTY_DIRECTORIES };
+    let isWritten = false;
+    const includes = async (name: string, parent: FileHandle): Promise<boolean> => {
+      if (this.#isSeparate(name)) return false;
+      if (next.has(name) || recorded?.has(name) === true) return true;
+      isWritten ||= await this.#hasData(parent, name, mountPoints, budget);
+      return false;
+    };
+    const current = await listFiles(target, { signal, includes });
+    const base: FileList = new Map();
+    await inSteps(recorded ?? current, ([name, file]) => {
+      if (!this.#isSeparate(name)) base.set(name, recorded === undefined ? assumedBase(file, next.get(name)!, mountPoints.has(name)) : file);
+    });
+    const versions = { base, next, current };
+    await inSteps(namesOf(versions), (name) => {
+      isWritten ||= ![base, next].some((list) => list.get(name)?.content === current.get(name)?.content);
+      // Without a list, a file that the image has added looks the same as one that a task has deleted.
+      isWritten ||= recorded === undefined && !current.has(name) && next.get(name)?.content !== DIRECTORY;
+    });
+    return { versions, isWritten, hasList: recorded !== undefined };
+  }
+
+  /** Mount points, empty directories, sockets and pipes are no data. */
+  async #hasData(parent: FileHandle, name: string, mountPoints: ReadonlySet<string>, budget: { directories: number }): Promise<boolean> {
+    if (this.#isSeparate(name)) return false;
+    const stats = await entryOf(parent, posix.basename(name));
+    if (stats === undefined || stats.isSymbolicLink()) return true;
+    if (!stats.isDirectory()) return stats.isFile() && (stats.size > 0 || !mountPoints.has(name));
+    if ((budget.directories -= 1) < 0) return true;
+    await using directory = await walkPath(pathIn(parent), [posix.basename(name)]);
+    for await (const entry of await opendir(pathIn(directory))) {
+      if (await this.#hasData(directory, `${name}/${entry.name}`, mountPoints, budget)) return true;
+    }
+    return false;
+  }
+
+  #isSeparate(name: string): boolean {
+    return this.#request.except.some((other) => name === other || name.startsWith(`${other}/`));
+  }
+
+  async #retireDisplaced(): Promise<void> {
+    const { state } = this.#directory;
+    await removeFromState(state, `${this.#name}.displaced`);
+    await rename(pathIn(state, `${this.#name}.updating`), pathIn(state, `${this.#name}.displaced`));
+  }
+
+  async #record(list: FileList | undefined, edits: readonly string[] = [], includesWrites: boolean = false): Promise<LeftOut | undefined> {
+    const { state } = this.#directory;
+    const shown = edits.filter((name) => !/^\.git(?:\/|$)/.test(name));
+    const names = shown.slice(0, REPORTED.names).map((name) => name.slice(0, REPORTED.nameLength));
+    const leftOut = shown.length === 0 ? undefined : { names: names.sort(), count: shown.length, ...(includesWrites && { includesWrites }) };
+    if (list !== undefined) await writeLines(state, `${this.#name}.files`, list);
+    await writeLines(state, `${this.#name}.state`, [this.#stateWith(this.#request.reference, leftOut)]);
+    return leftOut;
+  }
+
+  #stateWith(reference: string | undefined, leftOut: LeftOut | undefined): UpdateState {
+    const { services, mountPoints } = this.#stored;
+    const own = this.#request.mountPoints.filter(({ length }) => length <= MAX_MOUNT_POINT_LENGTH);
+    return {
+      reference,
+      leftOut,
+      services: [...new Map([...services, this.#service])].slice(-MAX_REMEMBERED),
+      mountPoints: [...new Set([...mountPoints, ...own])].slice(-MAX_REMEMBERED),
+    };
+  }
+
+  get #service(): readonly [service: string, reference: string] {
+    return [nameOf([this.#request.service]), nameOf([this.#request.reference])];
+  }
+}
+
+/** Rejects if the program fails. */
+export async function removeFromState(state: FileHandle, name: string): Promise<void> {
+  await runProgram("/bin/sh", ["-c", 'cd /proc/self/fd/3 && rm -rf "$0"', name], { timeoutMs: BULK_TIMEOUT_MS, descriptor: state.fd });
+}
+
+/** For a directory without a list. A file that differs from the image may have been written by a task, and each keeps its owner. */
+function assumedBase(found: ListedFile, next: ListedFile, isMountPoint: boolean): ListedFile {
+  const isKnown = [next.content, DIRECTORY].includes(found.content) || (isMountPoint && found.content === EMPTY_FILE);
+  return { ...next, mode: found.mode, content: isKnown ? found.content : "" };
+}
+
+/** Whether the directory had this version of a file before any image brought it. */
+function hasArrivedFirst({ base, next, current }: Versions, name: string): boolean {
+  const { content } = next.get(name)!;
+  return content !== DIRECTORY && current.get(name)?.content === content && base.get(name)?.content !== content;
+}
+
+/** Gives these names their entries of `base` in `next`, and returns that. */
+async function revert({ base, next }: Versions, names: readonly string[]): Promise<FileList> {
+  await inSteps(names, (name) => void (base.has(name) ? next.set(name, base.get(name)!) : next.delete(name)));
+  return next;
+}
+
+/** Each directory comes before its entries. */
+function* namesOf({ base, next }: Versions): Generator<string, void> {
+  yield* next.keys();
+  yield* base.keys().filter((name) => !next.has(name));
+}
+
+async function inSteps<T>(items: Iterable<T>, visit: (item: T) => void): Promise<void> {
+  let count = 0;
+  for (const item of items) {
+    visit(item);
+    if ((count += 1) % ITEMS_PER_STEP === 0) await setImmediate();
+  }
+}
+
+function isState(line: unknown): line is UpdateState {
+  const { services, mountPoints, leftOut } = (line ?? {}) as Partial<UpdateState>;
+  const areTexts = (list: unknown, most: number): boolean =>
+    Array.isArray(list) && list.length <= most && list.every((text) => typeof text === "string" && text.length <= MAX_MOUNT_POINT_LENGTH);
+  const isReport = leftOut === undefined || (areTexts(leftOut?.names, REPORTED.names) && Number.isInteger(leftOut.count));
+  return isReport && areTexts(mountPoints, MAX_REMEMBERED) && Array.isArray(services) && services.every((pair) => areTexts(pair, 2));
+}

@@ -1,0 +1,75 @@
+/** Names the intended differences from Docker that no single key of the file causes. The readers of the keys warn of the others. */
+import type { UpgradeStrategy } from "../../frameworks/services/definitions/app.ts";
+import { fieldAt } from "../../frameworks/services/definitions/field-paths.ts";
+import type { Draft } from "./draft.ts";
+
+interface Difference {
+  readonly affects: (draft: Draft) => boolean;
+  /** Ends with the remedy. */
+  readonly text: string;
+}
+
+const DIFFERENCES: readonly Difference[] = [
+  {
+    affects: (draft) => keepsRunning(draft) && !draft.parameters.some(({ key }) => key === "read-only"),
+    text: "a restart after a crash begins with the image's files again. Keep the files that must last in a volume",
+  },
+  {
+    affects: (draft) => keepsRunning(draft) && draft.fields["imageHealthCheck"] !== false,
+    text: "an instance is replaced if it fails the health check of the file or the image. To tolerate more, raise healthcheck.retries",
+  },
+  {
+    affects: () => true,
+    text: "shares of the processors and of scarce memory follow deploy.resources.reservations. Processes are limited; pids_limit sets how many",
+  },
+  {
+    affects: (draft) => hasAny(draft, "mem_limit", "deploy.resources.limits.memory") && !hasAny(draft, "memswap_limit"),
+    text: "the memory limit does not limit swap. To limit both, set memswap_limit",
+  },
+  {
+    affects: () => true,
+    text: "containers get further variables, such as MESOS_TASK_ID, and directories, such as /mnt/mesos. Use other names for your own",
+  },
+  {
+    affects: (draft) => keepsRunning(draft) && !hasAny(draft, "restart", "deploy.restart_policy.condition", "x-mesarch.restartPolicy"),
+    text: "the default of restart is always. For a command that should run only once, set it to on-failure",
+  },
+  {
+    affects: ({ fields }) => fields["restartPolicy"] === "on-failure",
+    text: "after exit code 0, an apply that does not change the service leaves it ended. To run it again, use mesarch service restart",
+  },
+  {
+    affects: ({ kind }) => kind === "step",
+    text: "this is a release step, which runs once for each release. An apply that changes nothing does not repeat it; see docs/releases.md",
+  },
+  {
+    affects: overlapsInUpdate,
+    text: "an update starts the new instance before the old one stops. To prevent that, set deploy.update_config.order to stop-first",
+  },
+  {
+    affects: ({ fields }) => ((fields["networkGroups"] as readonly string[] | undefined)?.length ?? 0) > 1,
+    text: "one interface with one address serves all its networks. Do not choose a network by an interface's name",
+  },
+];
+
+/** Call this after the services have been translated. Returns the lines to print. */
+export function describeDifferences(drafts: readonly Draft[]): string[] {
+  const lines = DIFFERENCES.flatMap(({ affects, text }) => {
+    const names = drafts.filter(affects).map(({ name }) => name);
+    return names.length === 0 ? [] : [`  ${names.length === drafts.length ? "all services" : names.join(", ")}: ${text}`];
+  });
+  return ["differences from Docker:", ...lines];
+}
+
+function keepsRunning({ kind }: Draft): boolean {
+  return kind !== "step";
+}
+
+function overlapsInUpdate(draft: Draft): boolean {
+  const stopsFirst = draft.layout !== undefined || (draft.fields["upgradeStrategy"] as UpgradeStrategy | undefined)?.maximumOverCapacity === 0;
+  return draft.kind === "replicated" && !stopsFirst && !hasAny(draft, "deploy.update_config.order", "x-mesarch.upgradeStrategy");
+}
+
+function hasAny({ keys }: Draft, ...paths: readonly string[]): boolean {
+  return paths.some((path) => fieldAt(keys.self, path)?.isEmpty === false);
+}

@@ -1,0 +1,86 @@
+/** Ends `apply` of a Compose project by naming the local edits that did not arrive, and the command that sends them. */
+import { hasMountAnnotations, isOverwriting, type LeftOutEdits } from "../../core/model/local-mounts.ts";
+import type { ServiceView } from "../../frameworks/services/views.ts";
+import { printable } from "../../util/base/printable.ts";
+import type { Client } from "../client.ts";
+import type { WritablePath } from "../compose/draft.ts";
+import type { Translation } from "../compose/translate.ts";
+import { quote } from "../cron/crontab.ts";
+import type { ImageFlags } from "../images/apply-images.ts";
+import { deployedUpload } from "../images/provide.ts";
+import type { FileFlags } from "./file-options.ts";
+import { API, call } from "./requests.ts";
+
+export interface AppliedProject extends Pick<Translation, "group" | "writablePaths"> {
+  /** The arguments of `apply`. */
+  readonly paths: readonly string[];
+  readonly flags: FileFlags & ImageFlags;
+}
+
+export async function noteLocalEdits(client: Client, project: AppliedProject, isRolledOut: boolean): Promise<void> {
+  const hasMounts = JSON.stringify(project.group).includes('"annotation"');
+  const path = `${API}/services?${new URLSearchParams({ group: project.group.id })}`;
+  // The change has succeeded, whatever happens to this request.
+  const views = isRolledOut && hasMounts ? ((await call(client, { path }).catch(() => [])) as ServiceView[]) : [];
+  for (const line of localEditLines(project, views)) client.note(printable(line));
+}
+
+/** `views` is empty if the new instances have not started. */
+export function localEditLines(project: AppliedProject, views: readonly ServiceView[]): string[] {
+  const { group, writablePaths } = project;
+  const outdated = views.filter(({ id, app, counts, leftOutEdits }) => {
+    const isApplied = group.apps.some((each) => `${group.id}/${String(each["id"])}` === id);
+    return isApplied && counts.updated > 0 && leftOutEdits === undefined && hasMountAnnotations(app.container?.docker?.parameters);
+  });
+  const lines = outdated.map(
+    ({ id }) =>
+      `warning: the agent of ${id} or the services framework is of an earlier release, which may ignore the owners and modes of local directories, ` +
+      `edits to writable ones, and anonymous volumes inside other mounts. Upgrade all hosts, run mesarch service restart ${id}, and apply again.`,
+  );
+  const unsent = writablePaths.flatMap((path) => {
+    const reporting = path.mounts.flatMap(({ service, target }) => {
+      const all = views.find(({ id }) => id === `${group.id}/${service}`)?.leftOutEdits;
+      return all === undefined ? [] : [all.find((edits) => edits.target === target)];
+    });
+    const edits = reporting.find((each) => each !== undefined);
+    const line = edits === undefined ? describeUnreported(project, path, reporting.length > 0) : describeLeftOut(path, edits);
+    if (line === undefined) return [];
+    const mayReplaceData = edits?.includesWrites === true || path.hasNoList === true;
+    lines.push(mayReplaceData ? `${line}. ${cautionFor(path)}` : line);
+    return mayReplaceData || edits?.error !== undefined ? [] : [path.name];
+  });
+  if (unsent.length === 0) return lines;
+  return [...lines, `To send the edits all the same, and keep what the containers have written, run: ${commandFor(project, unsent)}`];
+}
+
+function describeUnreported({ group }: AppliedProject, { name, images, unsentReason }: WritablePath, isReported: boolean): string | undefined {
+  if (unsentReason !== undefined) return `warning: ${name} has changed here, but its edits were left out, because ${unsentReason}`;
+  const next = images && deployedUpload(group, images.next);
+  if (isReported || next === undefined || next === images!.deployed || isOverwriting(next)) return undefined;
+  return `${name} has changed here. Its edits arrive when its services start, unless a container has written to its volume`;
+}
+
+function describeLeftOut({ name, mounts }: WritablePath, { names, count, error, target, includesWrites }: LeftOutEdits): string {
+  if (error !== undefined) {
+    return `warning: the edits to ${name} were left out: ${error}. Correct that, such as with a larger x-mesarch.size, and restart ${mounts[0]!.service}`;
+  }
+  const paths = names.map((each) => (each === "." || target.startsWith("/.mesarch/files/") ? name : `${name}/${each}`));
+  const more = count > names.length ? ` and ${count - names.length} more` : "";
+  if (includesWrites === true) return `warning: these files differ between ${name} and its volume, and were not sent: ${paths.join(", ")}${more}`;
+  return `warning: ${name} has changed here, but its volume may hold data of a container, so these edits were left out: ${paths.join(", ")}${more}`;
+}
+
+function cautionFor({ name }: WritablePath): string {
+  return (
+    "An earlier release has filled the volume, so your edits look the same as a container's data. Send single files with mesarch service cp. " +
+    `If no file that differs is data, replace them all with --overwrite ${quote(name)}`
+  );
+}
+
+function commandFor({ paths, flags }: AppliedProject, names: readonly string[]): string {
+  const { var: variables, envFile, profile, projectName, builder } = flags;
+  const options = { var: variables, "env-file": envFile, profile, "project-name": projectName, builder, overwrite: names };
+  const words = Object.entries(options).flatMap(([option, values]) => [values ?? []].flat().flatMap((value) => [`--${option}`, quote(value)]));
+  const switches = (["publish", "build"] as const).filter((option) => flags[option] === true).map((option) => `--${option}`);
+  return ["mesarch service apply", ...paths.map(quote), ...switches, ...words].join(" ");
+}

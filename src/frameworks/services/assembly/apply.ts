@@ -1,0 +1,42 @@
+/** The endpoints that deploy. They resolve the tags of images first, may start from a backup, and give advice on isolation. */
+import type { ApiRequest, ApiResponse } from "../../../sdk/index.ts";
+import { describeProblem } from "../../common/documents/document.ts";
+import type { Routes } from "../../common/routes.ts";
+import { applyAs } from "../api/access.ts";
+import { choiceIn } from "../features/backups/endpoints.ts";
+import { droppedCopyWarnings } from "../api/copy-advice.ts";
+import { lateReplacementWarnings } from "../api/explain.ts";
+import { type IsolationContext, isolationWarnings } from "../features/isolation/advice.ts";
+import { report } from "../api/native.ts";
+import { readBody } from "../api/read-body.ts";
+import { changeOptions, flag } from "../api/requests.ts";
+import { applyWithImages, restartWithImages, type TagsContext } from "../features/images/resolve-images.ts";
+import type { BackupChoice } from "../definitions/backup.ts";
+import { resolveId } from "../definitions/ids.ts";
+import { applyFromBackup } from "../features/backups/machine/backup-commands.ts";
+import { apply } from "../machine/commands/apply.ts";
+
+export type ApplyContext = TagsContext & IsolationContext;
+
+export const applyRoutes: Routes<ApplyContext> = {
+  "PUT /mesarch/v1/services": (context, request) => applyBody(context, request),
+  // This is no option of the other endpoint, because release 0.3.0 would ignore the option and start the services empty.
+  "PUT /mesarch/v1/services-from-backup": (context, request) => applyBody(context, request, choiceIn(request)),
+  "POST /mesarch/v1/restart/*": async (context, request, name) =>
+    report(context, request, await restartWithImages(context, request, resolveId(name))),
+};
+
+async function applyBody(context: ApplyContext, request: ApiRequest, fromBackup?: BackupChoice): Promise<ApiResponse> {
+  const definitions = await readBody(context, request, { keepsCounts: true });
+  const options = { ...changeOptions(request), prune: flag(request, "prune") };
+  const run: typeof apply = fromBackup === undefined ? apply : (state, all, checked) => applyFromBackup(state, all, fromBackup, checked);
+  const result = await applyWithImages(context, request, definitions.apps, (added) =>
+    applyAs(context, request.user, definitions, { ...options, ...added }, run),
+  );
+  return report(context, request, result, [
+    ...definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
+    ...lateReplacementWarnings(result.changes),
+    ...droppedCopyWarnings(definitions.apps, result.changes),
+    ...(await isolationWarnings(context, result.changes, { principal: request.user.project?.owner ?? request.user.principal })),
+  ]);
+}

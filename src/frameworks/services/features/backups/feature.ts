@@ -1,0 +1,19 @@
+/** Connects the backups of volumes to the core. */
+import type { Feature } from "../../machine/feature.ts";
+import { parseRecord } from "../../machine/records.ts";
+import { type BackupRecord, BackupState } from "./machine/backup-state.ts";
+import { applyBackupChange, dropBackups, loadBackups } from "./machine/backup-tasks.ts";
+import { backupViews, restoreWaits } from "./machine/backup-views.ts";
+import { awaitsRestore } from "./machine/restores.ts";
+import { reviewBackups } from "./machine/review.ts";
+
+export const backups: Feature = {
+  loaders: { "backup/": (state, value) => loadBackups(state, parseRecord<BackupRecord>(value)) },
+  taskChanged: applyBackupChange,
+  needsCopiesFormat: (state) => state.of(BackupState).restoring.size > 0,
+  review: reviewBackups,
+  awaitsData: awaitsRestore,
+  serviceRemoving: dropBackups,
+  view: (state, service) => ({ volumeBackups: backupViews(state, service) }),
+  waits: restoreWaits,
+};

@@ -1,0 +1,190 @@
+/** The commands of users. Each throws `MesarchError` before it changes anything. Permissions are checked by the caller. */
+import { MesarchError } from "../../../../sdk/index.ts";
+import type { App } from "../../definitions/app.ts";
+import { ROOT } from "../../definitions/ids.ts";
+import { limits } from "../../definitions/limits.ts";
+import type { ChangeOptions, ChangeResult, InstanceView, ServiceChange } from "../../views.ts";
+import { change } from "../changes/commit.ts";
+import type { Edit } from "../changes/proposal.ts";
+import { countAfter } from "../changes/scaling.ts";
+import type { Instance } from "../instances/instance-state.ts";
+import { confirmDefinition } from "../tasks/orphan-replacement.ts";
+import { stopInstance } from "../instances/instances.ts";
+import type { VersionRecord } from "../records.ts";
+import { dependenciesOf, leaveDeployment } from "../rollout/deployments.ts";
+import { isStopped, needsStep } from "../rollout/rollout-view.ts";
+import { currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "../state.ts";
+import { recordEvent } from "../history/history.ts";
+import { instanceView } from "../views/instance-view.ts";
+import { removalKeyOf } from "../volumes/removals.ts";
+import { giveUpVolume } from "../volumes/set-aside.ts";
+
+export function scale(state: State, id: string, instances: number, options: ChangeOptions): ChangeResult {
+  if (!Number.isInteger(instances) || instances < 0 || instances > limits.instances) {
+    throw new MesarchError("invalid", `the number of instances must be a whole number from 0 to ${limits.instances}`);
+  }
+  const result = change(state, { edits: [{ id, app: { ...appOf(state, id), instances }, setsCount: true }] }, options);
+  if (options.dryRun !== true) confirmDefinition(state, id);
+  return result;
+}
+
+/** Restarts a service, or all services below a group in the order of their dependencies. An empty id must not restart everything. */
+export function restart(state: State, id: string, options: ChangeOptions): ChangeResult {
+  const below = id !== ROOT && state.tree.has(id) ? [...state.tree.subtree(id)] : [];
+  const ids = below.filter((each) => state.services.has(each) && !isRemoving(state.services.get(each)!));
+  if (ids.length === 0) throw notFound("service", id);
+  const edits = ids.map((each): Edit => ({ id: each, app: appOf(state, each), runVersion: "new", image: options.images?.get(each) }));
+  return change(state, { edits }, options);
+}
+
+export interface RollbackOptions extends ChangeOptions {
+  /** Also returns to the version's number of instances, as Marathon does. Default false. */
+  readonly restoresCount?: boolean | undefined;
+}
+
+/** Without a version, returns to the last other one that had a ready instance. */
+export function rollback(state: State, id: string, version: string | undefined, options: RollbackOptions): ChangeResult {
+  const service = liveService(state, id);
+  const { app, runVersion } = version === undefined ? lastWorking(service) : storedVersion(service, version);
+  const kept = countAfter(currentVersion(service).app, app);
+  // Naming a version resumes a suspended service.
+  const instances = options.restoresCount === true || (version !== undefined && kept === 0) ? app.instances : kept;
+  return change(state, { edits: [{ id, app: { ...app, instances }, runVersion, isRollback: true }] }, options);
+}
+
+/** Removes a service, or a group with everything below it. Their persistent volumes are kept for a time. */
+export function remove(state: State, id: string, options: ChangeOptions): ChangeResult {
+  if (!state.tree.has(id)) throw notFound("service or group", id);
+  return change(state, removalOf(state, state.tree.subtree(id)), options);
+}
+
+/** Returns the deployment's services to their definitions before it, and removes those that it created. */
+export function cancelDeployment(state: State, deploymentId: string, options: ChangeOptions): ChangeResult {
+  const edits = servicesOf(state, deploymentId).map((service): Edit => {
+    const { id } = service.record;
+    const { previousVersion } = service.record.deployment!;
+    const previous = previousVersion === undefined ? undefined : storedVersion(service, previousVersion);
+    const restores = isRemoving(service) ? removalKeyOf(service) : undefined;
+    return { id, restores, app: previous?.app, runVersion: previous?.runVersion, isRollback: true };
+  });
+  return change(state, { edits }, { ...options, force: true });
+}
+
+/**
+ * Ends the deployment without a rollback. Definitions stay, and instances keep their versions. No service can join a deployment, so
+ * the caller's authorization of a dry run stays valid.
+ */
+export function endDeployment(state: State, deploymentId: string, { dryRun, author }: ChangeOptions): ChangeResult {
+  const services = servicesOf(state, deploymentId).filter(isDeploying);
+  const held = services.find((service) => isHeldBack(state, service));
+  if (held !== undefined) {
+    throw new MesarchError("conflict", `${held.record.id} must not start, because a release step or a dependency has not succeeded`, {
+      remedy: "Cancel the deployment without force, which rolls it back, or apply a corrected definition.",
+    });
+  }
+  const { version } = state.rollouts.deployments.get(deploymentId)!;
+  const changes = services.map((service): ServiceChange => {
+    const { app } = currentVersion(service);
+    return { id: app.id, action: "update", owner: service.record.owner, before: app, after: app, differences: [] };
+  });
+  const result = { deploymentId: undefined, version, changes, groups: [], warnings: [] };
+  if (dryRun === true) return result;
+  for (const service of services) {
+    leaveDeployment(state, service, "superseded");
+    updateService(state, service, { deployment: { ...service.record.deployment!, isHalted: true } });
+    recordEvent(state, service, { kind: "rollout", message: "cancelled the rollout", author });
+    state.dirty.add(service);
+  }
+  return { ...result, deploymentId };
+}
+
+/** Without its deployment, the service would start its new version in every empty index. */
+function isHeldBack(state: State, service: Service): boolean {
+  if (service.record.deployment!.phase !== "blocked") return false;
+  const dependencies = dependenciesOf(state, service).flatMap((id) => state.services.get(id) ?? []);
+  return isStopped(service) || [service, ...dependencies].some(needsStep);
+}
+
+/** Stops instances, which are then replaced. With `wipe`, the replacements get new volumes; see `giveUpVolume`. */
+export function kill(state: State, taskIds: readonly string[], wipe: boolean): InstanceView[] {
+  return instancesOf(state, taskIds).map((instance) => {
+    const { service, record } = instance;
+    // The wipe of an earlier one may have forgotten it.
+    if (instance.phase !== "ended") stopInstance(state, instance, "requested");
+    const view = instanceView(instance);
+    if (wipe) giveUpVolume(state, service, record.index, false);
+    return view;
+  });
+}
+
+/** Stops instances without replacing them. Their services have that many fewer instances afterwards. */
+export function killAndScale(state: State, taskIds: readonly string[], options: ChangeOptions): ChangeResult {
+  const edits = [...Map.groupBy(instancesOf(state, taskIds), ({ service }) => service)].map(([service, instances]): Edit => {
+    const { id, indexes } = service.record;
+    const dropped = new Set(instances.map(({ record }) => record.index)).intersection(new Set(indexes));
+    return { id, app: { ...appOf(state, id), instances: indexes.length - dropped.size }, dropped: [...dropped], setsCount: true };
+  });
+  return change(state, { edits }, options);
+}
+
+/** Launches the instances that wait for their backoff. */
+export function resetBackoff(state: State, id: string): void {
+  const service = liveService(state, id);
+  service.backoffs.clear();
+  state.dirty.add(service);
+}
+
+export function removalOf(state: State, subtree: Iterable<string>): { edits: Edit[]; groups: Map<string, undefined> } {
+  const ids = [...subtree];
+  return {
+    edits: ids.filter((id) => state.services.has(id)).map((id) => ({ id, app: undefined })),
+    groups: new Map(ids.filter((id) => state.groups.has(id)).map((id) => [id, undefined])),
+  };
+}
+
+/** Without the services that a later deployment has taken over. */
+function servicesOf(state: State, deploymentId: string): Service[] {
+  const deployment = state.rollouts.deployments.get(deploymentId);
+  if (deployment === undefined) throw notFound("deployment", deploymentId);
+  return [...deployment.parts.keys()].flatMap((id) => state.services.get(id) ?? []).filter(({ record }) => record.deployment?.id === deploymentId);
+}
+
+function lastWorking(service: Service): VersionRecord {
+  const { runVersion } = currentVersion(service);
+  const target = service.record.proven.find((each) => each !== runVersion);
+  // Returning to a version whose release step has failed would run that step again.
+  const candidates = [...service.versions.values()].filter((each) => service.record.pendingSteps?.includes(each.runVersion) !== true);
+  const found = candidates.findLast((each) => (target === undefined ? each.runVersion !== runVersion : each.runVersion === target));
+  if (found !== undefined) return found;
+  throw new MesarchError("conflict", `${service.record.id} has no earlier version that runs something else`, {
+    remedy: "Apply a corrected definition.",
+  });
+}
+
+function storedVersion({ versions, record }: Service, version: string): VersionRecord {
+  const found = versions.get(version);
+  if (found === undefined) throw notFound(`version of ${record.id}`, version);
+  return found;
+}
+
+function instancesOf(state: State, taskIds: readonly string[]): Instance[] {
+  return [...new Set(taskIds)].map((taskId) => {
+    const instance = state.instances.byTaskId.get(taskId);
+    if (instance === undefined) throw notFound("instance", taskId);
+    return instance;
+  });
+}
+
+export function liveService(state: State, id: string): Service {
+  const service = state.services.get(id);
+  if (service === undefined || isRemoving(service)) throw notFound("service", id);
+  return service;
+}
+
+function appOf(state: State, id: string): App {
+  return currentVersion(liveService(state, id)).app;
+}
+
+function notFound(kind: string, name: string): MesarchError {
+  return new MesarchError("not_found", `there is no ${kind} ${JSON.stringify(name.slice(0, 256))}`);
+}

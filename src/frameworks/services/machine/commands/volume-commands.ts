@@ -1,0 +1,148 @@
+/** The commands that recover or destroy data. Each throws `MesarchError` before it changes anything. The caller checks permissions. */
+import { MesarchError } from "../../../../sdk/index.ts";
+import type { ChangeOptions, ChangeResult, RemovalView } from "../../views.ts";
+import { change } from "../changes/commit.ts";
+import { liveService, resetBackoff } from "./commands.ts";
+import { isWriter } from "../volumes/copies/copy-state.ts";
+import { awaySuccessorOf } from "../volumes/copies/kept-sets.ts";
+import { markVerified } from "../volumes/copies/restored-sets.ts";
+import { isLaunchHeld, isTransferring, isVerified, isWriterAway, launchedAt } from "../volumes/copies/sets.ts";
+import { forgetInstance, reviewInstance } from "../instances/instances.ts";
+import { keys } from "../records.ts";
+import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
+import { recordEvent } from "../history/history.ts";
+import { isCreated } from "../volumes/lifecycle.ts";
+import { forgetLoss, isImporting } from "../volumes/losses.ts";
+import { purgeRemoval, removalKeyOf, removalView } from "../volumes/removals.ts";
+import { giveUpVolume, stopIndex, switchBack } from "../volumes/set-aside.ts";
+import { hasSameStorage, volumesOf } from "../volumes/storage-changes.ts";
+import type { Removal } from "../volumes/volume-state.ts";
+import { saveVolume } from "../volumes/volumes.ts";
+
+/** Defines a removed service again, for its earlier owner and with its volumes. */
+export function restore(state: State, id: string, version: string, options: ChangeOptions): ChangeResult {
+  const { key, record } = findRemoval(state, id, version);
+  const existing = state.services.get(id);
+  if (existing !== undefined && !(isRemoving(existing) && removalKeyOf(existing) === key)) {
+    throw new MesarchError("conflict", `${id} cannot be restored, because another service has that id now`, {
+      remedy:
+        record.setAside === undefined
+          ? "Remove that service first, and wait until it is gone. Its volumes are kept too."
+          : `To return its instance to these volumes, run mesarch service switch-back ${id} ${version}.`,
+    });
+  }
+  const rival = awaySuccessorOf(state, findRemoval(state, id, version));
+  if (rival !== undefined) {
+    throw new MesarchError("conflict", `a later instance of ${id} may still be running on ${rival.host}, which is out of contact`, {
+      remedy: "Wait for that host, or switch it off and run mesarch agent gone.",
+    });
+  }
+  // A load balancer must not send it the requests for a service that has taken its service port.
+  const isTaken = (servicePort: number): boolean => existing === undefined && state.servicePorts.has(servicePort);
+  const ports = record.app.ports.map((port) => (!port.hostPort && isTaken(port.servicePort) ? { ...port, servicePort: 0 } : port));
+  return change(state, { edits: [{ id, app: { ...record.app, ports }, restores: key }], owner: record.owner }, { ...options, force: true });
+}
+
+/** Destroys the volumes of a removed service before they expire. */
+export function purge(state: State, id: string, version: string): void {
+  purgeRemoval(state, findRemoval(state, id, version));
+}
+
+/**
+ * Gives one index empty volumes. Returns the removal that keeps its old ones, unless they are destroyed; see `giveUpVolume`.
+ *
+ * @param volumeId the id of one of them, so that a repeated request does not destroy their successors.
+ */
+export function wipe(state: State, id: string, volumeId: string, { keeps = false }: { readonly keeps?: boolean } = {}): RemovalView | undefined {
+  const service = liveService(state, id);
+  const removal = giveUpVolume(state, service, indexOfVolume(service, volumeId), keeps);
+  resetBackoff(state, id);
+  return removal && removalView(state, removal);
+}
+
+/** Returns an index to volumes that it had before. The result is the removal that keeps the volumes it leaves. */
+export function switchVolumes(state: State, id: string, version: string, { force }: ChangeOptions): RemovalView | undefined {
+  const earlier = findRemoval(state, id, version);
+  const { app, owner, setAside } = earlier.record;
+  const service = liveService(state, id);
+  if (setAside === undefined) throw nothingKept(id);
+  if (owner.principal !== service.record.owner.principal || !hasSameStorage(app, currentVersion(service).app)) {
+    throw new MesarchError("conflict", `the kept volumes do not fit ${id}, which has another owner, role or other volumes now`, {
+      remedy: `Remove that service, and run mesarch service restore ${id} ${version}.`,
+    });
+  }
+  if (setAside.awaitsHost === true && force !== true) {
+    throw new MesarchError("conflict", `${earlier.volumes.get(setAside.index)?.host} has not offered the kept volumes again`, {
+      remedy: "Wait until that host is back and active. To stop the instance now and let it wait for the host, add --force.",
+    });
+  }
+  const current = service.volumes.get(setAside.index);
+  const isSuccessor = isWriter(current) && current.set.lineage === earlier.volumes.get(setAside.index)?.set?.lineage;
+  if (isSuccessor && current.set.isGone !== true && isWriterAway(state, current) && force !== true) {
+    throw new MesarchError("conflict", `${current.host} is out of contact, so instance ${setAside.index} of ${id} may still be running there`, {
+      remedy: "Switch that host off, and add --force.",
+    });
+  }
+  if (isSuccessor && isWriterAway(state, current)) for (const instance of launchedAt(service, current.index)) forgetInstance(state, instance);
+  const newer = switchBack(state, service, earlier);
+  recordEvent(state, service, { kind: "move", message: "switched back to an earlier volume", indexes: [setAside.index] });
+  return newer && removalView(state, newer);
+}
+
+/** Stops the instance of the index that has this volume, until `accept`. */
+export function beginImport(state: State, id: string, volumeId: string): void {
+  const service = liveService(state, id);
+  const volume = service.volumes.get(indexOfVolume(service, volumeId))!;
+  if (!isCreated(volume)) {
+    throw new MesarchError("conflict", `the volume of ${id} is still being created`, { remedy: "Wait until its instance has started." });
+  }
+  if (isWriter(volume) && (isTransferring(volume) || volume.set.from !== undefined || isLaunchHeld(state, service, volume.index))) {
+    throw new MesarchError("conflict", `the volume of ${id} is being moved, or awaits a recovery`, { remedy: `See mesarch service copies ${id}.` });
+  }
+  // The stop is stored first, so that no takeover finds a running instance on a volume that is being imported.
+  stopIndex(state, service, volume.index);
+  saveVolume(state, service, { ...volume, isImporting: true, isUnused: undefined });
+}
+
+/**
+ * Lets indexes serve clients with the data that they have now. Returns those that were waiting for this.
+ *
+ * @param index default: all but those with an import, whose files may be incomplete.
+ */
+export function accept(state: State, id: string, index: number | undefined, { author }: ChangeOptions): number[] {
+  const service = liveService(state, id);
+  const candidates = index === undefined ? service.lostVolumes.keys().filter((each) => !isImporting(service, each)) : [index];
+  // After a restore of etcd, starting without the copy's report must be asked for by index.
+  const volume = index === undefined ? undefined : service.volumes.get(index);
+  const isUnverified = isWriter(volume) && !isVerified(state, volume);
+  if (isUnverified) markVerified(state, service, volume);
+  const accepted = [...candidates]
+    .filter((each) => isUnverified || service.lostVolumes.has(each) || isImporting(service, each))
+    .sort((a, b) => a - b);
+  for (const each of accepted) {
+    forgetLoss(state, service, each);
+    if (isImporting(service, each)) saveVolume(state, service, { ...service.volumes.get(each)!, isImporting: undefined });
+    recordEvent(state, service, { kind: "move", message: "the data of its volume was accepted", indexes: [each], author });
+  }
+  for (const instance of service.instances.values()) if (instance.hold !== undefined) reviewInstance(state, instance);
+  state.dirty.add(service);
+  return accepted;
+}
+
+function indexOfVolume(service: Service, volumeId: string): number {
+  const index = volumesOf(service).find(({ persistenceId }) => persistenceId === volumeId)?.index;
+  if (index === undefined) throw new MesarchError("not_found", `${service.record.id} has no volume ${JSON.stringify(volumeId.slice(0, 100))}`);
+  return index;
+}
+
+function findRemoval(state: State, id: string, version: string): Removal {
+  const removal = state.volumes.removals.get(keys.removal(id, version));
+  if (removal === undefined) throw nothingKept(id);
+  return removal;
+}
+
+export function nothingKept(id: string): MesarchError {
+  return new MesarchError("not_found", `no volumes are kept from that removal of ${id.slice(0, 256)}`, {
+    remedy: "See mesarch service removed. Apply the file of a service without volumes again.",
+  });
+}

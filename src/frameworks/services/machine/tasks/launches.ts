@@ -1,0 +1,219 @@
+/** Describes a new instance to the task tracker, and builds its task when an offer fits. */
+import {
+  forOwner,
+  type LaunchContext,
+  type LaunchPlan,
+  type Placement,
+  type Resource,
+  scalarResource,
+  type TaskInfo,
+} from "../../../../sdk/index.ts";
+import { forOffers } from "../../../common/placement/rule.ts";
+import { scalarsOf } from "../../../common/task-parts.ts";
+import { type App, isStateful, persistentVolumes, roleOf } from "../../definitions/app.ts";
+import { assignHostPorts, wantedHostPorts } from "../../launch/launch.ts";
+import { reservingTaskOf, taskInfoOf } from "../../launch/task-info.ts";
+import { isLaunchHeld } from "../volumes/copies/sets.ts";
+import { isRecovered, writerLaunch } from "../volumes/copies/writers.ts";
+import { runningHolder } from "../volumes/guests/holders.ts";
+import { countLocation, locationOf, placementOf, sharedPlacementOf } from "../placement/placement.ts";
+import { volumeRules } from "../placement/rules.ts";
+import { spreadOf } from "../placement/spread.ts";
+import type { InstanceRecord, VolumeRecord } from "../records.ts";
+import { currentVersion, type Service, type State, updateInstance } from "../state.ts";
+import { chooseDisks } from "../volumes/disks.ts";
+import { isHeld, volumeStateOf } from "../volumes/losses.ts";
+import { portKey, readPeer, withReservedPorts } from "../volumes/peers.ts";
+import { needsGrowth } from "../volumes/reservation-plan.ts";
+import { awaitAgent } from "../volumes/volume-agents.ts";
+import { createOperations, headroomOf, releaseHeadroom, reservedPorts, reservedScalar, volumeResources } from "../volumes/volume-resources.ts";
+import { saveVolume } from "../volumes/volumes.ts";
+import { awaitsImageVolumes } from "./images.ts";
+import type { Instance } from "../instances/instance-state.ts";
+import { addInstance, emitInstance } from "../instances/instances.ts";
+import { newTaskId } from "../instances/task-ids.ts";
+import { isolationOf } from "../instances/task-isolation.ts";
+import { launchContextOf, originOf, requestTask, type Requirements } from "./task-requests.ts";
+
+/** With `reservesOnly`, the task creates the volumes of a new index, and exits without running the service. */
+export function launchInstance(
+  state: State,
+  service: Service,
+  index: number,
+  runVersion: string,
+  reservesOnly: boolean,
+  pinnedTo?: string,
+): Instance {
+  const instance = createInstance(state, service, index, runVersion);
+  instance.pinnedTo = pinnedTo;
+  requestOffer(state, instance, reservesOnly);
+  return instance;
+}
+
+/** The caller requests an offer for it. */
+export function createInstance(
+  state: State,
+  service: Service,
+  index: number,
+  runVersion: string,
+  fields: Pick<InstanceRecord, "movesFrom"> = {},
+): Instance {
+  const { id: serviceId } = service.record;
+  const current = currentVersion(service);
+  const taskId = newTaskId(state, serviceId);
+  const version = current.runVersion === runVersion ? current.version : runVersion;
+  const holder = runningHolder(state, service.versions.get(runVersion)!.app, service.record.owner.principal);
+  return addInstance(state, service, {
+    taskId,
+    serviceId,
+    index,
+    version,
+    runVersion,
+    isMovable: true,
+    ...fields,
+    ...(holder && { holderTaskId: holder.record.taskId }),
+  });
+}
+
+/** A move makes no claim, so it never preempts a task. */
+export function requestMove(state: State, instance: Instance, placement: Placement): void {
+  const { service, record, app } = instance;
+  requestTask(state, service, record.taskId, app, { ...stateless(state, instance), placement, claim: () => undefined });
+}
+
+export function requestOffer(state: State, instance: Instance, reservesOnly: boolean): void {
+  const { app, service, record } = instance;
+  const volume = service.volumes.get(record.index);
+  const requirements = !isStateful(app)
+    ? stateless(state, instance)
+    : volume
+      ? onVolume(state, instance, volume)
+      : withNewVolume(state, instance, reservesOnly);
+  requestTask(state, service, record.taskId, app, requirements);
+}
+
+function stateless(state: State, instance: Instance): Requirements {
+  const { app, service, record } = instance;
+  const holderAgentId = state.instances.byTaskId.get(record.holderTaskId ?? "")?.record.launch!.agentId;
+  return {
+    ...(instance.pinnedTo === undefined
+      ? { ...sharedPlacementOf(state, service, record.runVersion), spread: spreadOf(state, instance), agentId: holderAgentId }
+      : { ...placementOf(state, service, { app, isPinned: true }), agentId: instance.pinnedTo }),
+    build: (context) => {
+      const task = place(state, instance, context);
+      countLocation(service, record.runVersion, instance.record.launch!);
+      return task;
+    },
+  };
+}
+
+/** Reserves the instance's scalars and ports with its volumes, so that there is room for it when it returns. */
+function withNewVolume(state: State, instance: Instance, reservesOnly: boolean): Requirements {
+  const { app, service, record } = instance;
+  const scalars = scalarsOf(app);
+  const onRootDisk = persistentVolumes(app).flatMap(({ persistent: { type, size } }) => (type === "root" ? [scalarResource("disk", size)] : []));
+  const build = (context: LaunchContext): LaunchPlan => {
+    const { disks, claim } = chooseDisks(app, context.offer)!;
+    const ports = context.resources.filter(({ name }) => name === "ports");
+    // Ports that an operator has reserved for the role cannot be reserved for it again.
+    const canReservePorts = ports.every(({ reservations }) => reservations.length === 0);
+    const volume: VolumeRecord = {
+      ...locationOf(app, context.offer),
+      token: state.newId(),
+      serviceId: record.serviceId,
+      index: record.index,
+      role: roleOf(app),
+      principal: state.settings.principal,
+      owner: service.record.owner.principal,
+      amounts: Object.fromEntries(scalars.map(({ name, scalar }) => [name, scalar!.value])),
+      ports: canReservePorts ? portsByKey(app, context.ports) : undefined,
+      disks,
+      runVersion: record.runVersion,
+      isConfirmed: false,
+      isUnused: reservesOnly || undefined,
+    };
+    const task = place(state, instance, context, volume);
+    claim();
+    countLocation(service, record.runVersion, volume);
+    const resources = [...resourcesOn(volume, app), ...(canReservePorts ? [] : ports)];
+    return { operations: createOperations(volume, app), task: { ...task, resources } };
+  };
+  const headroom = scalarsOf({ disk: headroomOf([], app) });
+  const resources = [...scalars, ...onRootDisk, ...headroom].map((resource) => ({ ...resource, role: "*" }));
+  return { resources, ...sharedPlacementOf(state, service, record.runVersion), spread: spreadOf(state, instance), build };
+}
+
+function portsByKey(app: App, taken: readonly number[]): Record<string, number> {
+  const hostPorts = assignHostPorts(app, taken);
+  return Object.fromEntries(
+    app.ports.flatMap((port, position) => (hostPorts[position] === null ? [] : [[portKey(port, position), hostPorts[position]!]])),
+  );
+}
+
+function onVolume(state: State, instance: Instance, volume: VolumeRecord): Requirements {
+  const { app } = instance;
+  const build = (context: LaunchContext): LaunchPlan => {
+    // The reports of its copies change the record while the instance waits.
+    const task = place(state, instance, context, {
+      ...instance.service.volumes.get(volume.index)!,
+      ...locationOf(app, context.offer),
+      runVersion: instance.record.runVersion,
+      isUnused: undefined,
+    });
+    // The offer has the volumes with the mode that they were created with.
+    const others = context.resources.filter(({ disk }) => disk?.persistence === undefined);
+    const isDissolving = instance.service.volumes.get(volume.index)!.set?.launch?.dissolves === true;
+    const operations = isDissolving ? releaseHeadroom(volume, context.offer) : [];
+    return { operations, task: { ...task, resources: [...others, ...volumeResources(volume, app)] } };
+  };
+  const reserved = new Set(Object.values(volume.ports ?? {}));
+  const ports = wantedHostPorts(withReservedPorts(app, volume)).filter((port) => !reserved.has(port));
+  const byRules = forOffers(volumeRules(state, instance.service, volume, { app }));
+  const placement: Placement = (offer, planned, spend) => {
+    if (isLaunchHeld(state, instance.service, volume.index)) return "the instance is being moved or recovered";
+    const { lacksHeadroom = false, waitsUntil = 0 } = instance.volumeWait ?? {};
+    if ((needsGrowth(volume, app) || lacksHeadroom) && state.now < waitsUntil) return "it has no room to grow the volume";
+    return byRules(offer, planned, spend);
+  };
+  awaitAgent(state, instance, volume.agentId);
+  return { resources: resourcesOn(volume, app), ports, agentId: volume.agentId, placement, build };
+}
+
+/** If the service has grown since the reservation was made, the rest comes from the agent's other resources. */
+export function resourcesOn(volume: VolumeRecord, app: App): Resource[] {
+  const scalars = scalarsOf(app).flatMap(({ name = "", scalar }) => {
+    const reserved = Math.min(scalar!.value!, volume.amounts[name] ?? 0);
+    const rest = Math.round((scalar!.value! - reserved) * 1_000) / 1_000;
+    return [...(reserved > 0 ? [reservedScalar(volume, name, reserved)] : []), ...(rest > 0 ? [scalarResource(name, rest)] : [])];
+  });
+  return [...scalars, ...reservedPorts(volume, wantedHostPorts(withReservedPorts(app, volume))), ...volumeResources(volume, app)];
+}
+
+/** Records the launch. It throws before it changes anything if a secret or a value for a template is missing. */
+function place(state: State, instance: Instance, { offer, ports }: LaunchContext, volume?: VolumeRecord): TaskInfo {
+  const { app, service, record } = instance;
+  const { owner } = service.record;
+  const location = locationOf(app, offer);
+  const hostPorts = assignHostPorts(withReservedPorts(app, volume), ports);
+  const reservesOnly = volume?.isUnused === true;
+  const writer = volume && writerLaunch(state, instance, volume);
+  const task = (reservesOnly ? reservingTaskOf : taskInfoOf)({
+    ...record,
+    app: { ...app, ...isolationOf(service, record.runVersion) },
+    ...launchContextOf(state, service, location),
+    hostPorts,
+    facts: { stagedAt: state.now, isRouted: service.wasRouted === true },
+    requiresVolumes: awaitsImageVolumes(instance),
+    volumeState: writer && (isRecovered(writer.volume) ? "recovered" : volumeStateOf(service, record.index)),
+    copyInstruction: writer?.instruction,
+    isHeld: isHeld(service, record.index),
+    readPeer: (reference) => readPeer(state, instance, volume, reference),
+  });
+  if (writer !== undefined) saveVolume(state, service, writer.volume);
+  instance.phase = "staging";
+  const launch = { ...location, hostPorts, stagedAt: state.now };
+  updateInstance(state, instance, { launch, origin: originOf(offer), ...(reservesOnly && { stopReason: "reserving" }) });
+  state.instances.byAgent.add(location.agentId, instance);
+  emitInstance(state, instance, "status");
+  return forOwner(task, owner);
+}

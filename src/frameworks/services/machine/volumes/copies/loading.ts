@@ -1,0 +1,39 @@
+/** Finishes the changes of writers and copies that were stored in part, and follows their stored tasks again. */
+import { predatesRestore } from "../../instances/task-ids.ts";
+import { keys } from "../../records.ts";
+import type { State } from "../../state.ts";
+import { isWriter } from "./copy-state.ts";
+import { watchKeptSet } from "./kept-sets.ts";
+import { keepReplaced } from "./promotion.ts";
+import { pinSeed } from "./seeds.ts";
+import { updateSet } from "./set-updates.ts";
+import { copyOf } from "./sets.ts";
+import { raiseFormat } from "./store-format.ts";
+
+/** Call it before anything else changes the loaded volumes. */
+export function finishLoadingSets(state: State): void {
+  if (state.copies.writers.size > 0) raiseFormat(state);
+  for (const loaded of new Set(state.copies.writers.values())) {
+    const copies = loaded.set.copies.filter(({ token }) => state.volumes.releases.get(token)?.record.isRetired !== true);
+    const dropped = { copies, abandonedSerial: loaded.set.lastSerial };
+    const writer = copies.length === loaded.set.copies.length ? loaded : updateSet(state, loaded, dropped);
+    if (!state.services.has(writer.serviceId)) watchKeptSet(state, writer);
+    for (const { token, agentId, task } of copies) {
+      if (task === undefined) continue;
+      state.copies.tasks.set(task.taskId, token);
+      state.tracker.adopt(task.taskId, { taskId: task.taskId, agentId, origin: task.origin, hasStarted: task.origin === undefined });
+    }
+    // A backup may lack the confirmation of a copy that has data by now.
+    if (copies.some(({ token, isConfirmed }) => !isConfirmed && predatesRestore(state, token))) {
+      updateSet(state, writer, { copies: copies.map((copy) => ({ ...copy, isConfirmed: true })) });
+    }
+  }
+  for (const service of state.services.values()) pinSeed(state, service);
+  for (const old of state.copies.superseded.splice(0)) {
+    const service = state.services.get(old.serviceId)!;
+    const writer = service.volumes.get(old.index);
+    if (!isWriter(writer)) continue;
+    if (copyOf(writer, old.token) === undefined) keepReplaced(state, service, old, writer.set.generation);
+    else state.delete(keys.volume(old.token));
+  }
+}

@@ -1,0 +1,64 @@
+/** Brings the copies of one service one step closer to its definition. ARCHITECTURE.md has the diagrams. */
+import type { SchedulerEvent } from "../../../../../sdk/index.ts";
+import type { Service, State } from "../../state.ts";
+import { loseVolume, probeAgent } from "../volume-agents.ts";
+import { reviewCopyTask } from "./copy-launches.ts";
+import { isWriter } from "./copy-state.ts";
+import { recoverIfLost } from "./leases.ts";
+import { verifyWriter } from "./restored-sets.ts";
+import type { Writer } from "./set-records.ts";
+import { isCopyAway, isDue, isTransferring, isVerified, isWriterAway, wakeSet, wakeSetsOn } from "./sets.ts";
+import { noteOldCopies } from "./snapshot-times.ts";
+import { dropWaiting } from "./task-slots.ts";
+import { advanceTransfer, forgetWaiting } from "./transfers.ts";
+import { keepUpCopies } from "./upkeep.ts";
+
+const PROBE_INTERVAL_MS = 10_000;
+
+/** Call it before the service launches instances. Each step may replace the record, so the next one reads it again. */
+export function reviewSets(state: State, service: Service): void {
+  if (state.copies.writers.size === 0) return;
+  for (const index of [...service.volumes.keys()]) {
+    const step = (run: (writer: Writer) => void): void => {
+      const writer = service.volumes.get(index);
+      if (isWriter(writer) && writer.isConfirmed) run(writer);
+    };
+    step((writer) => isVerified(state, writer) || verifyWriter(state, service, writer));
+    step((writer) => noteOldCopies(state, writer));
+    step((writer) => {
+      if (!isVerified(state, writer)) return dropWaiting(state, writer.token);
+      if (!isTransferring(writer)) recoverIfLost(state, service, writer);
+    });
+    step((writer) => isVerified(state, writer) && advanceTransfer(state, service, writer));
+    step((writer) => isVerified(state, writer) && !isTransferring(writer) && keepUpCopies(state, service, writer));
+    step((writer) => {
+      for (const copy of writer.set.copies) reviewCopyTask(state, service, writer, copy);
+      watchHosts(state, service, writer);
+    });
+  }
+}
+
+/** Has the services reviewed whose writers or copies the event may concern. */
+export function followSetHosts(state: State, event: SchedulerEvent): void {
+  if (event.type === "agents") for (const { agentId } of event.agents) wakeSetsOn(state, agentId);
+  if (event.type === "subscribed" || (event.type === "agents" && event.endsList))
+    for (const writer of state.copies.writers.values()) wakeSet(state, writer);
+}
+
+function watchHosts(state: State, service: Service, writer: Writer): void {
+  const { copies, isGone } = writer.set;
+  if (isGone === true) forgetWaiting(state, service, writer);
+  const isEmpty = copies.every(({ snapshots, task }) => snapshots.length === 0 && task === undefined);
+  if (isGone === true && isEmpty && isVerified(state, writer)) return loseVolume(state, writer);
+  const doubtful = copies
+    .filter((copy) => isCopyAway(state, copy) || state.copies.watch(copy.token).waiting !== undefined)
+    .map(({ agentId }) => agentId);
+  if (isGone !== true && (isWriterAway(state, writer) || !isVerified(state, writer))) doubtful.push(writer.agentId);
+  const watch = state.copies.watch(writer.token);
+  if (doubtful.length === 0 || state.subscribedAt === undefined) return;
+  if (watch.probeAt <= state.now) {
+    for (const agentId of doubtful) probeAgent(state, agentId);
+    watch.probeAt = state.now + PROBE_INTERVAL_MS;
+  }
+  isDue(state, writer, watch.probeAt);
+}

@@ -1,0 +1,118 @@
+/**
+ * The stored state of the copies of one index (section 21). All of it is part of the writer's `VolumeRecord`, so one write changes it,
+ * and the copies stay with their data through removals, wipes and restores.
+ */
+import type { CopyProblem, CopyReport, ImagesReport, SetAddress, SnapshotId, TransferWait } from "../../../../../core/model/copy-tasks.ts";
+import type { LaunchOrigin } from "../../../../../sdk/index.ts";
+import type { TransferView } from "../../../copy-views.ts";
+import type { Location, VolumeRecord } from "../../records.ts";
+
+/** The `verifiedIn` of a writer that has changed since a restored backup was made, and that its recorded copies cannot confirm (21.7). */
+export const UNCONFIRMED_SUCCESSOR = "";
+
+/** The record of a volume that has, or is about to get, snapshots. */
+export type Writer = VolumeRecord & { readonly set: SetRecord };
+
+/** The last report of an agent about its volumes. */
+export interface Reported {
+  /** Undefined until it has reported snapshots to be available. */
+  readonly address?: string | undefined;
+  readonly snapshots: readonly SnapshotId[];
+  readonly replaced?: readonly SnapshotId[] | undefined;
+  readonly problem?: CopyProblem | undefined;
+  readonly wait?: TransferWait | undefined;
+}
+
+export interface SetRecord extends Reported {
+  readonly lineage: string;
+  readonly generation: number;
+  /** The data with which the generation begins, until the agent has reported that generation. */
+  readonly from?: SnapshotId | "latest" | undefined;
+  readonly copies: readonly CopyRecord[];
+  /** The latest launch of an instance. */
+  readonly launch?: { readonly taskId: string; readonly leaseSeconds?: number | undefined; readonly dissolves?: true | undefined } | undefined;
+  /** The highest `leaseSerial` that was launched, that the writer has seen, and whose task was given up without a known end (21.6). */
+  readonly lastSerial?: number | undefined;
+  readonly fetchedSerial?: number | undefined;
+  readonly abandonedSerial?: number | undefined;
+  /** The lineage of the store in which it is known that no other host has become the writer (21.7). */
+  readonly verifiedIn: string;
+  /** The writer's agent was declared gone, so only the copies have the data. */
+  readonly isGone?: true | undefined;
+  /** For a kept volume: the generation that has replaced it. */
+  readonly replacedBy?: number | undefined;
+  readonly isSealed?: true | undefined;
+  readonly transfer?: Transfer | undefined;
+  /** Newest first. A repeated request may belong to one of them. */
+  readonly earlierTransfers?: readonly Transfer[] | undefined;
+}
+
+export interface CopyRecord extends Location, Reported, Pick<VolumeRecord, "token" | "amounts" | "ports" | "disks" | "isConfirmed"> {
+  /** Stored before it is launched, and until it has ended. */
+  readonly task?: CopyTask | undefined;
+  /** The lineage of the store in which it has reported no higher generation (21.7). */
+  readonly reportedIn?: string | undefined;
+  /** The offset from the times of this generation's snapshots to the framework's time. */
+  readonly clock?: { readonly generation: number; readonly offsetMs: number } | undefined;
+  /** Its newest snapshot when it was last found to be old although the writer was up. */
+  readonly leftBehindAt?: SnapshotId | undefined;
+  /** The last report about the images that `key` identifies. It is `unknown` without a message if the agent is too old (21.10). */
+  readonly images?: (ImagesReport & { readonly key: string }) | undefined;
+}
+
+export interface CopyTask {
+  readonly taskId: string;
+  readonly action: "follow" | "handover";
+  /** The task is replaced when the wanted one has another signature. */
+  readonly signature: string;
+  /** Identifies the images that it pulls; see copy-images.ts. */
+  readonly imagesKey?: string | undefined;
+  readonly generation: number;
+  readonly leaseSerial?: number | undefined;
+  readonly launchedAt: number;
+  readonly origin?: LaunchOrigin | undefined;
+  /** The number of snapshots that it has fetched, and the last of them. */
+  readonly rounds: number;
+  readonly snapshot?: CopyReport["snapshot"];
+}
+
+/**
+ * - `copying`: the target has no volume yet.
+ * - `reserving`: room for the instance is being reserved on the target.
+ * - `syncing`: the target fetches a recent snapshot and the images while the instance runs.
+ * - `fencing`: the lease of the instance is running out.
+ * - `stopping`: the instance and the target's task are ending.
+ * - `handover`: the target fetches the last snapshot, and the old writer becomes a copy.
+ * - `starting`: the new generation is stored, and its instance is not ready yet.
+ */
+export type TransferStage = "copying" | "reserving" | "syncing" | "fencing" | "stopping" | "handover" | "starting" | "done" | "failed";
+
+/**
+ * - `move`, `drain`: to the target, with the newest data.
+ * - `rewind`: to an older snapshot, on the writer's host or after a handover to the target.
+ * - `declared`, `automatic`: to the target without the writer, after the operator's statement or the end of the lease.
+ * - `seed`: into a new service.
+ */
+export type TransferReason = "move" | "drain" | "rewind" | "declared" | "automatic" | "seed";
+
+export interface Transfer extends Pick<TransferView, "id" | "fromHost" | "toHost" | "startedAt" | "lost" | "message"> {
+  readonly reason: TransferReason;
+  readonly stage: TransferStage;
+  /** When the stage began. */
+  readonly since: number;
+  /** The agent of the target. Undefined if the instance stays on its host. */
+  readonly toAgentId?: string | undefined;
+  /** Undefined for the newest data. */
+  readonly from?: SnapshotId | undefined;
+  readonly author?: string | undefined;
+}
+
+/** The data with which the only index of a new service starts. */
+export interface SeedRecord {
+  readonly source: SetAddress;
+  readonly lineage: string;
+  readonly snapshot: SnapshotId;
+  /** The token of a copy. Each of its rounds may replace its newest snapshot, so each launch looks that up again. */
+  readonly newestOf?: string | undefined;
+  readonly transfer: Transfer;
+}

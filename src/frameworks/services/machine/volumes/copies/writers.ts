@@ -1,0 +1,106 @@
+/** Gives an instance its `write` instruction (21.2), and applies what its agent reports. */
+import { reportIn } from "../../../../../core/model/copy-labels.ts";
+import type { CopyInstruction, CopyReport } from "../../../../../core/model/copy-tasks.ts";
+import { sameContent, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
+import { defaultSizedVolumes } from "../../../definitions/default-sizes.ts";
+import { leaseSecondsOf, needsSnapshots } from "../../../definitions/durability.ts";
+import type { Instance } from "../../instances/instance-state.ts";
+import { currentLineage } from "../../instances/task-ids.ts";
+import type { VolumeRecord } from "../../records.ts";
+import { currentVersion, type State } from "../../state.ts";
+import { saveVolume } from "../volumes.ts";
+import { isWriter } from "./copy-state.ts";
+import { lostSince } from "./promotion.ts";
+import { adoptReported } from "./restored-sets.ts";
+import { forgetSeed, seedOf, sourceOf } from "./seeds.ts";
+import type { SetRecord, Writer } from "./set-records.ts";
+import { updateSet } from "./set-updates.ts";
+import { isTransferring, isVerified, numberAfter } from "./sets.ts";
+import { endTransfer } from "./transfer-log.ts";
+
+const NO_HISTORY = { hourly: 0, daily: 0 } as const;
+
+export interface WriterLaunch {
+  /** To be stored before the launch. */
+  readonly volume: VolumeRecord;
+  readonly instruction?: CopyInstruction & { readonly action: "write" };
+}
+
+/** It changes nothing. The current definition decides, because most of `durability` changes without a restart. */
+export function writerLaunch(state: State, { service, record: { taskId } }: Instance, volume: VolumeRecord): WriterLaunch {
+  const { app } = currentVersion(service);
+  const seed = volume.index === 0 ? seedOf(state, service) : undefined;
+  if (volume.isUnused === true || (volume.set === undefined && seed === undefined && !needsSnapshots(app))) return { volume };
+  const set = volume.set ?? { ...newSet(state), transfer: seed && { ...service.record.seed!.transfer, toHost: volume.host } };
+  const { lineage, generation, from } = set;
+  const transfer = seed && set.transfer ? { ...set.transfer, lost: lostSince(state, seed.snapshot, sourceOf(state, service)?.set) } : set.transfer;
+  const leaseSeconds = leaseSecondsOf(app);
+  const dissolve = (!needsSnapshots(app) && set.copies.length === 0 && from === undefined && seed === undefined) || undefined;
+  const grows = defaultSizedVolumes(app).size > 0;
+  return {
+    volume: { ...volume, set: { ...set, transfer, launch: { taskId, leaseSeconds, dissolves: dissolve } } },
+    instruction: { action: "write", lineage, generation, from, seed, leaseSeconds, dissolve, grows, keep: app.durability?.keep ?? NO_HISTORY },
+  };
+}
+
+export function isRecovered({ set }: VolumeRecord): boolean {
+  const { stage, reason } = set?.transfer ?? {};
+  return stage === "starting" && reason !== "move" && reason !== "drain";
+}
+
+export function applyWriterStatus(state: State, { service, record }: Instance, status: TaskStatus): void {
+  const writer = service.volumes.get(record.index);
+  if (!isWriter(writer) || writer.set.launch?.taskId !== record.taskId) return;
+  const report = reportIn(status);
+  const isRunning = status.state === TaskState.TASK_RUNNING;
+  const isPlain = isRunning && (report === undefined ? writer.set.address === undefined : report.state === undefined);
+  if (isPlain && writer.set.launch.dissolves === true) {
+    state.copies.watches.delete(writer.token);
+    return saveVolume(state, service, { ...writer, set: undefined });
+  }
+  if (isPlain && writer.set.transfer?.reason === "seed" && writer.set.transfer.stage === "starting") {
+    forgetSeed(state, service);
+    return void endTransfer(state, writer, "failed", `the agent on ${writer.host} cannot fetch snapshots, so the instance has started empty`);
+  }
+  if (report === undefined) return;
+  state.copies.watch(writer.token).progress = report.progress;
+  const isOurs = report.state?.lineage === writer.set.lineage;
+  const hasBegun = isOurs && report.state.role === "writer" && report.state.generation === writer.set.generation;
+  const { snapshots, replaced } = isOurs ? report : writer.set;
+  const changes = { snapshots, replaced, problem: report.problem, wait: report.wait, ...(hasBegun && { address: report.address, from: undefined }) };
+  if (!sameContent({ ...writer.set, ...changes }, writer.set)) updateSet(state, writer, changes);
+  if (hasBegun && record.index === 0) forgetSeed(state, service);
+}
+
+/** Call it when the instance has failed, and is forgotten. */
+export function reviewRefusal(state: State, { service, record }: Instance, status: TaskStatus | undefined): void {
+  const [writer, report] = [service.volumes.get(record.index), reportIn(status)];
+  if (!isWriter(writer) || writer.set.launch?.taskId !== record.taskId || report === undefined || status!.state !== TaskState.TASK_FAILED) return;
+  if (isTransferring(writer)) return;
+  const { transfer } = writer.set;
+  if (service.record.seed !== undefined && transfer?.stage === "starting" && report.problem !== undefined && report.problem.code !== "unreachable") {
+    // The next launch gets the newest snapshot again, unless the request has named one.
+    const mayRetry = service.record.seed.newestOf !== undefined && report.problem.code !== "unsupported";
+    return void (mayRetry || endTransfer(state, writer, "failed", report.problem.message));
+  }
+  if (report.state?.lineage === writer.set.lineage && report.state.generation <= writer.set.generation) repairRefusal(state, writer, report);
+  else adoptReported(state, writer, writer, report);
+}
+
+/** In two cases the agent refuses every launch, although the set has the newest data. */
+function repairRefusal(state: State, writer: Writer, { state: found, snapshots }: CopyReport): void {
+  const { generation, from = "latest", transfer } = writer.set;
+  if (!isVerified(state, writer)) return;
+  // A handover had taken effect when etcd was backed up or a removal interrupted it.
+  const isHandedOver = found!.generation === generation && found!.role === "copy";
+  const lacksSnapshot = found!.generation < generation && from !== "latest" && !snapshots.includes(from);
+  if (!isHandedOver && !lacksSnapshot) return;
+  const raised = updateSet(state, writer, { generation: numberAfter(state, generation), from: "latest" });
+  if (lacksSnapshot && transfer?.stage === "starting") {
+    endTransfer(state, raised, "failed", `${writer.host} no longer has the snapshot ${from}, so the instance continues with its newest data`);
+  }
+}
+
+function newSet(state: State): SetRecord {
+  return { lineage: state.newId(), generation: numberAfter(state), copies: [], snapshots: [], verifiedIn: currentLineage(state) };
+}

@@ -1,0 +1,84 @@
+import test from "ava";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { hierarchyStrategies } from "../../../../src/agent/containers/cgroups/hierarchies.ts";
+import { numbersIn } from "../../../../src/agent/containers/cgroups/control-groups.ts";
+import { MemoryGuard } from "../../../../src/agent/containers/cgroups/memory-guard.ts";
+import { chooseVictim, rank } from "../../../../src/agent/containers/cgroups/memory-shortage.ts";
+import { memoryClaimOf } from "../../../../src/agent/runs/memory-claim.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+
+const within = { runId: "within", keptMemoryBytes: 400, usedBytes: 400 };
+const over = { runId: "over", keptMemoryBytes: 100, usedBytes: 150 };
+const farOver = { runId: "farOver", keptMemoryBytes: 10, usedBytes: 140 };
+const limited = { runId: "limited", keptMemoryBytes: 100, memoryBytes: 900, usedBytes: 300 };
+const batch = { runId: "batch", keptMemoryBytes: 50, memoryBytes: 50, usedBytes: 50, isBatch: true };
+
+test("the victim of a shortage has no limit, and is furthest beyond its reservation", (t) => {
+  t.is(chooseVictim([within, over, farOver, limited, batch]), farOver);
+  t.is(chooseVictim([within, limited, batch]), undefined);
+});
+
+test("unlimited runs beyond their reservations rank ahead of all others, even of batch tasks", (t) => {
+  const scores = (...uses) => Object.fromEntries(rank(uses, 1_000));
+  t.deepEqual(scores(within, over, farOver, limited, batch), { within: 600, over: 1000, farOver: 1000, limited: 900, batch: 950 });
+  t.deepEqual(scores(within, batch), { within: 600, batch: 1000 });
+  t.deepEqual(scores({ ...over, hasOwnOomScore: true }), {});
+});
+
+test("the claim of a task with an infinite limit has only its reservation", (t) => {
+  const container = { docker: { parameters: [{ key: "oom-score-adj", value: "5" }] } };
+  const task = { taskId: {}, resources: [{ name: "mem", scalar: { value: 256 } }], limits: { mem: { value: Infinity } }, container };
+  const state = { runs: new Map([["run", { tasks: new Map([["task", { accepted: { task } }]]) }]]) };
+  t.like(memoryClaimOf(state, "run"), { keptMemoryBytes: 256 * 1024 ** 2, memoryBytes: undefined, hasOwnOomScore: true });
+  t.is(memoryClaimOf(state, "other"), undefined);
+});
+
+test("in version 2, too, shared memory counts as used, and the page cache does not", async (t) => {
+  const root = mkdtempSync(join(tmpdir(), "mesarch-shortage-"));
+  t.teardown(() => rmSync(root, { recursive: true }));
+  writeFileSync(join(root, "cgroup.controllers"), "");
+  writeFileSync(join(root, "memory.stat"), "anon 200\nfile 9000\nshmem 5000\n");
+  const [{ memory, usage }] = await hierarchyStrategies(root, "tasks")[0]();
+  const read = (file) => numbersIn(join(root, file));
+  t.is(memory.used(read), 5200);
+  t.like(usage(read), { memRssBytes: 5200n, memAnonBytes: 200n });
+});
+
+function guarded(...uses) {
+  const world = { clock: new ManualClock(), uses: new Map(uses.map((use) => [use.runId, use])), usedBytes: 690, killed: [], measured: 0 };
+  const guard = new MemoryGuard({
+    clock: world.clock,
+    groups: {
+      outerMemoryLimits: () => [{ limitBytes: 1_000, usedBytes: () => world.usedBytes }],
+      usedMemory: (runId) => ((world.measured += 1), world.uses.get(runId).usedBytes),
+      processesIn: () => [],
+    },
+    runs: () => world.uses.keys(),
+    claimOf: (runId) => world.uses.get(runId),
+    kill: async (runId) => void world.killed.push(runId),
+  });
+  const poll = async () => {
+    for (let count = 0; count < 3; count++) await guard.poll();
+  };
+  return Object.assign(world, { poll });
+}
+
+test("runs are not measured again while the host's free memory stays the same", async (t) => {
+  const world = guarded(within, over);
+  await world.poll();
+  t.like(world, { measured: 2, killed: { length: 0 } });
+});
+
+test("a lasting shortage ends one run after the other, but none within its reservation", async (t) => {
+  const world = guarded(within, over, farOver);
+  world.usedBytes = 990;
+  await world.poll();
+  t.deepEqual(world.killed, ["farOver"]);
+  for (const runId of ["farOver", "over"]) {
+    world.uses.delete(runId);
+    await world.poll();
+    t.deepEqual(world.killed, ["farOver", "over"]);
+  }
+});

@@ -1,0 +1,92 @@
+/** The relay of loopback ports, from a task's label to a real process. A shell stands for the container's runtime. */
+import { spawn } from "node:child_process";
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { connect, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import ava from "ava";
+import { relayLines } from "../../../../src/agent/containers/oci/loopback-relay.ts";
+import { withLoopbackRelay } from "../../../../src/agent/runs/loopback-ports.ts";
+import { freePorts } from "../../../../src/cli/dev/free-ports.ts";
+import { LOOPBACK_PORTS_LABEL } from "../../../../src/core/model/loopback-ports.ts";
+import { DNS_SEARCH_VARIABLE } from "../../../../src/core/model/service-dns.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { Root } from "../../../support/prerequisites.ts";
+
+const test = ava.serial.skipIf(Root.missing);
+const LOOPBACK = "127.0.0.1";
+const NOBODY = { uid: 65_534, gid: 65_534, groups: [] };
+
+function relayOf(ports: unknown, nameserver = LOOPBACK, container = {}) {
+  const spec = {
+    environment: { [DNS_SEARCH_VARIABLE]: "shop.test" },
+    container: { nameFiles: { "resolv.conf": `nameserver ${LOOPBACK}\n` }, ...container },
+  };
+  const relay = withLoopbackRelay(spec, { labels: { labels: [{ key: LOOPBACK_PORTS_LABEL, value: JSON.stringify(ports) }] } }).container
+    .loopbackRelay;
+  return relay && { ...relay, nameservers: relay.nameservers.map(() => nameserver) };
+}
+
+/** Every name has two addresses, of which only 127.0.0.1 has a server. */
+async function nameServer(t) {
+  const socket = createSocket("udp4").bind(0, LOOPBACK);
+  t.teardown(() => socket.close());
+  socket.on("message", (query, { port }) => {
+    const question = query.subarray(12, query.indexOf(0, 12) + 5).toString("hex");
+    const answers = ["7f000001", "7f000002"].map((address) => `c00c00010001000000000004${address}`).join("");
+    socket.send(Buffer.from(`${query.subarray(0, 2).toString("hex")}81800001000200000000${question}${answers}`, "hex"), port, LOOPBACK);
+  });
+  await once(socket, "listening");
+  return `${LOOPBACK}:${socket.address().port}`;
+}
+
+/** `errors` resolves when the shell and the relay have ended. */
+async function start(t, relay) {
+  const directory = mkdtempSync(join(tmpdir(), "mesarch-relay "));
+  const shell = spawn("/bin/sh", ["-c", ["exec 8>&2", ...relayLines(directory, relay, NOBODY, true), "echo started", "exec cat"].join(" &&\n")]);
+  const errors = text(shell.stderr);
+  const stop = () => (shell.kill("SIGKILL"), errors);
+  t.teardown(() => stop().then(() => rmSync(directory, { recursive: true })));
+  const { done } = await shell.stdout[Symbol.asyncIterator]().next();
+  return { hasStarted: !done, stop };
+}
+
+const exchange = (port, message) => text(connect({ host: LOOPBACK, port, allowHalfOpen: true }).end(message)).catch(() => "failed");
+
+async function echoServer(t) {
+  const server = createServer({ allowHalfOpen: true }, (socket) => socket.on("error", () => {}).pipe(socket));
+  await once(server.listen(0, LOOPBACK), "listening");
+  t.teardown(() => server.close());
+  return server.address().port;
+}
+
+test("the port leads to an instance that accepts, for as long as one container of the group has it", async (t) => {
+  const [port] = await freePorts(1);
+  const relay = relayOf([{ port, service: "app", targetPort: await echoServer(t) }], await nameServer(t));
+  const [first, second] = [await start(t, relay), await start(t, relay)];
+  t.deepEqual([first.hasStarted, second.hasStarted, await exchange(port, "a"), await exchange(port, "b")], [true, true, "a", "b"]);
+  t.is(await first.stop(), "");
+  await eventually("the second relay", async () => (await exchange(port, "c")) === "c");
+  await second.stop();
+  t.is(await exchange(port, "d"), "failed");
+});
+
+test("a port of another program keeps the container from starting, unless it is optional", async (t) => {
+  const port = await echoServer(t);
+  for (const optional of [undefined, true]) {
+    const { hasStarted, stop } = await start(t, relayOf([{ port, service: "app", targetPort: 1, optional }]));
+    t.is(hasStarted, optional === true);
+    t.regex(await stop(), /cannot lead to app: another program on this host has it/);
+  }
+});
+
+ava("only a container on the host's network gets a relay, and only on loopback", (t) => {
+  const entry = { port: 1, service: "app", targetPort: 2 };
+  t.like(relayOf([entry]).ports, [{ address: LOOPBACK, name: "app.shop.test" }]);
+  t.is(relayOf([entry], LOOPBACK, { network: { namespace: "/own" } }), undefined);
+  for (const ports of [[{ ...entry, address: "0.0.0.0" }], [{ ...entry, port: "/socket" }], [null], {}])
+    t.throws(() => relayOf(ports), { code: "invalid" });
+});

@@ -1,0 +1,196 @@
+/** The features of routes in definitions, in the table, and as release 0.3.0 sees them. */
+import test from "ava";
+import { fromWire } from "../../../../../src/frameworks/routing/wire-form.ts";
+import { portIndexOf } from "../../../../../src/frameworks/services/definitions/routes.ts";
+import { putSecret, removeSecret } from "../../../../../src/frameworks/services/machine/secrets/secrets.ts";
+import { remove } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
+import { idle, startApi } from "../../api/in-process.ts";
+import { app } from "../../definitions.ts";
+import { SimulatedCluster } from "../../driver.ts";
+import { TableReader } from "./table-reader.ts";
+
+const APPLY = "PUT /mesarch/v1/services?force=true";
+const host = "shop.example";
+const basicAuth = { secret: "users" };
+const allow = ["10.0.0.0/8", "2001:db8::/32"];
+const store = (cluster: SimulatedCluster, text: string) => cluster.command((state) => putSecret(state, "", "users", Buffer.from(text)));
+const namesOf = ({ httpRoutes, tcpPorts }) => [...httpRoutes.map((route) => route.host + route.path), ...tcpPorts];
+
+test("an invalid feature is refused with its reason", async (t) => {
+  const { call, succeed } = await startApi(t);
+  await succeed(APPLY, idle("web", { routes: [{ host }] }));
+  const refusals: [object, RegExp][] = [
+    [{ allow: [] }, /allows no address/],
+    ...["10.0.0.0/33", "10.0.0.256", "010.0.0.1", "10.1", "fe80::1%eth0", "::1]?"].map((range): [object, RegExp] => [
+      { allow: [range] },
+      /not an address or a range/,
+    ]),
+    [{ allow: Array(65).fill("10.0.0.1") }, /64/],
+    [{ basicAuth: "ann:password" }, /^(?!.*ann:password).*must name a secret/s],
+    [{ redirect: "other.example/path" }, /not a host to redirect to/],
+    [{ redirect: `https://${host}` }, /own host/],
+    [{ redirect: "other.example", sticky: true }, /cannot be combined with redirect/],
+    [{ stripPrefix: true }, /needs a path/],
+    [{ rewriteResponses: false }, /needs stripPrefix/],
+    [{ protocol: "quic" }, /not a protocol/],
+    [{ host: undefined, publicPort: 7000, basicAuth }, /cannot be combined with publicPort/],
+  ];
+  for (const [fields, message] of refusals) t.regex((await call(APPLY, idle("web", { routes: [{ host, ...fields }] }))).message, message);
+});
+
+test("the features reach the table and the views, also after a takeover, and a change restarts nothing", (t) => {
+  const cluster = new SimulatedCluster();
+  cluster.apply({});
+  cluster.run(4_000);
+  const routes = [
+    { host, path: "/api", stripPrefix: true, sticky: true, allow },
+    { host: "grpc.example", protocol: "grpc" },
+    { host: "www.shop.example", redirect: "Shop.example" },
+    { publicPort: 7000, allow: "192.0.2.1" },
+  ];
+  t.like(cluster.apply({ routes }).changes, [{ action: "update" }]);
+  cluster.takeOver();
+  cluster.run(1_000);
+  const { pools } = fromWire(new TableReader(cluster).read().services["/web"]);
+  t.like(pools, [
+    { httpRoutes: [{ path: "/api", stripPrefix: true, sticky: true, allow }], tcpPorts: [7000], allowByPort: { 7000: ["192.0.2.1"] } },
+    { httpRoutes: [{ h2c: true }] },
+    { httpRoutes: [{ redirect: host }] },
+  ]);
+  t.deepEqual(
+    pools.map(({ backends }) => backends.length),
+    [1, 1, 0],
+  );
+  t.deepEqual(
+    cluster.service().routes.map(({ features }) => features.join(", ")),
+    ["allow 10.0.0.0/8 2001:db8::/32, stripPrefix, sticky", "grpc", "redirect to shop.example", "allow 192.0.2.1"],
+  );
+});
+
+test("a prefix that release 0.4.0 stored leaves responses unchanged until it is applied again", (t) => {
+  const cluster = new SimulatedCluster();
+  const routes = [{ host, path: "/api", stripPrefix: true }];
+  const rewritesAfterTakeover = () => {
+    cluster.takeOver();
+    cluster.run(1_000);
+    return fromWire(new TableReader(cluster).read().services["/web"]).pools[0].httpRoutes[0].rewritesResponses;
+  };
+  cluster.apply({ routes });
+  cluster.run(4_000);
+  for (const [key, value] of cluster.store) {
+    if (key.startsWith("version/")) cluster.store.set(key, Buffer.from(String(Buffer.from(value)).replace(',"rewritesResponses":true', "")));
+  }
+  t.is(rewritesAfterTakeover(), undefined);
+  t.like(cluster.service().app.routes, [{ rewriteResponses: false }]);
+  // That release may take over again, and refuses to change a service whose route has a field that it does not know.
+  cluster.apply({ routes: [{ ...routes[0], rewriteResponses: false }], instances: 2 });
+  t.is(rewritesAfterTakeover(), undefined);
+  for (const value of cluster.store.values()) t.notRegex(String(Buffer.from(value)), /rewriteResponses/);
+  t.like(cluster.apply({ routes }, { force: true }).changes, [{ action: "update" }]);
+  t.true(rewritesAfterTakeover());
+});
+
+test("a route follows its secret, and is closed without a usable one", (t) => {
+  const cluster = new SimulatedCluster();
+  const reader = new TableReader(cluster);
+  const route = () => fromWire(reader.read().services["/web"]).pools[0].httpRoutes[0];
+  store(cluster, "ann:$y$j9T$hidden");
+  cluster.apply({ routes: [{ host, basicAuth }] });
+  t.deepEqual(route().allow, []);
+  t.regex(cluster.service().routes[0].problem.message, /^the route is closed.*line 1 has a kind of hash that is not supported/);
+  store(cluster, "# staff\nann:hidden\n\nbob:hidden\n");
+  const { users } = route();
+  t.deepEqual([new Set(users.digests).size, route().allow], [2, undefined]);
+  t.notRegex(JSON.stringify([reader.table, cluster.service()]), /hidden/);
+  const tooMany = Array.from({ length: 101 }, (_, index) => `user${index}:x`).join("\n");
+  for (const text of ["hidden", "ann:", "", tooMany]) t.throws(() => store(cluster, text), { message: /^(?!.*hidden).*cannot hold the passwords/ });
+  store(cluster, "ann:other");
+  t.notDeepEqual(route().users, users);
+  cluster.command((state) => removeSecret(state, "", "users"));
+  t.deepEqual([route().allow, route().users], [[], undefined]);
+});
+
+test("an owner's routes with passwords are limited, and those of others are not affected", (t) => {
+  const cluster = new SimulatedCluster(1);
+  const deploy = (id: string, principal: string, count: number) => {
+    const routes = Array.from({ length: count }, (_, index) => ({ host: `${id}-${index}.example`, basicAuth }));
+    return cluster.apply(idle(id, { routes }), { owner: { principal }, isAdmin: true, force: true });
+  };
+  for (let index = 0; index < 8; index++) deploy(`web${index}`, "ads", 25);
+  t.throws(() => deploy("web0", "ads", 26), { code: "exhausted", message: /at most 200 routes with basicAuth/ });
+  t.like(deploy("web0", "ads", 24).changes, [{ action: "update" }]);
+  for (const principal of ["ads", "shop"]) t.like(deploy(principal, principal, 1).changes, [{ action: "start" }]);
+});
+
+const OPEN = [{ host }, { host, path: "/admin" }, { host, path: "/docs" }, { publicPort: 7000 }, { publicPort: 7001 }];
+const PROTECTED = OPEN.with(1, { host, path: "/admin", basicAuth }).with(3, { publicPort: 7000, allow });
+
+test("an ingress of release 0.3.0 finds no backend for a protected route, nor for the route above it", (t) => {
+  const cluster = new SimulatedCluster();
+  store(cluster, "ann:x");
+  cluster.apply({ routes: PROTECTED });
+  cluster.run(4_000);
+  const { pools } = new TableReader(cluster).read().services["/web"];
+  t.deepEqual(
+    pools.map((pool) => [pool.backends.length, ...namesOf(pool)]),
+    [
+      [1, `${host}/docs`, 7001],
+      [0, `${host}/`, `${host}/admin`, 7000],
+    ],
+  );
+});
+
+test("a framework of release 0.3.0 finds no port for those routes, also in the version of old instances and after a removal", (t) => {
+  const cluster = new SimulatedCluster();
+  const container = { volumes: [{ containerPath: "data", persistent: { size: 1 } }] };
+  const storedApps = (prefix: string) =>
+    [...cluster.store].filter(([key]) => key.startsWith(prefix)).map(([, value]) => JSON.parse(String(Buffer.from(value))).app);
+  const served = (stored) => stored.routes.filter((route) => portIndexOf(stored, route) >= 0).map((route) => route.path ?? route.publicPort);
+  cluster.apply({ container, routes: OPEN });
+  cluster.run(4_000);
+  const { version } = cluster.service();
+  cluster.apply({ container, cmd: "new", routes: PROTECTED });
+  t.deepEqual(storedApps("version/").map(served), Array(2).fill(["/docs", 7001]));
+  cluster.takeOver();
+  t.like(cluster.service().app.routes, PROTECTED);
+  t.like(
+    cluster.command(({ services }) => services.get("/web").versions.get(version).app.routes),
+    OPEN.map((route) => ({ ...route, port: undefined })),
+  );
+  cluster.command((state) => remove(state, "/web", { force: true }));
+  cluster.run(40_000);
+  t.deepEqual(storedApps("removed/").map(served), [["/docs", 7001]]);
+  cluster.takeOver();
+  t.like(
+    cluster.command(({ volumes }) => [...volumes.removals.values()][0].record.app.routes),
+    PROTECTED,
+  );
+});
+
+test("the label for sticky sessions applies, and one for passwords still publishes nothing", (t) => {
+  const labels = { HAPROXY_GROUP: "external", HAPROXY_0_VHOST: host, HAPROXY_0_STICKY: "true" };
+  t.like(app({ labels }).labelRoutes, [{ host, sticky: true }]);
+  t.is(app({ labels: { ...labels, HAPROXY_0_AUTH: "ann:x" } }).labelRoutes, undefined);
+});
+
+test("a deploy token may tighten a protection, but not weaken one or add a redirect", async (t) => {
+  const { call, succeed } = await startApi(t);
+  const shop = (...routes: object[]) => ({ id: "shop", apps: [idle("web", { routes })] });
+  const admin = { host, path: "/admin", allow, basicAuth: { secret: "shop/users" } };
+  await succeed(APPLY, shop({ host }, { host, path: "/api" }, admin));
+  const refusals: [object[], RegExp][] = [
+    [[{ host }], /weaken the protection of the route shop.example\/admin/],
+    [[{ ...admin, allow: undefined }], /weaken/],
+    [[{ ...admin, allow: ["10.0.0.0/7"] }], /weaken/],
+    [[{ ...admin, basicAuth: undefined }], /weaken/],
+    [[{ ...admin, basicAuth: { secret: "shop/mine" } }], /weaken/],
+    [[admin, { host, basicAuth }], /the passwords in the secret users/],
+    [[admin, { host, redirect: "other.example" }], /the redirect from shop.example to other.example/],
+    [[admin, { host, path: "/api", stripPrefix: true }], /stripPrefix/],
+  ];
+  for (const [routes, message] of refusals) t.regex((await call(APPLY, shop(...routes), "ci")).message, message);
+  const moved = { id: "shop", apps: [idle("other", { routes: [{ host, path: "/admin" }] })] };
+  t.regex((await call(`${APPLY}&prune=true`, moved, "ci")).message, /weaken/);
+  t.regex((await call("PUT /mesarch/v1/secrets/shop/users", "me:x", "ci")).message, /may not change the passwords/);
+  await succeed(APPLY, shop({ host, allow, sticky: true }, { ...admin, allow: ["10.1.0.0/16"] }), "ci");
+});

@@ -1,0 +1,12 @@
+import test from "ava";
+import { failureRemedy } from "../../../../../src/frameworks/services/machine/views/failure-remedy.ts";
+import { TaskState, TaskStatus_Reason } from "../../../../../src/sdk/index.ts";
+import { definitions } from "../../definitions.ts";
+
+test("the remedy for an agent that cannot run images does not blame the image", (t) => {
+  const [app] = definitions({ id: "web", container: { docker: { image: "a" } } }).apps;
+  const remedy = (message: string) =>
+    failureRemedy(app, { state: TaskState.TASK_FAILED, reason: TaskStatus_Reason.REASON_CONTAINER_LAUNCH_FAILED, message }, undefined);
+  t.regex(remedy("Failed to launch container: this agent does not support container images"), /^Start the agent, or mesarch dev, as root/);
+  t.regex(remedy("Failed to launch container: not found"), /the image's name/);
+});

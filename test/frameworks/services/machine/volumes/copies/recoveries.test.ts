@@ -1,0 +1,454 @@
+/** Tests recoveries by command (21.5), behind a lease (21.6), and after a restore of etcd (21.7). */
+import test from "ava";
+import * as commands from "../../../../../../src/frameworks/services/machine/commands/commands.ts";
+import type { Writer } from "../../../../../../src/frameworks/services/machine/volumes/copies/set-records.ts";
+import { isVerified } from "../../../../../../src/frameworks/services/machine/volumes/copies/sets.ts";
+import {
+  accept,
+  purge,
+  restore as restoreRemoval,
+  switchVolumes,
+  wipe,
+} from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
+import { TaskState } from "../../../../../../src/sdk/index.ts";
+import { CopyCluster, instructionIn, MINUTE, SECOND, withEachCrash } from "./copy-cluster.ts";
+
+const AUTOMATIC = { durability: { everySeconds: 10, onHostLoss: "recover", leaseSeconds: 60 } };
+
+const removals = (cluster: CopyCluster) => cluster.machine.queries.removals().map(({ version }) => version);
+const events = (cluster: CopyCluster) => cluster.machine.queries.events("/web").map(({ message }) => message);
+const readyOn = (cluster: CopyCluster, id?: string) => cluster.instances(id).flatMap(({ host, isReady }) => (isReady ? [host] : []));
+
+function withoutWriter(fields: object = {}, agents: number = 3): CopyCluster {
+  const cluster = CopyCluster.running(fields, agents);
+  cluster.powerOff(cluster.writerHost);
+  return cluster;
+}
+
+function recovered(): CopyCluster {
+  const cluster = withoutWriter();
+  cluster.recover({ isHostOff: true });
+  cluster.run(20 * SECOND);
+  return cluster;
+}
+
+test("21.5: a recovery needs the statement that the host is off, and states the lost interval", (t) => {
+  const cluster = withoutWriter();
+  cluster.run(5 * MINUTE);
+  t.regex(cluster.service().waiting[0]!.message, /switch agent0 off, and run mesarch service recover \/web 0 --host-is-off/);
+  const { takenAt } = cluster.view().copies[0]!;
+  t.like(cluster.recover({ isPreview: true }), { kind: "recovery", toHost: "agent1", lost: { from: takenAt, until: cluster.now } });
+  t.throws(() => cluster.recover(), { message: /may still be running/ });
+  t.is(cluster.view().transfer, undefined);
+  cluster.recover({ isHostOff: true });
+  t.true(cluster.runUntil(() => cluster.view().transfer!.stage === "done") <= 4 * SECOND);
+  t.deepEqual([readyOn(cluster), cluster.liveTasks("/web")[0]!.env["MESARCH_VOLUME_STATE"]], [["agent1"], "recovered"]);
+  t.true(events(cluster).some((message) => message.includes(`the writes from ${new Date(takenAt!).toISOString()} until`)));
+  cluster.run(20 * SECOND);
+  t.like(cluster.view().copies, [{ host: "agent2", state: "current" }]);
+});
+
+test("a recovery survives a takeover after each of its writes and calls", (t) => {
+  const crashes = withEachCrash(
+    () => withoutWriter({}, 2),
+    (cluster) => cluster.recover({ requestId: "recovery", isHostOff: true }),
+    8 * SECOND,
+    (cluster) => {
+      t.deepEqual([readyOn(cluster), cluster.instances().length, removals(cluster).length], [["agent1"], 1, 1]);
+      cluster.setReachable(cluster.agents[0]!, true);
+      cluster.run(10 * SECOND);
+      t.deepEqual(cluster.view().divergedOn, ["agent0"]);
+    },
+  );
+  t.true(crashes > 15);
+});
+
+test("the data of a returning host is sealed and kept until it is purged, and can become a new service", (t) => {
+  const cluster = recovered();
+  cluster.setReachable(cluster.agents[0]!, true);
+  cluster.run(20 * SECOND);
+  cluster.skip(30 * 86_400_000);
+  cluster.takeOver();
+  cluster.run(20 * SECOND);
+  const diverged = cluster.view().snapshots!.filter(({ kind }) => kind === "diverged");
+  t.like(diverged, [{ host: "agent0" }]);
+  t.deepEqual(cluster.view().divergedOn, ["agent0"]);
+  t.throws(() => cluster.recover({ from: diverged[0]!.id }), { message: /a recovery has replaced/ });
+  cluster.recover({ from: diverged[0]!.id, as: "/rescued" });
+  cluster.run(10 * SECOND);
+  t.is(cluster.dataOf("/rescued"), [...cluster.sets.values()].find(({ state }) => state?.role === "sealed")!.writes);
+  cluster.act(purge, removals(cluster)[0]);
+  t.deepEqual([cluster.view().divergedOn, cluster.volumeHosts.length], [[], 3]);
+});
+
+test("switching back to the replaced volume raises its generation, and seals its successor, across any takeover", (t) => {
+  let version = "";
+  const start = () => {
+    const cluster = recovered();
+    cluster.setReachable(cluster.agents[0]!, true);
+    cluster.run(5 * SECOND);
+    version = removals(cluster)[0]!;
+    return cluster;
+  };
+  withEachCrash(
+    start,
+    (cluster) => cluster.view().host === "agent0" || cluster.command((state) => switchVolumes(state, "/web", version, {})),
+    7 * SECOND,
+    (cluster) => t.deepEqual([readyOn(cluster), cluster.view().divergedOn], [["agent0"], ["agent1"]]),
+  );
+});
+
+test("an instance goes back to an older snapshot on either host", (t) => {
+  for (const host of ["agent0", "agent1"]) {
+    const cluster = CopyCluster.running();
+    const { id } = cluster.view().snapshots!.find((each) => each.host === host)!;
+    const writes = [...cluster.sets.values()].flatMap(({ snapshots }) => snapshots.get(id) ?? [])[0]!;
+    const [old] = cluster.liveTasks("/web");
+    cluster.recover({ from: id });
+    cluster.runUntil(() => cluster.liveTasks("/web")[0] !== old && cluster.dataOf() !== undefined);
+    t.is(cluster.dataOf(), writes + 1);
+    cluster.run(20 * SECOND);
+    t.like(cluster.view(), { host, transfer: { stage: "done" }, copies: [{ state: "current" }] });
+    t.deepEqual(removals(cluster), []);
+  }
+});
+
+test("a recovery as a new service leaves the instance alone, and never starts empty", (t) => {
+  withEachCrash(
+    () => CopyCluster.running(),
+    (cluster) => cluster.recover({ requestId: "staging", as: "/staging" }),
+    6 * SECOND,
+    (cluster) => {
+      t.like(cluster.view(0, "/staging"), { transfer: { id: "staging", stage: "done" }, copies: [] });
+      t.true(cluster.dataOf("/staging")! > 0);
+      t.not(instructionIn(cluster.liveTasks("/staging")[0]!).lineage, instructionIn(cluster.liveTasks("/web")[0]!).lineage);
+      t.is(cluster.downMs, 0);
+    },
+  );
+});
+
+test("after agent gone, an instance with a copy waits for a recovery or a wipe", (t) => {
+  for (const wipes of [false, true]) {
+    const cluster = CopyCluster.running();
+    cluster.markGone(cluster.writerHost);
+    cluster.run(MINUTE);
+    cluster.takeOver();
+    cluster.run(11 * MINUTE);
+    t.deepEqual([cluster.liveTasks(), cluster.view().hostState], [[], "gone"]);
+    t.regex(cluster.service().waiting[0]!.message, /declared gone.*mesarch service recover \/web 0.*wipe/);
+    if (wipes) cluster.act(wipe, cluster.machine.queries.volumes("/web")[0]!.persistenceId);
+    else cluster.recover();
+    cluster.run(MINUTE);
+    t.deepEqual([readyOn(cluster).length, removals(cluster).length, cluster.volumeHosts.length], wipes ? [1, 1, 4] : [1, 0, 3]);
+  }
+});
+
+test("the data is lost only when the copy's agent is gone too", (t) => {
+  const cluster = CopyCluster.running();
+  for (const agent of [cluster.writerHost, cluster.copyHost]) {
+    cluster.markGone(agent);
+    cluster.run(30 * SECOND);
+  }
+  t.like(cluster.instances(), [{ host: "agent2", hold: "ready" }]);
+});
+
+test("21.6: an automatic recovery waits for the lease after the end of the follow task, and is ready within two minutes", (t) => {
+  const cluster = withoutWriter(AUTOMATIC);
+  const untilFence = cluster.runUntil(() => cluster.tasksWith("follow").length === 0);
+  const untilLaunch = cluster.runUntil(() => cluster.tasksWith("write").length > 0);
+  const untilReady = cluster.runUntil(() => readyOn(cluster).length > 0);
+  t.true(untilFence >= 30 * SECOND && untilLaunch >= 70 * SECOND && untilFence + untilLaunch + untilReady <= 105 * SECOND);
+  t.true(events(cluster).some((message) => message.startsWith("recovered automatically after the loss of agent0")));
+});
+
+test("a takeover begins the wait for the lease again", (t) => {
+  const cluster = withoutWriter(AUTOMATIC);
+  cluster.run(90 * SECOND);
+  cluster.takeOver();
+  t.true(cluster.runUntil(() => cluster.view().host === "agent1") >= 70 * SECOND);
+});
+
+test("a host that returns during the wait keeps its instance, and the copy follows again", (t) => {
+  const cluster = CopyCluster.running(AUTOMATIC);
+  cluster.setReachable(cluster.writerHost, false);
+  cluster.run(50 * SECOND);
+  t.is(cluster.view().transfer!.stage, "fencing");
+  cluster.setReachable(cluster.writerHost, true);
+  cluster.run(3 * MINUTE);
+  t.like(cluster.view(), { host: "agent0", transfer: { stage: "failed" }, copies: [{ state: "current" }] });
+  t.is(cluster.downMs, 0);
+});
+
+test("nothing is recovered automatically without a lease, or while the follow task may still run", (t) => {
+  const unleased = withoutWriter();
+  unleased.define(AUTOMATIC);
+  unleased.run(5 * MINUTE);
+  t.regex(unleased.service().waiting[0]!.message, /not recovered automatically, because the instance was started without a lease/);
+  const cut = withoutWriter(AUTOMATIC);
+  cut.setReachable(cut.copyHost, false);
+  cut.run(5 * MINUTE);
+  t.deepEqual([unleased.view().host, cut.view().host], ["agent0", "agent0"]);
+});
+
+test("an instance that was not running when its host was lost is recovered too", (t) => {
+  const cluster = CopyCluster.running(AUTOMATIC);
+  for (let failures = 0; failures < 3; failures++) {
+    cluster.runUntil(() => cluster.dataOf() !== undefined);
+    cluster.crash(cluster.liveTasks("/web")[0]!);
+    cluster.run(0);
+  }
+  t.deepEqual(cluster.liveTasks("/web"), []);
+  cluster.powerOff(cluster.writerHost);
+  cluster.run(2 * MINUTE);
+  t.deepEqual(readyOn(cluster), ["agent1"]);
+});
+
+test("a replaced writer gets its kill before any acknowledgement, also after a takeover", (t) => {
+  const cluster = CopyCluster.running(AUTOMATIC);
+  const [old] = cluster.liveTasks("/web");
+  cluster.powerOff(cluster.writerHost);
+  cluster.run(2 * MINUTE);
+  cluster.takeOver();
+  cluster.run(0);
+  const status = { ...old!.status, state: TaskState.TASK_STARTING, taskId: { value: old!.id }, agentId: { value: "agent0" } };
+  cluster.machine.handle({ type: "update", status } as never, cluster.now);
+  const types = cluster.machine.take(cluster.now).calls.map(({ type }) => type);
+  t.deepEqual(types.filter((type) => type === "kill" || type === "acknowledge").slice(0, 2), ["kill", "acknowledge"]);
+});
+
+for (const to of ["agent1", "agent2"]) {
+  for (const isRunning of [true, false]) {
+    test(`after a restore of etcd, the index adopts the writer on ${to}, whose instance ${isRunning ? "runs" : "has ended"}`, (t) => {
+      const cluster = CopyCluster.running();
+      const restore = cluster.backUp();
+      cluster.move({ to });
+      cluster.run(30 * SECOND);
+      restore();
+      if (!isRunning) cluster.crash(cluster.liveTasks("/web")[0]!);
+      cluster.run(2 * MINUTE);
+      // The instance names its host before the copy has reported, and is no confirmation.
+      t.deepEqual(cluster.act(accept, 0), to === "agent2" && isRunning ? [0] : []);
+      cluster.run(2 * MINUTE);
+      t.deepEqual([readyOn(cluster), cluster.dataOf(), cluster.view().copies[0]!.state], [[to], cluster.writes, "current"]);
+    });
+  }
+}
+
+test("21.7: after a restore of etcd, a replaced writer is not started while its copy cannot report", (t) => {
+  const cluster = CopyCluster.running(AUTOMATIC);
+  const restore = cluster.backUp();
+  cluster.powerOff(cluster.agents[0]!);
+  cluster.run(2 * MINUTE);
+  cluster.powerOff(cluster.agents[1]!);
+  restore();
+  cluster.setReachable(cluster.agents[0]!, true);
+  cluster.run(15 * MINUTE);
+  t.deepEqual(cluster.liveTasks("/web"), []);
+  t.regex(cluster.service().waiting[0]!.message, /etcd was restored.*mesarch service accept \/web 0/);
+  cluster.setReachable(cluster.agents[1]!, true);
+  cluster.run(2 * MINUTE);
+  t.deepEqual(cluster.act(accept, 0), [0]);
+  t.deepEqual([readyOn(cluster), cluster.view().divergedOn], [["agent1"], ["agent0"]]);
+});
+
+test("21.7: after a restore of etcd, a successor is not started if the data has returned from it", (t) => {
+  const cluster = CopyCluster.running({}, 2);
+  const restore = cluster.backUp();
+  cluster.move();
+  cluster.run(2 * MINUTE);
+  cluster.powerOff(cluster.agents[1]!);
+  cluster.recover({ isHostOff: true });
+  cluster.run(MINUTE);
+  t.deepEqual(readyOn(cluster), ["agent0"]);
+  cluster.powerOff(cluster.agents[0]!);
+  restore();
+  cluster.setReachable(cluster.agents[1]!, true);
+  cluster.run(3 * MINUTE);
+  t.deepEqual(readyOn(cluster), []);
+  t.regex(cluster.service().waiting[0]!.message, /etcd was restored/);
+});
+
+test("21.7: after a restore of etcd, an instance that appears to run does not confirm its writer", (t) => {
+  const cluster = CopyCluster.running({}, 2);
+  const restore = cluster.backUp();
+  cluster.move();
+  cluster.run(2 * MINUTE);
+  const [orphan] = cluster.liveTasks("/web");
+  cluster.halted.add(orphan!);
+  cluster.setReachable(cluster.agents[1]!, false);
+  cluster.run(SECOND);
+  cluster.recover({ isHostOff: true });
+  cluster.run(MINUTE);
+  t.deepEqual(readyOn(cluster), ["agent0"]);
+  cluster.powerOff(cluster.agents[0]!);
+  restore();
+  cluster.setReachable(cluster.agents[1]!, true);
+  cluster.run(5 * SECOND);
+  cluster.report(orphan!, { state: TaskState.TASK_GONE });
+  cluster.run(3 * MINUTE);
+  t.deepEqual([cluster.view().host, readyOn(cluster)], ["agent1", []]);
+  t.regex(cluster.service().waiting[0]!.message, /etcd was restored/);
+});
+
+test("21.7: after a restore of etcd, a successor that a third host has replaced is not started", (t) => {
+  const cluster = CopyCluster.running();
+  const restore = cluster.backUp();
+  for (const lost of cluster.agents.slice(0, 2)) {
+    cluster.powerOff(lost);
+    cluster.recover({ isHostOff: true });
+    cluster.run(MINUTE);
+  }
+  t.deepEqual(readyOn(cluster), ["agent2"]);
+  cluster.powerOff(cluster.agents[2]!);
+  restore();
+  for (const returning of cluster.agents.slice(0, 2)) cluster.setReachable(returning, true);
+  cluster.run(3 * MINUTE);
+  t.deepEqual([cluster.view().host, readyOn(cluster)], ["agent1", []]);
+  t.regex(cluster.service().waiting[0]!.message, /etcd was restored/);
+});
+
+for (const isSealed of [false, true]) {
+  test(`I72: after a restore of etcd, a copy that has become a ${isSealed ? "sealed" : "replaced"} writer since is kept`, (t) => {
+    const cluster = CopyCluster.running();
+    const restore = cluster.backUp();
+    cluster.move();
+    cluster.run(30 * SECOND);
+    cluster.powerOff(cluster.agents[1]!);
+    cluster.recover({ isHostOff: true });
+    cluster.run(20 * SECOND);
+    cluster.setReachable(cluster.agents[1]!, isSealed);
+    cluster.run(10 * SECOND);
+    restore();
+    cluster.run(10 * SECOND);
+    cluster.setReachable(cluster.agents[1]!, true);
+    cluster.run(30 * SECOND);
+    t.deepEqual(cluster.act(accept, 0), [0]);
+    cluster.run(2 * MINUTE);
+    t.like(cluster.view(), { host: "agent0", divergedOn: ["agent1"], copies: [{ state: "current" }] });
+  });
+}
+
+test("I70: going back to a snapshot stops an orphan before it states the lost interval", (t) => {
+  const cluster = CopyCluster.running();
+  const restore = cluster.backUp();
+  cluster.crash(cluster.liveTasks("/web")[0]!);
+  cluster.run(20 * SECOND);
+  const [orphan] = cluster.liveTasks("/web");
+  restore();
+  cluster.runUntil(() => cluster.command((state) => isVerified(state, state.services.get("/web")!.volumes.get(0) as Writer)));
+  t.deepEqual(cluster.liveTasks("/web"), [orphan]);
+  cluster.recover({ from: cluster.view().snapshots!.find(({ host }) => host === "agent0")!.id });
+  cluster.runUntil(() => cluster.view().transfer!.stage === "starting");
+  t.false(cluster.liveTasks("/web").includes(orphan!));
+  cluster.runUntil(() => cluster.view().transfer!.stage === "done");
+  t.deepEqual(readyOn(cluster), ["agent0"]);
+});
+
+test("after a restore of etcd, an unchanged index continues once its copy has reported, or its owner has accepted it", (t) => {
+  for (const isCopyUp of [true, false]) {
+    const cluster = CopyCluster.running();
+    const restore = cluster.backUp();
+    if (!isCopyUp) cluster.powerOff(cluster.copyHost);
+    restore();
+    cluster.crash(cluster.liveTasks("/web")[0]!);
+    cluster.run(3 * MINUTE);
+    t.deepEqual(readyOn(cluster), isCopyUp ? ["agent0"] : []);
+    t.deepEqual(cluster.act(accept, 0), isCopyUp ? [] : [0]);
+    t.deepEqual(readyOn(cluster), ["agent0"]);
+  }
+});
+
+test("a replaced volume is not started while its successor's instance may be running", (t) => {
+  const start = (): [CopyCluster, string] => {
+    const cluster = recovered();
+    cluster.setReachable(cluster.agents[0]!, true);
+    cluster.run(5 * SECOND);
+    return [cluster, removals(cluster)[0]!];
+  };
+  const [switched, version] = start();
+  switched.command((state) => switchVolumes(state, "/web", version, {}));
+  switched.setReachable(switched.agents[1]!, false);
+  switched.run(MINUTE);
+  t.deepEqual(readyOn(switched), []);
+  switched.setReachable(switched.agents[1]!, true);
+  switched.run(20 * SECOND);
+  t.deepEqual(readyOn(switched), ["agent0"]);
+
+  const [forced] = start();
+  forced.powerOff(forced.agents[1]!);
+  t.throws(() => forced.act(switchVolumes, version), { message: /may still be running/ });
+  forced.act(switchVolumes, version, { force: true });
+  t.deepEqual(readyOn(forced), ["agent0"]);
+  forced.setReachable(forced.agents[0]!, false);
+  forced.act(commands.remove);
+  t.throws(() => forced.act(restoreRemoval, removals(forced)[0]), { message: /may still be running on agent0/ });
+});
+
+for (const host of ["agent0", "agent1"]) {
+  test(`after a restore of etcd from before the first copy, the definition finds its data on ${host}`, (t) => {
+    const cluster = CopyCluster.running({ durability: undefined });
+    const restore = cluster.backUp();
+    cluster.define();
+    cluster.run(30 * SECOND);
+    if (host === "agent1") cluster.move();
+    cluster.run(30 * SECOND);
+    cluster.crash(cluster.liveTasks("/web")[0]!);
+    restore();
+    cluster.define();
+    cluster.run(4 * MINUTE);
+    t.deepEqual([readyOn(cluster), cluster.dataOf(), cluster.view().copies[0]!.state], [[host], cluster.writes, "current"]);
+  });
+}
+
+test("the rounds pause until a new service has fetched its snapshot", (t) => {
+  const cluster = CopyCluster.running({ durability: { everySeconds: 1 } }, 2);
+  const hosts = cluster.agents.map(({ id }) => ({ agentId: id }));
+  for (const host of hosts) cluster.operator("setAgentActive", { ...host, active: false });
+  cluster.recover({ from: cluster.view().snapshots!.at(-1)!.id, as: "/staging" });
+  cluster.run(SECOND);
+  cluster.takeOver();
+  cluster.run(30 * SECOND);
+  t.deepEqual(cluster.tasksWith("follow"), []);
+  for (const host of hosts) cluster.operator("setAgentActive", { ...host, active: true });
+  cluster.run(15 * SECOND);
+  t.deepEqual([cluster.view(0, "/staging").transfer!.stage, cluster.view().copies[0]!.state], ["done", "current"]);
+});
+
+test("I73: while the rounds pause for a new service, the copy still renews the lease", (t) => {
+  const cluster = CopyCluster.running(AUTOMATIC, Array(2).fill({ resources: "cpus:4;mem:1000;disk:8192;ports:[31000-31999]" }));
+  const follower = () => instructionIn(cluster.tasksWith("follow")[0]!);
+  const { leaseSerial } = follower();
+  cluster.apply({ id: "/filler", cpus: 1, mem: 512 });
+  cluster.run(5 * SECOND);
+  cluster.recover({ as: "/staging" });
+  cluster.run(10 * SECOND);
+  t.true(follower().isPaused && follower().leaseSerial > leaseSerial);
+  cluster.addAgent();
+  cluster.run(20 * SECOND);
+  t.deepEqual([cluster.view(0, "/staging").transfer!.stage, follower().isPaused], ["done", undefined]);
+});
+
+test("I72: the data that an older snapshot has replaced outlasts a move to a third host", (t) => {
+  const cluster = CopyCluster.running();
+  cluster.recover({ from: cluster.view().snapshots!.find(({ host }) => host === "agent0")!.id });
+  cluster.run(30 * SECOND);
+  cluster.move({ to: "agent2" });
+  cluster.run(MINUTE);
+  t.deepEqual([readyOn(cluster), cluster.volumeHosts], [["agent2"], ["agent0", "agent1", "agent2"]]);
+});
+
+test("I72: a copy with replaced data stays while it is out of service, and its successor renews the lease", (t) => {
+  const cluster = CopyCluster.running({ durability: { everySeconds: 10, onHostLoss: "recover" } });
+  cluster.recover({ from: cluster.view().snapshots!.find(({ host }) => host === "agent0")!.id });
+  cluster.run(30 * SECOND);
+  cluster.move();
+  cluster.run(MINUTE);
+  cluster.drain(cluster.agentOn("agent0"), "safe");
+  cluster.run(12 * MINUTE);
+  t.deepEqual([readyOn(cluster), cluster.volumeHosts], [["agent1"], ["agent0", "agent1", "agent2"]]);
+  const renewers = cluster.tasksWith("follow").filter((task) => instructionIn(task).leaseSerial !== undefined);
+  t.deepEqual(
+    renewers.map(({ agent }) => agent.id),
+    ["agent2"],
+  );
+});
