@@ -1,4 +1,4 @@
-// Runs a command five times through the Java driver, and continues through failovers. See docs/frameworks.md.
+// Runs a command five times through the Java driver, and continues through failovers. See docs/mesos/frameworks.md.
 //
 //     java -cp "$(mesarch classpath):mesos.jar:protobuf-java.jar" examples/HelloFramework.java [COMMAND]
 //

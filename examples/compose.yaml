@@ -1,4 +1,4 @@
-# Three masters, three etcd members and one agent, with TLS and authentication. docs/install.md explains how to build the image.
+# Three masters, three etcd members and one agent, with TLS and authentication. docs/start/install.md explains how to build the image.
 #
 #   docker compose up -d
 #   docker compose run --rm admin status

@@ -1,4 +1,4 @@
-# Runs a command five times over the Mesos HTTP API, and continues through failovers. See docs/frameworks.md.
+# Runs a command five times over the Mesos HTTP API, and continues through failovers. See docs/mesos/frameworks.md.
 #
 #     ruby examples/hello-framework.rb [COMMAND]    # MESARCH_MASTERS names masters other than those of `mesarch dev`
 

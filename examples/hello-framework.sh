@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a command five times with curl and jq, and continues through failovers. See docs/frameworks.md.
+# Runs a command five times with curl and jq, and continues through failovers. See docs/mesos/frameworks.md.
 #
 #     bash examples/hello-framework.sh [COMMAND]    # MESARCH_MASTERS names masters other than those of `mesarch dev`
 

@@ -6,7 +6,7 @@ import { Tally, type Verdict } from "./verdict.ts";
 type Range = EventOf<"autoscaleRange">["value"];
 type Resize = EventOf<"autoscaleResize">;
 
-/** The figures of docs/autoscaling.md. They are written out, so that a change of the framework's constants is noticed. */
+/** The figures of docs/apps/autoscaling.md. They are written out, so that a change of the framework's constants is noticed. */
 const SCALE_DOWN_SHARE = 0.9;
 const MIN_GROWTH_LIMIT = 4;
 /** The framework's clock has whole milliseconds. */

@@ -15,7 +15,7 @@ tests:
           - exp_labels: { job: mesarch, kind: disk, subject: "h1:/", severity: warning }
             exp_annotations:
               summary: "h1:/ has a problem of the kind disk; mesarch status shows its cause and the next step"
-              runbook_url: "docs/problems.md#kinds"
+              runbook_url: "docs/monitor/problems.md#kinds"
   - name: missing and failing backups are reported, unless they were turned off
     interval: 1m
     input_series:
@@ -30,14 +30,14 @@ tests:
           - exp_labels: { instance: m2, state: failing, severity: warning }
             exp_annotations:
               summary: The backup of m2 is overdue, or was not copied
-              runbook_url: "docs/backup-and-restore.md#automatic-backups"
+              runbook_url: "docs/recover/cluster-state.md#automatic-backups"
       - eval_time: 61m
         alertname: MesarchNoBackups
         exp_alerts:
           - exp_labels: { instance: m1, state: unconfigured, severity: warning }
             exp_annotations:
               summary: m1 has no scheduled backups
-              runbook_url: "docs/backup-and-restore.md#automatic-backups"
+              runbook_url: "docs/recover/cluster-state.md#automatic-backups"
   - name: a failover within the patience of the alert is none of its business; three are
     interval: 10s
     input_series:
@@ -62,7 +62,7 @@ tests:
             exp_annotations:
               {
                 summary: 3 failovers in an hour,
-                runbook_url: "docs/troubleshooting.md#frequent-or-slow-failovers",
+                runbook_url: "docs/recover/troubleshooting.md#frequent-or-slow-failovers",
               }
       - eval_time: 30m
         alertname: MesarchNoStandby
@@ -71,7 +71,7 @@ tests:
             exp_annotations:
               {
                 summary: "There is one master only, and nobody to take over from it",
-                runbook_url: "docs/troubleshooting.md#process-down",
+                runbook_url: "docs/recover/troubleshooting.md#process-down",
               }
   - name: lost leases count as failovers
     interval: 10s
@@ -85,7 +85,7 @@ tests:
           - exp_labels: { job: mesarch, severity: warning }
             exp_annotations:
               summary: 3 failovers in an hour
-              runbook_url: docs/troubleshooting.md#frequent-or-slow-failovers
+              runbook_url: docs/recover/troubleshooting.md#frequent-or-slow-failovers
   - name: no leader
     interval: 10s
     input_series:
@@ -100,7 +100,7 @@ tests:
             exp_annotations:
               {
                 summary: "No master leads; tasks run on, and none can be launched",
-                runbook_url: "docs/troubleshooting.md#no-leader",
+                runbook_url: "docs/recover/troubleshooting.md#no-leader",
               }
   - name: no master at all, and nobody to say so
     interval: 10s
@@ -115,14 +115,14 @@ tests:
             exp_annotations:
               {
                 summary: "No master leads; tasks run on, and none can be launched",
-                runbook_url: "docs/troubleshooting.md#no-leader",
+                runbook_url: "docs/recover/troubleshooting.md#no-leader",
               }
       - eval_time: 2m
         alertname: MesarchProcessDown
         exp_alerts:
           - exp_labels: { job: mesarch, instance: m1, severity: warning }
             exp_annotations:
-              { summary: m1 does not answer, runbook_url: "docs/troubleshooting.md#process-down" }
+              { summary: m1 does not answer, runbook_url: "docs/recover/troubleshooting.md#process-down" }
   - name: a slow failover and a slow etcd
     interval: 10s
     input_series:
@@ -159,7 +159,7 @@ tests:
             exp_annotations:
               {
                 summary: A failover in the last hour took longer than 5 s,
-                runbook_url: "docs/troubleshooting.md#frequent-or-slow-failovers",
+                runbook_url: "docs/recover/troubleshooting.md#frequent-or-slow-failovers",
               }
       - eval_time: 14m
         alertname: MesarchEtcdSlow
@@ -168,7 +168,7 @@ tests:
             exp_annotations:
               {
                 summary: etcd takes 248.5ms for one write in a hundred,
-                runbook_url: "docs/troubleshooting.md#slow-etcd",
+                runbook_url: "docs/recover/troubleshooting.md#slow-etcd",
               }
     promql_expr_test:
       - expr: job:mesarch_failovers_within_1s:ratio7d
@@ -203,7 +203,7 @@ tests:
           - exp_labels: { job: mesarch, severity: warning }
             exp_annotations:
               summary: 3 hosts are silent; services replace their instances
-              runbook_url: "docs/troubleshooting.md#lost-agents"
+              runbook_url: "docs/recover/troubleshooting.md#lost-agents"
       - eval_time: 9m
         alertname: MesarchAgentsUnreachable
         exp_alerts:
@@ -211,7 +211,7 @@ tests:
             exp_annotations:
               {
                 summary: 2 agents are unreachable; their tasks may be replaced,
-                runbook_url: "docs/troubleshooting.md#lost-agents",
+                runbook_url: "docs/recover/troubleshooting.md#lost-agents",
               }
       - { eval_time: 1m, alertname: MesarchAgentsDisconnected }
       - eval_time: 9m
@@ -221,7 +221,7 @@ tests:
             exp_annotations:
               {
                 summary: More than a third of the agents are disconnected,
-                runbook_url: "docs/troubleshooting.md#lost-agents",
+                runbook_url: "docs/recover/troubleshooting.md#lost-agents",
               }
       - eval_time: 9m
         alertname: MesarchProcessBusy
@@ -230,7 +230,7 @@ tests:
             exp_annotations:
               {
                 summary: m1 stands still for 750ms at a time,
-                runbook_url: "docs/troubleshooting.md#busy-process",
+                runbook_url: "docs/recover/troubleshooting.md#busy-process",
               }
       - eval_time: 9m
         alertname: MesarchHeapFull
@@ -239,7 +239,7 @@ tests:
             exp_annotations:
               {
                 summary: "m1 uses 95% of its heap, and ends when that is full",
-                runbook_url: "docs/troubleshooting.md#busy-process",
+                runbook_url: "docs/recover/troubleshooting.md#busy-process",
               }
 
   - name: workloads alert through a takeover and changes of state, but not when suspended or briefly down
@@ -289,7 +289,7 @@ tests:
           - exp_labels: { job: mesarch, service: /web, severity: critical }
             exp_annotations:
               summary: /web has no ready instance
-              runbook_url: docs/troubleshooting.md#unhealthy-workloads
+              runbook_url: docs/recover/troubleshooting.md#unhealthy-workloads
       - { eval_time: 4m, alertname: MesarchServiceUnhealthy }
       - eval_time: 6m
         alertname: MesarchServiceUnhealthy
@@ -297,7 +297,7 @@ tests:
           - exp_labels: { job: mesarch, service: /web, severity: warning }
             exp_annotations:
               summary: /web has been unhealthy for five minutes
-              runbook_url: docs/troubleshooting.md#unhealthy-workloads
+              runbook_url: docs/recover/troubleshooting.md#unhealthy-workloads
       - { eval_time: 2m, alertname: MesarchServiceRestarting }
       - eval_time: 10m
         alertname: MesarchServiceRestarting
@@ -305,7 +305,7 @@ tests:
           - exp_labels: { job: mesarch, service: /web, severity: warning }
             exp_annotations:
               summary: The instances of /web have restarted repeatedly within an hour
-              runbook_url: docs/troubleshooting.md#unhealthy-workloads
+              runbook_url: docs/recover/troubleshooting.md#unhealthy-workloads
       - { eval_time: 2m, alertname: MesarchRolloutFailed }
       - eval_time: 3m
         alertname: MesarchRolloutFailed
@@ -313,7 +313,7 @@ tests:
           - exp_labels: { job: mesarch, service: /web, severity: warning }
             exp_annotations:
               summary: The latest rollout of /web has failed
-              runbook_url: docs/troubleshooting.md#unhealthy-workloads
+              runbook_url: docs/recover/troubleshooting.md#unhealthy-workloads
       - { eval_time: 2m, alertname: MesarchJobFailing }
       - eval_time: 3m
         alertname: MesarchJobFailing
@@ -321,7 +321,7 @@ tests:
           - exp_labels: { job: mesarch, cron_job: backup, severity: warning }
             exp_annotations:
               summary: The job backup has failed, or cannot run
-              runbook_url: docs/troubleshooting.md#unhealthy-workloads
+              runbook_url: docs/recover/troubleshooting.md#unhealthy-workloads
       - { eval_time: 9m, alertname: MesarchJobLate }
       - eval_time: 11m
         alertname: MesarchJobLate
@@ -329,7 +329,7 @@ tests:
           - exp_labels: { job: mesarch, cron_job: report, severity: warning }
             exp_annotations:
               summary: A run of report is delayed, or was missed
-              runbook_url: docs/troubleshooting.md#unhealthy-workloads
+              runbook_url: docs/recover/troubleshooting.md#unhealthy-workloads
       - { eval_time: 14m, alertname: MesarchWorkloadsUnknown }
       - eval_time: 16m
         alertname: MesarchWorkloadsUnknown
@@ -337,7 +337,7 @@ tests:
           - exp_labels: { job: mesarch, kind: job, severity: critical }
             exp_annotations:
               summary: No active framework reports the health of jobs
-              runbook_url: docs/troubleshooting.md#unhealthy-workloads
+              runbook_url: docs/recover/troubleshooting.md#unhealthy-workloads
 
   - name: copies and backups of volumes
     interval: 1m
@@ -361,7 +361,7 @@ tests:
           - exp_labels: { job: mesarch, service: /db, severity: warning }
             exp_annotations:
               summary: The standby copy of /db is missing or old
-              runbook_url: docs/copies.md#monitoring
+              runbook_url: docs/data/copies.md#monitoring
       - { eval_time: 14m, alertname: MesarchVolumeBackupLate }
       - eval_time: 16m
         alertname: MesarchVolumeBackupLate
@@ -369,7 +369,7 @@ tests:
           - exp_labels: { job: mesarch, service: /db, severity: warning }
             exp_annotations:
               summary: The backup of the volumes of /db is missing, old or failing
-              runbook_url: docs/copies.md#monitoring
+              runbook_url: docs/data/copies.md#monitoring
       - { eval_time: 9m, alertname: MesarchVolumeDiverged }
       - eval_time: 11m
         alertname: MesarchVolumeDiverged
@@ -377,4 +377,4 @@ tests:
           - exp_labels: { job: mesarch, service: /db, severity: warning }
             exp_annotations:
               summary: Writes that the recovery of /db lacks are kept until they are purged
-              runbook_url: docs/copies.md#monitoring
+              runbook_url: docs/data/copies.md#monitoring

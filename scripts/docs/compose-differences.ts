@@ -1,5 +1,5 @@
 /**
- * The intended differences between Docker Compose and mesarch. docs/compose.md has them as a table, and `scripts/interop podman` checks
+ * The intended differences between Docker Compose and mesarch. docs/apps/compose.md has them as a table, and `scripts/interop podman` checks
  * them. A fault does not belong here.
  */
 
@@ -93,7 +93,7 @@ export const COMPOSE_DIFFERENCES: readonly ComposeDifference[] = [
   },
   {
     keys: "`user`, `cap_add`, `privileged`, host paths",
-    here: "A tenant's containers are [restricted](security.md#restricted-tasks). They run as the tenant's user, so choose images that need no root, such as `nginxinc/nginx-unprivileged`",
+    here: "A tenant's containers are [restricted](../cluster/security.md#restricted-tasks). They run as the tenant's user, so choose images that need no root, such as `nginxinc/nginx-unprivileged`",
   },
   {
     keys: "`networks`",

@@ -5,7 +5,7 @@ import { fill } from "./tables.ts";
 
 const root = join(import.meta.dirname, "../..");
 
-for (const name of globSync("docs/*.md", { cwd: root })) {
+for (const name of globSync("docs/**/*.md", { cwd: root })) {
   const page = readFileSync(join(root, name), "utf8");
   const filled = fill(page);
   if (filled === page) continue;

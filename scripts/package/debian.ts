@@ -1,4 +1,4 @@
-/** Builds the Debian package from a built checkout. docs/install.md describes what it contains. */
+/** Builds the Debian package from a built checkout. docs/start/install.md describes what it contains. */
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -104,7 +104,7 @@ function addManual(tree: Tree, root: string, build: Build): void {
   tree.copyBelow("usr/share/mesarch", join(root, "examples"), tracked("examples", "monitoring"));
   tree.write("usr/share/man/man1/mesarch.1.gz", gzipSync(template("mesarch.1"), { level: 9 }));
   const date = new Date(build.time * 1000).toUTCString().replace("GMT", "+0000");
-  const changelog = `mesarch (${debianVersion(build)}) unstable; urgency=medium\n\n  * docs/upgrade.md lists the changes.\n\n -- ${maintainer()}  ${date}\n`;
+  const changelog = `mesarch (${debianVersion(build)}) unstable; urgency=medium\n\n  * docs/upgrade/README.md lists the changes.\n\n -- ${maintainer()}  ${date}\n`;
   tree.write(`${DOC}/changelog.gz`, gzipSync(changelog, { level: 9 }));
   tree.write(`${DOC}/copyright`, template("copyright"));
 }

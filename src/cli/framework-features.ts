@@ -45,13 +45,13 @@ const CAPABILITIES: Readonly<Record<Capability, Row>> = {
   durability: {
     since: "0.4.0",
     message: `${OLD}, which would ignore durability; nothing was changed`,
-    remedy: "Upgrade all hosts first (see docs/upgrade.md), or remove the field.",
+    remedy: "Upgrade all hosts first (see docs/upgrade/README.md), or remove the field.",
   },
   sharedVolumes: { since: "0.4.0", sent: /\bsharedPath["']?\s*:/, message: `${OLD}, in which services cannot share volumes; nothing was changed` },
   networkAccess: {
     since: "0.4.0",
     message: "--service-group and --network-group need a services framework of this release",
-    remedy: "Start or upgrade it; see docs/upgrade.md.",
+    remedy: "Start or upgrade it; see docs/upgrade/README.md.",
   },
   isolation: { since: "0.4.0", ignored: /\]\.(networkGroups|allowFrom|outbound): /, message: `${OLD}, which does not isolate networks. ${REAPPLY}` },
   stableAddresses: {
@@ -101,7 +101,7 @@ export async function lacksFeature(api: Api, feature: Capability, reply: unknown
 }
 
 export function missingFeature(feature: Capability, subject: string = ""): MesarchError {
-  const { code = "refused", message, remedy = "Upgrade all hosts first; see docs/upgrade.md." } = CAPABILITIES[feature];
+  const { code = "refused", message, remedy = "Upgrade all hosts first; see docs/upgrade/README.md." } = CAPABILITIES[feature];
   return new MesarchError(code, message.split("%s").join(subject), { remedy });
 }
 

@@ -20,7 +20,7 @@ const ISSUER = "mesarch";
 const ALGORITHM = "ES256";
 const WRONG_KEY_FILE = {
   remedy:
-    "Give every master the same --authority-key file that the first master was started with. If it is lost, see docs/security.md to create a new authority.",
+    "Give every master the same --authority-key file that the first master was started with. If it is lost, see docs/cluster/security.md to create a new authority.",
 };
 
 export class Authority {

@@ -58,7 +58,7 @@ const MAX_PENDING_PER_PRINCIPAL = 20;
 const PAUSE_MS = 25;
 const CHECK_INTERVAL_MS = 60 * 60_000;
 const RETRY_MS = 5_000;
-const NO_JOINS = "Masters join with a token only in a cluster that mesarch setup created. See docs/manual-setup.md for other clusters.";
+const NO_JOINS = "Masters join with a token only in a cluster that mesarch setup created. See docs/cluster/manual-setup.md for other clusters.";
 
 export class ClusterAuthority implements Identities, Disposable {
   readonly #options: ClusterAuthorityOptions;

@@ -7,7 +7,7 @@ import { root } from "../../scripts/install/tools.ts";
 const SCENARIO_COUNT = 40;
 
 test("the failure scenarios are numbered in order, and each names existing rules that prevent it", (t) => {
-  const page = readFileSync(join(root, "docs/scenarios.md"), "utf8");
+  const page = readFileSync(join(root, "docs/protocol/scenarios.md"), "utf8");
   const scenarios = page.split("\n\n").filter((paragraph) => paragraph.startsWith('<a id="P'));
   t.is(scenarios.length, SCENARIO_COUNT);
   const rules = readRules();

@@ -158,7 +158,7 @@ test("a service of the project whose host is up counts as another moment, and a 
 });
 
 test("the manual's Compose file gives a database and its files one snapshot, and one recovery", async (t) => {
-  const page = readFileSync(new URL("../../docs/copies.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../docs/data/copies.md", import.meta.url), "utf8");
   const { group } = translate(/^## One moment[^]*?```yaml\n([^]*?)```/m.exec(page)[1]);
   const { cluster, run } = await start(
     t,

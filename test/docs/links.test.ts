@@ -47,7 +47,7 @@ test("a link's text is compared with whole parts of its target's path", (t) => {
 
 test("the manual's index lists every page", (t) => {
   const index = text("docs/README.md");
-  const missing = globSync("*.md", { cwd: join(root, "docs") }).filter((name) => name !== "README.md" && !index.includes(`](${name})`));
+  const missing = globSync("*/*.md", { cwd: join(root, "docs") }).filter((name) => !name.startsWith("protocol/") && !index.includes(`](${name})`));
   t.deepEqual(missing, []);
 });
 

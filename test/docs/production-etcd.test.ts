@@ -1,4 +1,4 @@
-/** Runs the etcd setup of docs/manual-setup.md with one member on loopback. */
+/** Runs the etcd setup of docs/cluster/manual-setup.md with one member on loopback. */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -14,7 +14,7 @@ import { runCliInProcess } from "../support/cli-in-process.ts";
 import { eventually } from "../support/eventually.ts";
 import { MesarchProcess, thriftyMaster } from "../support/mesarch-process.ts";
 
-const page = readFileSync(join(import.meta.dirname, "../../docs/manual-setup.md"), "utf8");
+const page = readFileSync(join(import.meta.dirname, "../../docs/cluster/manual-setup.md"), "utf8");
 const NO_CERTIFICATE = /^this master connects to etcd without a client certificate/;
 
 test("the etcd of the manual setup serves a master, and rejects clients without a certificate of its CA", async (t) => {

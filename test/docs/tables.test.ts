@@ -6,7 +6,7 @@ import { fill } from "../../scripts/docs/tables.ts";
 
 const root = join(import.meta.dirname, "../..");
 
-for (const name of globSync("docs/*.md", { cwd: root })) {
+for (const name of globSync("docs/**/*.md", { cwd: root })) {
   const page = readFileSync(join(root, name), "utf8");
   if (!page.includes("<!-- table: ")) continue;
   test(`the tables of ${name} are those of the code`, (t) => {
@@ -22,8 +22,8 @@ test("a table is written in its place, and one that does not exist is refused", 
   t.throws(() => fill(page.replace("daemon metrics", "nothing")), { message: /no table "nothing"/ });
 });
 
-test("docs/metrics.md lists every variable that is read", (t) => {
-  const page = readFileSync(join(root, "docs/metrics.md"), "utf8");
+test("docs/monitor/metrics.md lists every variable that is read", (t) => {
+  const page = readFileSync(join(root, "docs/monitor/metrics.md"), "utf8");
   const read = readFileSync(join(root, "src/telemetry/configuration.ts"), "utf8").match(/\bOTEL_[A-Z_]*[A-Z]\b/g)!;
   t.true(read.length > 20);
   t.deepEqual(

@@ -7,7 +7,7 @@ import { type IsolatedHost, isolatedHosts, Isolation } from "../support/isolated
 
 const BACKUPS = "/var/lib/mesarch/master/backups";
 const COPIES = "/var/tmp/copies";
-const page = readFileSync(join(import.meta.dirname, "../../docs/backup-and-restore.md"), "utf8");
+const page = readFileSync(join(import.meta.dirname, "../../docs/recover/cluster-state.md"), "utf8");
 const SCHEDULE = /^mesarch snapshot schedule [^#\n]*/m.exec(page)![0].replace("/mnt/backups", COPIES);
 let h1: IsolatedHost, h2: IsolatedHost;
 let end: (() => Promise<void>) | undefined;

@@ -1,4 +1,4 @@
-/** Runs the commands of docs/containers.md verbatim, as a non-root user in a separate network namespace. Exits with an error if one fails. */
+/** Runs the commands of docs/apps/containers.md verbatim, as a non-root user in a separate network namespace. Exits with an error if one fails. */
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
 import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -12,7 +12,7 @@ import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 
 const root = join(import.meta.dirname, "../..");
-const page = readFileSync(join(root, "docs/containers.md"), "utf8");
+const page = readFileSync(join(root, "docs/apps/containers.md"), "utf8");
 const commands = [...page.matchAll(/^```console\n([^]*?)^```/gm)].flatMap(([, block]) => block!.trim().split("\n"));
 const PROGRAMS = "mkdir bin; for name in echo httpd ls; do ln -s busybox bin/$name; done";
 const bin = mkdtempSync(join(tmpdir(), "mesarch-page-"));

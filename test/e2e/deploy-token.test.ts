@@ -1,10 +1,10 @@
-/** The workflow of docs/deploy-from-ci.md, on a cluster that `mesarch setup` created. The project's owner is an admin. */
+/** The workflow of docs/apps/deploy-from-ci.md, on a cluster that `mesarch setup` created. The project's owner is an admin. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { AppCluster } from "../support/app-cluster/cluster.ts";
 
-const page = readFileSync(join(import.meta.dirname, "../../docs/deploy-from-ci.md"), "utf8");
+const page = readFileSync(join(import.meta.dirname, "../../docs/apps/deploy-from-ci.md"), "utf8");
 const [CREATE, DEPLOY, ROLL_BACK, REVOKE] = Array.from(page.matchAll(/^```sh\n(.*?)\n```/gms), ([, block]) => block!);
 
 const quick = { minReadySeconds: 0 };

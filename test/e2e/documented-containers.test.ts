@@ -1,4 +1,4 @@
-/** The commands in docs/containers.md work as written. */
+/** The commands in docs/apps/containers.md work as written. */
 import test from "ava";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";

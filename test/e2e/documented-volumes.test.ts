@@ -1,4 +1,4 @@
-/** Runs the walk-through and the framework of docs/volumes.md as they are written. */
+/** Runs the walk-through and the framework of docs/mesos/volumes.md as they are written. */
 import { execFile } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -9,7 +9,7 @@ import { mesarch, MesarchProcess, processEnv } from "../support/mesarch-process.
 import { ownCluster } from "./own-cluster.ts";
 
 const root = join(import.meta.dirname, "../..");
-const page = readFileSync(join(root, "docs/volumes.md"), "utf8");
+const page = readFileSync(join(root, "docs/mesos/volumes.md"), "utf8");
 const blocks = (language: string): string[] =>
   [...page.matchAll(/^```(\w+)\n([^]*?)^```/gm)].flatMap(([, kind, text]) => (kind === language ? [text!] : []));
 

@@ -1,4 +1,4 @@
-/** Runs the framework of docs/frameworks.md in each language that this host has. */
+/** Runs the framework of docs/mesos/frameworks.md in each language that this host has. */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";

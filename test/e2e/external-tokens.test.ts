@@ -10,7 +10,7 @@ import { ownCluster } from "./own-cluster.ts";
 
 const ISSUER = "https://sso.example/realms/main";
 
-test("masters and agents warn without an issuer, and enforce the example of docs/configuration.md", async (t) => {
+test("masters and agents warn without an issuer, and enforce the example of docs/reference/configuration.md", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "external-tokens-"));
   t.teardown(() => rmSync(directory, { recursive: true }));
   const { privateKey, publicKey } = await generateKeyPair("ES256");
@@ -42,7 +42,7 @@ test("masters and agents warn without an issuer, and enforce the example of docs
   await Promise.all([master, agent].map((daemon) => daemon.logged(/^JWTs of any issuer are accepted/)));
   await untilStatus("the leader's warning", (out) => out.includes("warning: JWTs of any issuer are accepted"));
 
-  const page = readFileSync(join(import.meta.dirname, "../../docs/configuration.md"), "utf8");
+  const page = readFileSync(join(import.meta.dirname, "../../docs/reference/configuration.md"), "utf8");
   writeFileSync(config, `jwt-keys: ${keys}\n${/^jwt-issuer:[^`]+/m.exec(page)![0]}`);
   await master.end("SIGTERM");
   master.start();

@@ -1,4 +1,4 @@
-/** Follows docs/ingress.md on isolated hosts: a master's host, an agent's host and a client. Each test continues from the previous one. */
+/** Follows docs/network/ingress.md on isolated hosts: a master's host, an agent's host and a client. Each test continues from the previous one. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import ava from "ava";
@@ -8,7 +8,7 @@ import { type IsolatedHost, isolatedHosts, Isolation } from "../support/isolated
 
 const missing = Isolation.missing ?? missingProgram("haproxy", "keepalived", "curl");
 const test = ava.serial.skipIf(missing);
-const manual = readFileSync(join(import.meta.dirname, "../../docs/ingress.md"), "utf8");
+const manual = readFileSync(join(import.meta.dirname, "../../docs/network/ingress.md"), "utf8");
 const SERVER = "http.createServer((_, response) => response.end(os.hostname() + ' ')).listen(process.env.PORT0)";
 
 let h1: IsolatedHost, h2: IsolatedHost, client: IsolatedHost;

@@ -1,4 +1,4 @@
-/** Migrates a live cluster from open to secure by the steps in docs/security.md. No call fails, and the task keeps running. */
+/** Migrates a live cluster from open to secure by the steps in docs/cluster/security.md. No call fails, and the task keeps running. */
 import { spawnSync } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { userInfo } from "node:os";

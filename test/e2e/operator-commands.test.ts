@@ -1,4 +1,4 @@
-/** The commands of docs/commands.md and the probes, on one secured cluster of real processes. */
+/** The commands of docs/reference/commands.md and the probes, on one secured cluster of real processes. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
@@ -78,8 +78,8 @@ function watch(t, address: string, service: string): number[] {
   return statuses;
 }
 
-test.serial.skipIf(Host.missingPython)("the examples of docs/commands.md work as written", async (t) => {
-  const page = readFileSync(join(import.meta.dirname, "../../docs/commands.md"), "utf8");
+test.serial.skipIf(Host.missingPython)("the examples of docs/reference/commands.md work as written", async (t) => {
+  const page = readFileSync(join(import.meta.dirname, "../../docs/reference/commands.md"), "utf8");
   const lines = [...page.matchAll(/^```sh\n([^]*?)^```/gm)].flatMap(([, block]) => block!.split("\n")).filter((line) => line.startsWith("mesarch "));
   const HOME = secured.file("home");
   mkdirSync(HOME);

@@ -223,7 +223,7 @@ const Tools = { missing: missingUnless(can("etcdctl snapshot save") && can(`${re
 
 /** Runs the block of the manual that holds `words`, for the paths and addresses of this host. */
 function runBlock(words: string, replacements: readonly (readonly [string | RegExp, string])[]): void {
-  const blocks = readFileSync(join(root, "docs/manual-setup.md"), "utf8").matchAll(/^```sh\n(.*?)^```/gms);
+  const blocks = readFileSync(join(root, "docs/cluster/manual-setup.md"), "utf8").matchAll(/^```sh\n(.*?)^```/gms);
   const [, block] = [...blocks].find(([text]) => text.includes(words))!;
   const script = replacements.reduce((text, [from, to]) => text.replaceAll(from, to), block!);
   execFileSync("sh", ["-euc", script], { stdio: "pipe" });

@@ -1,4 +1,4 @@
-/** Runs the programs of docs/sdk.md as a user would: beside the packed package, which they import by name. */
+/** Runs the programs of docs/mesos/sdk.md as a user would: beside the packed package, which they import by name. */
 import { execFile } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -33,7 +33,7 @@ test.after.always(() => rmSync(project, { recursive: true, force: true }));
 
 /** Type-checks and runs the first program below a heading, and returns its output. */
 async function runProgram(heading: string): Promise<string> {
-  const [, section] = readFileSync(join(root, "docs/sdk.md"), "utf8").split(`# ${heading}\n`);
+  const [, section] = readFileSync(join(root, "docs/mesos/sdk.md"), "utf8").split(`# ${heading}\n`);
   const code = section.split("```ts\n")[1].split("```")[0];
   const file = join(project, `${heading.replaceAll(" ", "-")}.mts`);
   writeFileSync(file, code.replace("127.0.0.1:6050", cluster().addresses.join(",")));

@@ -14,8 +14,8 @@ const blocksOf = (name: string): string =>
     .join("\n");
 const commandsOf = (name: string): string[] => [...blocksOf(name).matchAll(/^mesarch ([^#\n]*[^#\s])/gm)].map(([, command]) => command!);
 const documented = new Set([
-  ...commandsOf("production"),
-  ...["backup-and-restore", "replace-hosts"].flatMap(commandsOf).filter((command) => /^(host|setup|snapshot) /.test(command)),
+  ...commandsOf("start/production"),
+  ...["recover/cluster-state", "cluster/hosts"].flatMap(commandsOf).filter((command) => /^(host|setup|snapshot) /.test(command)),
 ]);
 // backups.test.ts runs the command for the schedule.
 const unused = new Set([...documented].filter((command) => !command.startsWith("snapshot schedule")));
@@ -323,7 +323,7 @@ step("after the loss of all masters' hosts, a snapshot and the authority key rec
   await h1.powerOff();
   await h3.boot();
   await h3.sh(
-    `${manual("host stop --disable")}\n${page("replace-hosts")
+    `${manual("host stop --disable")}\n${page("cluster/hosts")
       .match(/^mv .*/gm)!
       .join("\n")}`,
   );

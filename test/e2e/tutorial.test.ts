@@ -1,5 +1,5 @@
 /**
- * Runs the commands of docs/tutorial.md on isolated hosts. A paragraph that begins with "On …" chooses the hosts of the next block, and a
+ * Runs the commands of docs/start/tutorial.md on isolated hosts. A paragraph that begins with "On …" chooses the hosts of the next block, and a
  * comment such as `# prints "Hello"` is an assertion. The hosts already have mesarch, so nothing is installed: test/package covers that.
  */
 import { readFileSync } from "node:fs";
@@ -14,7 +14,7 @@ import { isolatedHosts } from "../support/isolated-hosts.ts";
 
 const Local = { missing: AppCluster.missing ?? missingProgram("python3") };
 const Shop = { missing: AppCluster.missing ?? missingPostgres };
-const page = readFileSync(join(import.meta.dirname, "../../docs/tutorial.md"), "utf8");
+const page = readFileSync(join(import.meta.dirname, "../../docs/start/tutorial.md"), "utf8");
 const [localPart, hostsPart] = page.split(/^## 4\. /m);
 const INSTALLS = /^(scripts\/setup$|npm run package$|for host in .* scp |apt update )/;
 const ENVIRONMENT = "export MESARCH_TEST_TIMEOUT_SCALE=10 MESARCH_TIMEOUT=2m\n";

@@ -1,4 +1,4 @@
-/** Follows docs/production.md on the guest, for its first host only: the Debian package, then `mesarch setup`. */
+/** Follows docs/start/production.md on the guest, for its first host only: the Debian package, then `mesarch setup`. */
 import { execFile } from "node:child_process";
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";

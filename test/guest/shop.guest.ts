@@ -1,4 +1,4 @@
-/** The shop of docs/tutorial.md on a stock host with AppArmor: without a firewall, with ufw, and with firewalld. Each test continues from the one before. */
+/** The shop of docs/start/tutorial.md on a stock host with AppArmor: without a firewall, with ufw, and with firewalld. Each test continues from the one before. */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** The cluster of docs/production.md on a host with systemd. The last test reboots that host. */
+/** The cluster of docs/start/production.md on a host with systemd. The last test reboots that host. */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** Problems of docs/scenarios.md that take whole masters to show. */
+/** Problems of docs/protocol/scenarios.md that take whole masters to show. */
 import test from "ava";
 import { Masters } from "./masters.ts";
 

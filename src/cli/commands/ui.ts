@@ -7,7 +7,7 @@ import { openBrowser } from "../open-browser.ts";
 
 const HELP = `
 On a secured cluster the link logs you in with the rights of your certificate. It works once, for two minutes, and
-also while there is no leader. The browser has to trust the cluster's CA: see docs/ui.md.
+also while there is no leader. The browser has to trust the cluster's CA: see docs/monitor/ui.md.
 Other users of this machine can see the link in the process list while --open starts the browser.`;
 
 export const define: Define = (command, io) => {

@@ -40,7 +40,7 @@ const DIFFERENCES: readonly Difference[] = [
   },
   {
     affects: ({ kind }) => kind === "step",
-    text: "this is a release step, which runs once for each release. An apply that changes nothing does not repeat it; see docs/releases.md",
+    text: "this is a release step, which runs once for each release. An apply that changes nothing does not repeat it; see docs/apps/releases.md",
   },
   {
     affects: overlapsInUpdate,

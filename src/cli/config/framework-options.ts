@@ -22,7 +22,7 @@ export const frameworkOptions = {
     group,
   }),
   token: text({
-    doc: "Token that this instance exchanges for its first certificate (see docs/security.md), or the path of a file that contains it",
+    doc: "Token that this instance exchanges for its first certificate (see docs/cluster/security.md), or the path of a file that contains it",
     rewrite: fromHome,
     show: (value) => (value.startsWith("/") ? value : "…"),
     group,

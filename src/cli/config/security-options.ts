@@ -35,7 +35,7 @@ const jwtOptions = {
 
 const serverOptions = {
   acls: text({
-    doc: "Authorization rules in the ACL format of Apache Mesos: inline JSON or the path of a file; default: permissions by kind of caller (see docs/security.md)",
+    doc: "Authorization rules in the ACL format of Apache Mesos: inline JSON or the path of a file; default: permissions by kind of caller (see docs/cluster/security.md)",
     rewrite: fromHome,
     compose: JSON.stringify,
     placeholder: "json",

@@ -88,7 +88,7 @@ export function unitFile(daemon: Daemon, program = "/usr/bin/mesarch"): string {
   const config = `/etc/mesarch/${daemon}.yaml`;
   return `[Unit]
 Description=${description}
-Documentation=file:/usr/share/doc/mesarch/docs/install.md
+Documentation=file:/usr/share/doc/mesarch/docs/start/install.md
 Wants=network-online.target
 After=network-online.target ${after}
 AssertPathExists=${config}

@@ -19,7 +19,7 @@ export function checkAccess(view: HostAccessView | undefined): Finding {
     return warning(
       "private-ports",
       "anyone who can reach a host can look up all services and connect to the ports of their tasks",
-      `${first} mesarch network restrict, with --allow for load balancers and other clients outside the cluster. See docs/private-ports.md.`,
+      `${first} mesarch network restrict, with --allow for load balancers and other clients outside the cluster. See docs/network/private-ports.md.`,
     );
   }
   if (view.omittedHosts > 0) {

@@ -3,7 +3,7 @@ import type { BackupStatus } from "../../wire/gen/mesarch/v1/backup.ts";
 import { describeBackups, isScheduled } from "../output/backups.ts";
 import { type Finding, ok, someOf, warning } from "./finding.ts";
 
-const SCHEDULE = "Run mesarch snapshot schedule on each master's host, or set the masters' backup-dir. See docs/backup-and-restore.md.";
+const SCHEDULE = "Run mesarch snapshot schedule on each master's host, or set the masters' backup-dir. See docs/recover/cluster-state.md.";
 
 /** `masters` is empty if the leader is of a release without scheduled backups. */
 export function checkBackupStates(masters: readonly BackupStatus[], nowMs: number): Finding[] {

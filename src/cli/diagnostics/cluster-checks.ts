@@ -9,9 +9,9 @@ import { clusterFinding } from "./problem-findings.ts";
 
 /** Elections use no wall clock, but tokens, cron schedules and the order of log lines do. */
 const MAX_SKEW_MS = 2_000;
-const MISSING_MASTER = "Start each missing master. If its host is lost for good, run mesarch host remove NAME: see docs/replace-hosts.md.";
+const MISSING_MASTER = "Start each missing master. If its host is lost for good, run mesarch host remove NAME: see docs/cluster/hosts.md.";
 /** It does not suggest `agent gone`, which gives up the host's volumes. */
-const ABSENT_AGENTS = "Start them. Read docs/losing-a-host.md before you give up a host.";
+const ABSENT_AGENTS = "Start them. Read docs/recover/losing-a-host.md before you give up a host.";
 
 export function checkCluster(facts: ClusterFacts, now: number): Finding[] {
   const { probes } = facts;
@@ -67,7 +67,7 @@ function checkAgents({ status, agents, probes, isStale }: ClusterFacts): readonl
   const limited = Map.groupBy(present, ({ record }) => record?.shortcomings ?? "");
   limited.delete("");
   for (const [shortcomings, some] of [...limited].slice(0, 10)) {
-    problems.push(warning("agents", `${names(some)}: ${shortcomings}`, "See docs/troubleshooting.md, Agents."));
+    problems.push(warning("agents", `${names(some)}: ${shortcomings}`, "See docs/recover/troubleshooting.md, Agents."));
   }
   return lost.size > 0 ? problems : orElse(problems, ok("agents", `${counted(present.length, "agent")}, all connected`));
 }
@@ -85,7 +85,7 @@ function checkVersions({ masters, agents }: ClusterFacts): Finding {
   const groups = [...Map.groupBy(all, ({ version }) => version)];
   if (groups.length === 1) return ok("versions", `all daemons run ${groups[0]![0]}`);
   const described = groups.map(([version, daemons]) => `${version} (${someOf(daemons.map(({ name }) => name))})`);
-  return warning("versions", `the daemons run ${someOf(described)}`, "Finish the upgrade: see docs/upgrade.md.");
+  return warning("versions", `the daemons run ${someOf(described)}`, "Finish the upgrade: see docs/upgrade/README.md.");
 }
 
 function checkClocks(probes: readonly Probe[]): Finding {

@@ -16,8 +16,8 @@ const PROMOTION_FIXED_PATCH = 20;
 const UPGRADABLE_PATCH = 32;
 const SYNCS = "etcd_disk_wal_fsync_duration_seconds";
 const REMOVE_HOST = "If its host is lost for good, find its name with mesarch host members, and run mesarch host remove NAME.";
-const RESTORE = "If most members have lost their data, run mesarch snapshot restore FILE --new-etcd: see docs/backup-and-restore.md.";
-const FREE_SPACE = "Run mesarch host compact-etcd. See docs/troubleshooting.md, etcd is full.";
+const RESTORE = "If most members have lost their data, run mesarch snapshot restore FILE --new-etcd: see docs/recover/cluster-state.md.";
+const FREE_SPACE = "Run mesarch host compact-etcd. See docs/recover/troubleshooting.md, etcd is full.";
 
 export function checkEtcdMembers(members: readonly MemberReport[], hasClientCertificate: boolean): Finding[] {
   const reached = members.filter(({ status }) => status !== undefined);
@@ -42,7 +42,7 @@ function checkMembership(members: readonly MemberReport[]): readonly Finding[] {
   });
   const cluster = storeCluster(members, undefined, false);
   const doubts = cluster === undefined || problems.length > 0 ? [] : doubtsOf(members, cluster);
-  problems.push(...doubts.map((doubt) => warning("etcd-members", doubt, "See docs/troubleshooting.md, etcd.")));
+  problems.push(...doubts.map((doubt) => warning("etcd-members", doubt, "See docs/recover/troubleshooting.md, etcd.")));
   const voters = members.find((member) => member.voters !== undefined)?.voters;
   if (voters !== undefined && (voters < 3 || voters % 2 === 0)) {
     const survived = Math.floor((voters - 1) / 2);
@@ -62,7 +62,7 @@ function checkMembership(members: readonly MemberReport[]): readonly Finding[] {
 
 function checkSpace({ address, status, alarms, metrics }: MemberReport): Finding {
   if (alarms.includes("CORRUPT"))
-    return failure("etcd-space", `${address} reports corrupt data`, "Replace the corrupt member: see docs/replace-hosts.md.");
+    return failure("etcd-space", `${address} reports corrupt data`, "Replace the corrupt member: see docs/cluster/hosts.md.");
   if (alarms.includes("NOSPACE")) return failure("etcd-space", `${address} is full, and refuses writes`, FREE_SPACE);
   const quota = status!.quotaBytes || (metrics.get("etcd_server_quota_backend_bytes") ?? 0);
   const used = `${address} uses ${measuredSize(status!.inUseBytes)} of ${quota > 0 ? measuredSize(quota) : "an unknown quota"}`;
@@ -87,7 +87,7 @@ function checkSyncs({ address, metrics }: MemberReport): Finding[] {
 function checkUpgradePath(members: readonly MemberReport[]): Finding[] {
   const patch = Math.min(...members.map(({ status }) => Number(/^3\.5\.(\d+)/.exec(status!.version)?.[1] ?? Infinity)));
   if (patch >= UPGRADABLE_PATCH) return [];
-  const remedy = `Before you upgrade to etcd 3.6, run 3.5.${UPGRADABLE_PATCH} or a later 3.5 on every member. See docs/upgrade.md, etcd.`;
+  const remedy = `Before you upgrade to etcd 3.6, run 3.5.${UPGRADABLE_PATCH} or a later 3.5 on every member. See docs/upgrade/README.md, etcd.`;
   if (patch < PROMOTION_FIXED_PATCH && members.some(({ voters = 1 }) => voters > 1)) {
     return [warning("etcd-upgrade", `etcd 3.5.${patch} does not persist that joined members vote, so they may not start on 3.6`, remedy)];
   }

@@ -17,7 +17,7 @@ export function checkProtection(settings: NetworkSettings, agents: readonly Agen
     problems.push(failure("isolation", message, "mesarch network list shows why. Upgrade or repair those hosts, or drain them."));
   }
   if (isSecured && settings.isIsolated !== true) {
-    const remedy = "Run mesarch network isolate, which first lists what it would block. See docs/isolation.md.";
+    const remedy = "Run mesarch network isolate, which first lists what it would block. See docs/network/isolation.md.";
     problems.push(warning("isolation", "every container can connect to every other, whoever owns it", remedy));
   }
   return orElse(problems, ok("isolation", `the cluster network is ${describeProtection(settings)}`));

@@ -7,6 +7,6 @@ export function checkVolumes(report: ProtectionReport | undefined, nowMs: number
   if (report === undefined || report.total === 0) return [];
   const findings = report.listed.filter(({ warnings }) => warnings.length === 0).map((volumes) => ok("volumes", describeVolumes(volumes, nowMs)));
   const summary = ok("volumes", summarizeProtection(report));
-  const remedy = `To survive the loss of a host, add durability: { copies: 1 } to ${report.recommended.join(", ")}. See docs/copies.md.`;
+  const remedy = `To survive the loss of a host, add durability: { copies: 1 } to ${report.recommended.join(", ")}. See docs/data/copies.md.`;
   return [report.recommended.length === 0 ? summary : { ...summary, remedy }, ...findings];
 }

@@ -38,7 +38,7 @@ function unless(lost: boolean, names: string, text: string): Rules {
 
 const authentication: Rule = (value) =>
   switchOf(value) === true
-    ? { options: { "require-security": "true" }, note: ["action", "require-security applies to every API and needs TLS: see docs/security.md"] }
+    ? { options: { "require-security": "true" }, note: ["action", "require-security applies to every API and needs TLS: see docs/cluster/security.md"] }
     : { note: ["unneeded", "authentication is off by default"] };
 
 function sharedRules(daemon: Daemon): Rules {
@@ -50,7 +50,7 @@ function sharedRules(daemon: Daemon): Rules {
     advertise_ip: renamed("advertise-host"),
     logging_level: renamed("log-level"),
     log_dir: (value) => ({ options: { "log-file": `${value.replace(/(?<!\/)\/+$/, "")}/mesarch-${daemon}.log` } }),
-    ...noted("action", TLS_VARIABLES, "set tls-cert, tls-key and tls-ca, or use the built-in CA: see docs/security.md"),
+    ...noted("action", TLS_VARIABLES, "set tls-cert, tls-key and tls-ca, or use the built-in CA: see docs/cluster/security.md"),
     ...noted("action", "ip_discovery_command ip6_discovery_command", "set advertise-host, or cloud"),
     ...unneeded("quiet logbufsecs initialize_driver_logging external_log_file", "logs go to log-file, or else to standard error"),
     ...unneeded("hostname_lookup", "names are never looked up"),
@@ -100,7 +100,7 @@ const masterRules: Rules = {
      max_operator_event_stream_subscribers registry_max_agent_count offer_constraints_re2_max_mem offer_constraints_re2_max_program_size`,
     "this limit cannot be configured",
   ),
-  ...unsupported("publish_per_framework_metrics", "see docs/metrics.md"),
+  ...unsupported("publish_per_framework_metrics", "see docs/monitor/metrics.md"),
 };
 
 const masters: Rule = (value) => {
@@ -186,7 +186,7 @@ const agentRules: Rules = {
      gc_non_executor_container_sandboxes max_completed_executors_per_framework revocable_cpu_low_priority`,
     "this cannot be configured",
   ),
-  ...unsupported("perf_events perf_interval perf_duration cgroups_cpu_enable_pids_and_tids_count network_cni_metrics", "see docs/metrics.md"),
+  ...unsupported("perf_events perf_interval perf_duration cgroups_cpu_enable_pids_and_tids_count network_cni_metrics", "see docs/monitor/metrics.md"),
 };
 
 const RULES: Readonly<Record<Daemon, Rules>> = { master: masterRules, agent: agentRules };

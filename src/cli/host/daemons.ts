@@ -153,6 +153,6 @@ export async function waitForAgent(host: Host, { key, chain: cert, authorities: 
 
 export function otherClusterError(what: string): MesarchError {
   return new MesarchError("conflict", `this host has ${what} of another cluster`, {
-    remedy: "Nothing was changed. To use this host in a new cluster, see docs/replace-hosts.md.",
+    remedy: "Nothing was changed. To use this host in a new cluster, see docs/cluster/hosts.md.",
   });
 }

@@ -18,7 +18,7 @@ const STATE = "initial-cluster-state";
 
 export const AFTER_DATA_LOSS =
   "Join it to the other masters with mesarch join --master. If no host has etcd's data, run mesarch snapshot restore FILE --new-etcd: " +
-  "see docs/backup-and-restore.md.";
+  "see docs/recover/cluster-state.md.";
 
 /** Such a member exits at every start, and etcd's log names no remedy. */
 export async function refuseLostData(host: Host): Promise<void> {

@@ -67,7 +67,7 @@ export async function requireMovable(host: Host, previous: string): Promise<void
   // This host may be a copy of a member that still runs.
   if (await hasEtcd(previous)) {
     throw new MesarchError("conflict", `an etcd member still answers at ${previous}`, {
-      remedy: "Nothing was changed. If it is this host's, first run mesarch host stop etcd. Otherwise see docs/replace-hosts.md.",
+      remedy: "Nothing was changed. If it is this host's, first run mesarch host stop etcd. Otherwise see docs/cluster/hosts.md.",
     });
   }
   const known = (await readText(host.paths.etcdMembers))?.match(/\S+/g) ?? [];
@@ -76,7 +76,7 @@ export async function requireMovable(host: Host, previous: string): Promise<void
   const silent = others.filter((_, index) => !answers[index]);
   if (2 * silent.length < others.length + 1) return;
   throw new MesarchError("unavailable", `etcd would have no quorum, because no member answers at ${silent.join(", ")}`, {
-    remedy: "Nothing was changed. Start those hosts. If their addresses have changed too, see docs/replace-hosts.md.",
+    remedy: "Nothing was changed. Start those hosts. If their addresses have changed too, see docs/cluster/hosts.md.",
   });
 }
 

@@ -108,7 +108,7 @@ async function refuseManualSetup(paths: HostPaths): Promise<void> {
   const found = hasOwnEtcd ? master : signs.find((path) => existsSync(path));
   if (found === undefined) return;
   throw new MesarchError("conflict", `this host was set up manually: it has ${found}, but no ${paths.record}`, {
-    remedy: "Nothing was changed. To start over, see docs/replace-hosts.md.",
+    remedy: "Nothing was changed. To start over, see docs/cluster/hosts.md.",
   });
 }
 

@@ -51,7 +51,7 @@ export function publicAddressNote(address: string): string | undefined {
   - the ports of this host's daemons, which require credentials, and those of its ingress
   - public ports of tasks, and any port that a task on the host's network opens without declaring it
   - all ports of tasks (31000-32000) and the DNS of services (8053), if the cluster does not restrict access
-  Prefer a private network, with --address. See docs/private-ports.md.`;
+  Prefer a private network, with --address. See docs/network/private-ports.md.`;
 }
 
 /** The URLs of routes show the host's address in the cluster. `listenIp` is the ingress's option `ip`. */

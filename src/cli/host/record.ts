@@ -65,10 +65,10 @@ export function decideRecord(request: HostRequest, before: HostRecord | undefine
   }
   const canMove = (facts.previousAddress ?? "own") !== "own";
   if (isMember && (name !== before.name || (address !== before.address && !canMove))) {
-    throw conflict(`this host is the etcd member ${before.name} at ${before.address}`, "To change its name or address, see docs/replace-hosts.md.");
+    throw conflict(`this host is the etcd member ${before.name} at ${before.address}`, "To change its name or address, see docs/cluster/hosts.md.");
   }
   if (request.role === "first" && before !== undefined && before.role !== "first" && !isMember) {
-    throw conflict("this host has joined a cluster, or has begun to", "Run mesarch join again. To start over, see docs/replace-hosts.md.");
+    throw conflict("this host has joined a cluster, or has begun to", "Run mesarch join again. To start over, see docs/cluster/hosts.md.");
   }
   if (before !== undefined && init !== before.init) throw conflict(`this host was set up with --init ${before.init}`, "Omit --init.");
   const keepsDaemons = request.without === undefined && before !== undefined && before.role !== "agent";

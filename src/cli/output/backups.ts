@@ -8,7 +8,7 @@ export function isScheduled({ state }: BackupStatus): boolean {
 
 export function describeBackups(masters: readonly BackupStatus[], nowMs: number): string {
   if (masters.every(({ state }) => state === "disabled")) return "off";
-  if (!masters.some(isScheduled)) return "none are scheduled; see docs/backup-and-restore.md";
+  if (!masters.some(isScheduled)) return "none are scheduled; see docs/recover/cluster-state.md";
   const each = masters.map((backup) => `${backup.master} ${latest(backup, nowMs)}`).join(", ");
   return masters.some(({ copies }) => copies) ? each : `${each}; no copy command`;
 }

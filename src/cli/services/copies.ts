@@ -81,7 +81,7 @@ async function listCopies(client: Client, name: string): Promise<void> {
   const indexes = (await call(client, { path: pathOf("copies", service.id) })) as IndexCopiesView[];
   await client.list(rows, indexes.flatMap(rowsOf));
   if (indexes.length === 0) client.note(`${service.id} has no volumes`);
-  else if (service.app.durability === undefined) client.note("To get a copy, add durability: { copies: 1 } to its definition. See docs/copies.md.");
+  else if (service.app.durability === undefined) client.note("To get a copy, add durability: { copies: 1 } to its definition. See docs/data/copies.md.");
   if (service.volumeBackups !== undefined) client.note(`To list its backups, run mesarch service backups ${service.id}.`);
   for (const line of protectionLines(service)) if (line.startsWith("warning")) client.note(printable(line));
   const reasons = indexes.flatMap(({ copies }) => copies.flatMap(({ image }) => image?.message ?? []));

@@ -25,7 +25,7 @@ export function noteUncopied({ note }: Client, uncopied: readonly CopyRecommenda
   }
   const line = isCompose ? "x-mesarch: { durability: { copies: 1 } }" : "durability: { copies: 1 }";
   note(`To get a copy, add this line to the ${isCompose ? "service" : "definition"}: ${line}`);
-  note("A database with a copy commits about half as fast. To decide against one, write copies: 0. See docs/copies.md.");
+  note("A database with a copy commits about half as fast. To decide against one, write copies: 0. See docs/data/copies.md.");
 }
 
 /** Call this after the rollout. It never fails the command, whose change has succeeded. */

@@ -94,7 +94,7 @@ export function momentWarnings(recoveries: readonly Recovery[], scope: RecoveryS
         ? `${first} has the data of ${new Date(oldest.moment).toISOString()}, while ${last} keeps its current data`
         : `the data of ${first} is ${age(newest.moment - oldest.moment)} older than that of ${last}`;
     return [
-      `the moments differ: ${difference}. One may refer to data that the other lacks, so check them. To prevent this, see "One moment" in docs/copies.md`,
+      `the moments differ: ${difference}. One may refer to data that the other lacks, so check them. To prevent this, see "One moment" in docs/data/copies.md`,
     ];
   });
 }

@@ -76,7 +76,7 @@ export async function restoreSnapshot(port: SnapshotRestorePort, snapshot: Snaps
   } catch (cause) {
     throw new MesarchError("unavailable", "the restore has not finished, and no master can start until it has", {
       cause,
-      remedy: "Run the command again. If etcd is full, see docs/troubleshooting.md first.",
+      remedy: "Run the command again. If etcd is full, see docs/recover/troubleshooting.md first.",
     });
   }
   return generation;

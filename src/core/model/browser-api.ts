@@ -1,4 +1,4 @@
-/** The paths and JSON documents that masters serve to the web UI. docs/ui.md describes them. */
+/** The paths and JSON documents that masters serve to the web UI. docs/monitor/ui.md describes them. */
 import type { ErrorCode } from "../../util/base/errors.ts";
 import type { OperatorEvent } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { EpochId } from "../../wire/gen/mesarch/v1/registry.ts";

@@ -133,7 +133,7 @@ function recoveryStep({ id, app }: ServiceView, { index, host, hostState, copies
   if (transfer?.kind === "recovery" && transfer.stage !== "done" && transfer.stage !== "failed")
     return { remedy: "A recovery is in progress.", commands: look };
   if (best?.takenAt === undefined)
-    return { remedy: `Instance ${index} has no copy, so bring ${host} back. docs/losing-a-host.md has the other choices.`, commands: look };
+    return { remedy: `Instance ${index} has no copy, so bring ${host} back. docs/recover/losing-a-host.md has the other choices.`, commands: look };
   const flags = hostState === "gone" ? [] : ["--host-is-off"];
   const wait = leaseSecondsOf(app) === undefined ? `Wait for ${host}, which loses nothing` : `Wait for ${host} or for an automatic recovery`;
   const first = hostState === "gone" ? "Continue" : `${wait}. Or switch ${host} off, and continue`;

@@ -296,7 +296,7 @@ const Curl = { missing: missingProgram("curl") };
 
 test.skipIf(Curl.missing)("the examples in the manual work as written", async (t) => {
   const { port } = await serve(t);
-  const examples = readFileSync("docs/mesos.md", "utf8").match(/^curl .*localhost:5051.*$/gm)!;
+  const examples = readFileSync("docs/mesos/compatibility.md", "utf8").match(/^curl .*localhost:5051.*$/gm)!;
   t.true(examples.length > 5);
   for (const example of examples) {
     const { stdout } = await promisify(exec)(example.replace("curl ", "curl -sf ").replace(":5051", `:${port}`));

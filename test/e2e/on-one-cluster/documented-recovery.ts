@@ -8,7 +8,7 @@ import type { ProcessCluster } from "../../support/process-cluster.ts";
 import { shared } from "./cluster.ts";
 import { services } from "../traffic.ts";
 
-const pages = ["backup-and-restore", "replace-hosts", "troubleshooting", "manual-setup"];
+const pages = ["recover/cluster-state", "cluster/hosts", "recover/troubleshooting", "cluster/manual-setup"];
 const read = (name: string): string => readFileSync(join(import.meta.dirname, `../../../docs/${name}.md`), "utf8");
 // The earlier sections of the manual setup are not about recovery. test/e2e/setup.test.ts runs `host`, `setup` and `snapshot`,
 // and `doctor` and `service accept-restore` have their own tests.

@@ -1,4 +1,4 @@
-/** Runs the code that users copy: the examples and the framework in docs/concepts.md. */
+/** Runs the code that users copy: the examples and the framework in docs/start/concepts.md. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -46,8 +46,8 @@ test.serial(
   }),
 );
 
-test.serial("the framework in docs/concepts.md runs as written", async (t) => {
-  const [, code] = /```ts\n([^]*?)```/.exec(readFileSync(join(root, "docs/concepts.md"), "utf8"))!;
+test.serial("the framework in docs/start/concepts.md runs as written", async (t) => {
+  const [, code] = /```ts\n([^]*?)```/.exec(readFileSync(join(root, "docs/start/concepts.md"), "utf8"))!;
   const directory = await mkdtemp(join(tmpdir(), "mesarch-readme-"));
   t.teardown(() => rm(directory, { recursive: true, force: true }));
   const file = join(directory, "hello.mts");

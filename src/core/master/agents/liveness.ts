@@ -118,7 +118,7 @@ function brakeMs(state: MasterState, tx: Tx): number {
       cause: "agents-away",
       message:
         `${away} of ${members} agents are disconnected, more than a third, so none is marked unreachable. ` +
-        "Look for a common cause. Read docs/losing-a-host.md before you give up a host",
+        "Look for a common cause. Read docs/recover/losing-a-host.md before you give up a host",
     });
     return settings.agentPingIntervalMs;
   }

@@ -22,7 +22,7 @@ type WarningRule = Pick<Problem, "kind" | "subject" | "severity" | "title">;
 /** Launches are refused at 80 %. */
 export const ETCD_WARNING_SHARE = 0.6;
 export const DISK_REMEDY = "Delete files there, or enlarge the file system. Programs that write to it fail when it is full.";
-const UNTYPED_REMEDY = "Look up this message in docs/troubleshooting.md.";
+const UNTYPED_REMEDY = "Look up this message in docs/recover/troubleshooting.md.";
 /** These describe a choice of configuration, and no fault. */
 const SECURITY_WARNINGS: ReadonlySet<string | undefined> = new Set(["open", "anyIssuer"]);
 
@@ -106,7 +106,7 @@ export function masterProblem(master: MissingMaster, isManaged: boolean, isMembe
     severity: "warning",
     title: `Master ${name} is missing`,
     cause: `${describeMissingMaster(master, isManaged)}${member}`,
-    remedy: `If its host is lost for good, see docs/replace-hosts.md. Otherwise start it on ${name}.`,
+    remedy: `If its host is lost for good, see docs/cluster/hosts.md. Otherwise start it on ${name}.`,
     commands: isManaged ? [command("host start")] : [],
   };
 }
@@ -157,7 +157,7 @@ export function describeFailingBackups({ master, problem }: BackupStatus): strin
 function backupProblem(backup: BackupStatus): Problem[] {
   if (backup.problem === undefined) return [];
   const subject = `etcd on ${backup.master}`;
-  const remedy = "Correct the cause on that master's host. It retries within ten minutes. See docs/backup-and-restore.md.";
+  const remedy = "Correct the cause on that master's host. It retries within ten minutes. See docs/recover/cluster-state.md.";
   const title = `The backups of ${subject} are failing`;
   return [{ kind: "backup", subject, severity: "warning", title, cause: describeFailingBackups(backup), remedy, commands: [] }];
 }

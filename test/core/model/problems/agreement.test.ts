@@ -158,7 +158,7 @@ test("the scenes and the manual cover every kind", (t) => {
 
 /** From the table in the manual. */
 function alertsByKind(): Map<string, string[]> {
-  const rows = readFileSync(join(root, "docs/problems.md"), "utf8").matchAll(/^\| `(\w+)` \|.*\| (`Mesarch.*) \|$/gm);
+  const rows = readFileSync(join(root, "docs/monitor/problems.md"), "utf8").matchAll(/^\| `(\w+)` \|.*\| (`Mesarch.*) \|$/gm);
   return new Map(Array.from(rows, ([, kind, alerts]) => [kind!, alerts!.match(/Mesarch\w+/g)!]));
 }
 

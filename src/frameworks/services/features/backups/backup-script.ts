@@ -41,7 +41,7 @@ const PROBLEMS: Readonly<Record<Exclude<keyof typeof EXIT, "otherData">, string>
   unchecked: "the data was saved, but the check of the repository did not finish. Check the S3 server, or raise durability.backup.timeoutSeconds",
   damaged:
     "the repository is damaged, so even its newest backups may not restore. Set durability.backup.repository to a new path, and apply the " +
-    "definition: a complete backup follows. To repair this one instead, see docs/volume-backups.md",
+    "definition: a complete backup follows. To repair this one instead, see docs/data/volume-backups.md",
   password: "the password does not open the repository. Correct the secret in durability.backup.secrets.password",
   bucket: "the bucket does not exist. Create it, or correct durability.backup.repository",
   keys: "the S3 server refuses the keys. Check the secrets for accessKeyId and secretAccessKey, their rights to the bucket, and the region",
@@ -60,7 +60,7 @@ const PROBLEMS: Readonly<Record<Exclude<keyof typeof EXIT, "otherData">, string>
   noConfig:
     "the repository has files but no config, as after an interrupted creation. Set durability.backup.repository to a new path, or, " +
     "if the repository has only the folder keys, delete that",
-  corrupt: "the repository is damaged. Choose another backup to restore, or a new path to back up to. To repair it, see docs/volume-backups.md",
+  corrupt: "the repository is damaged. Choose another backup to restore, or a new path to back up to. To repair it, see docs/data/volume-backups.md",
   server: "the S3 server responds with errors. Check its state",
 };
 

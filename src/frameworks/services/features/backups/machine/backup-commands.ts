@@ -126,5 +126,5 @@ function entryOf(state: State, id: string, index: number): IndexBackups {
 }
 
 export function noBackups(id: string): MesarchError {
-  return new MesarchError("invalid", `${id} has no backups`, { remedy: "Add durability.backup to its definition. See docs/volume-backups.md." });
+  return new MesarchError("invalid", `${id} has no backups`, { remedy: "Add durability.backup to its definition. See docs/data/volume-backups.md." });
 }

@@ -11,7 +11,7 @@ import org.apache.mesos.Protos.Status;
 import org.apache.mesos.Protos.TaskState;
 import org.apache.mesos.Protos.TaskStatus;
 
-/** Replaces the native executor driver with a client of the agent's HTTP API. See docs/java.md. */
+/** Replaces the native executor driver with a client of the agent's HTTP API. See docs/mesos/java.md. */
 public class MesosExecutorDriver implements ExecutorDriver {
   private static final String OUTBOX_FULL = "More than 64 MiB of updates and messages are waiting for the agent";
 

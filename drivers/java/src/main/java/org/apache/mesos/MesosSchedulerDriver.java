@@ -29,7 +29,7 @@ import org.apache.mesos.Protos.TaskStatus;
 import org.apache.mesos.scheduler.OfferConstraintsPlaceholder;
 import org.apache.mesos.scheduler.Protos.OfferConstraints;
 
-/** Replaces the native scheduler driver with a client of mesarch's HTTP API. See docs/java.md. */
+/** Replaces the native scheduler driver with a client of mesarch's HTTP API. See docs/mesos/java.md. */
 public class MesosSchedulerDriver implements SchedulerDriver {
   static {
     OfferConstraintsPlaceholder.defineIfMissing();
