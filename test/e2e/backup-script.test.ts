@@ -61,7 +61,10 @@ function setUp(t, helpers: "busybox" | "host" = "busybox") {
 
 for (const helpers of ["busybox", "host"] as const)
   test(`retention and restores keep services, instances and lineages apart, with the programs of ${helpers}`, async (t) => {
-    const { root, data, expect, backUp, list } = setUp(t, helpers);
+    const { directory, root, data, wrap, expect, backUp, list } = setUp(t, helpers);
+    // A restore by time counts in whole seconds, and a fast machine makes several backups in one. So each backup gets its own second.
+    const count = join(directory, "count");
+    wrap(`case "$*" in *--force*) echo >>${count}; set -- "$@" --time "2020-01-01 00:00:0$(grep -c '' ${count})";; esac`);
     const restore = (status, from, index = 0) => expect(status, { action: "restore", index, from });
     t.deepEqual(await list(), []);
     writeFileSync(join(data, "sparse"), "");
