@@ -95,11 +95,12 @@ const benchmarks: Readonly<Record<string, Entry>> = {
   scale: { run: scale, profile: "cpu", optional: true },
   growth: { run: growth, profile: "cpu", optional: true },
   nomad: { run: nomad, profile: "cpu", optional: true },
+  "host-at-rest": { run: onIsolatedHosts(async () => (await import("./host-at-rest.ts")).hostAtRest), profile: "cpu", optional: true },
   "host-loss": { run: onIsolatedHosts(async () => (await import("./host-loss/host-loss.ts")).hostLoss), profile: "cpu", optional: true },
 };
 
 /** The benchmarks that have figures for `--against`. */
-const COMPARABLE = ["crash", "handover", "launches", "lives", "everyday", "processes", "idle", "reregister", "memory", "growth"];
+const COMPARABLE = ["crash", "handover", "launches", "lives", "everyday", "processes", "idle", "reregister", "memory", "growth", "host-at-rest"];
 
 /** Enough to see where the time goes. */
 const PROFILED_ROUNDS = 3;

@@ -17,6 +17,11 @@ export function proportionalMb(pid: number): number {
   return kilobytes(`/proc/${pid}/smaps_rollup`, "Pss") / 1024;
 }
 
+/** Resident memory in MiB that no file backs. */
+export function privateMb(pid: number): number {
+  return kilobytes(`/proc/${pid}/status`, "RssAnon") / 1024;
+}
+
 const TICKS_PER_SECOND = 100;
 
 /** Processor time used so far, in seconds. Does not depend on what else the machine does, as rates do. */

@@ -19,7 +19,7 @@ import { missingUnless, Root } from "./prerequisites.ts";
 import { type Remote, RemoteModule } from "./remote-module.ts";
 import { ControlGroups } from "../../src/agent/containers/cgroups/control-groups.ts";
 
-const checkout = join(import.meta.dirname, "../..");
+const THIS_CHECKOUT = join(import.meta.dirname, "../..");
 const NAMESPACES = ["--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"];
 /** All hosts share Node's compile cache. Their users can write to it, but its parent directory keeps out those of this machine. */
 const NODE_COMPILE_CACHE = "/run/compiled";
@@ -45,7 +45,7 @@ const BOOT = `
   echo "$3" > /proc/sys/kernel/hostname
   mkdir -p $disk/run $disk/root $disk/var/tmp $disk/etc
   chmod 1777 $disk/var/tmp
-  [ -e $disk/etc/passwd ] || for file in passwd group nsswitch.conf ld.so.cache alternatives; do [ ! -e /etc/$file ] || cp -a /etc/$file $disk/etc; done
+  [ -e $disk/etc/passwd ] || for file in passwd group nsswitch.conf ld.so.cache localtime alternatives; do [ ! -e /etc/$file ] || cp -a /etc/$file $disk/etc; done
   echo "127.0.0.1 localhost $3" > $disk/etc/hosts
   mount -t tmpfs -o mode=755 tmpfs $disk/run
   mkdir $disk/run/bin $disk/run/checkout
@@ -86,12 +86,13 @@ export class IsolatedHost {
   readonly ownDisk: JournaledDisk | undefined;
   readonly #enter: readonly string[];
   readonly #switch: string;
-  readonly #runsContainers: boolean;
+  readonly #options: IsolatedHostsOptions;
   readonly #modules: RemoteModule[] = [];
   #init: ChildProcess | undefined;
 
-  constructor(name: string, plan: NamespacePlan, directory: string, runsContainers: boolean, diskMebibytes?: number) {
-    this.#runsContainers = runsContainers;
+  constructor(name: string, plan: NamespacePlan, directory: string, options: IsolatedHostsOptions) {
+    const { diskMebibytes, savesCpu = true } = options;
+    this.#options = options;
     const network = namespaces(plan);
     this.name = name;
     this.address = network.host(name);
@@ -101,15 +102,16 @@ export class IsolatedHost {
     mkdirSync(this.disk, { recursive: true });
     this.ownDisk = diskMebibytes === undefined ? undefined : new JournaledDisk(this.disk, diskMebibytes);
     // Otherwise each agent would allocate gigabytes of this machine's disk.
-    const variables = Object.entries({ MESARCH_RESERVE_DISK: "off", ...CPU_SAVING_ENV }).map(([key, value]) => `${key}=${value}\n`);
+    const variables = Object.entries({ MESARCH_RESERVE_DISK: "off", ...(savesCpu && CPU_SAVING_ENV) }).map(([key, value]) => `${key}=${value}\n`);
     if (this.ownDisk === undefined) this.write("/etc/mesarch/environment", variables.join(""));
   }
 
   async boot(): Promise<void> {
     await this.setLink("up");
     await this.ownDisk?.mount();
+    const { checkout = THIS_CHECKOUT, runsContainers = false } = this.#options;
     const program = [...mesarch.slice(0, -1), `/run/checkout/${mesarch.at(-1)}`].join(" ");
-    const args = [this.disk, checkout, this.name, process.execPath, realpathSync((await findEtcd()).path), program, String(this.#runsContainers)];
+    const args = [this.disk, checkout, this.name, process.execPath, realpathSync((await findEtcd()).path), program, String(runsContainers)];
     // An agent expects to lose unsynced writes only together with its boot id.
     args.push(String(this.ownDisk !== undefined));
     const [nsenter, ...rest] = [...this.#enter, "unshare", ...NAMESPACES, "sh", "-ec", `umask 022; ${BOOT}`, "sh", ...args];
@@ -197,17 +199,18 @@ interface IsolatedHostsOptions {
   readonly runsContainers?: boolean;
   /** Each host gets a journaled file system of this size. */
   readonly diskMebibytes?: number;
+  /** The built checkout that the hosts run. Default: this one. */
+  readonly checkout?: string | undefined;
+  /** If false, daemons start with the environment of a real host. */
+  readonly savesCpu?: boolean;
 }
 
 /** Boots hosts named h1, h2 and so on, in one subnet. */
-export async function isolatedHosts(
-  count: number,
-  { runsContainers = false, diskMebibytes }: IsolatedHostsOptions = {},
-): Promise<{ hosts: IsolatedHost[]; end(): Promise<void> }> {
+export async function isolatedHosts(count: number, options: IsolatedHostsOptions = {}): Promise<{ hosts: IsolatedHost[]; end(): Promise<void> }> {
   const belongings = Belongings.open();
   const plan = { prefix: `hosts-${process.pid}`, nodes: Array.from({ length: count }, (_, index) => `h${index + 1}`) };
   await makeNamespaces(plan, belongings);
-  const hosts = plan.nodes.map((name) => new IsolatedHost(name, plan, belongings.directory, runsContainers, diskMebibytes));
+  const hosts = plan.nodes.map((name) => new IsolatedHost(name, plan, belongings.directory, options));
   // For an interrupted run. The hosts end by themselves, because their standard input closes.
   const onExit = (): void => {
     for (const name of ["switch", ...plan.nodes]) spawnSync(find("ip")!, ["netns", "delete", `${plan.prefix}-${name}`]);
@@ -220,7 +223,7 @@ export async function isolatedHosts(
     hosts,
     async end() {
       await Promise.all(hosts.map((host) => host.powerOff()));
-      if (runsContainers) await removeControlGroups(hosts);
+      if (options.runsContainers) await removeControlGroups(hosts);
       for (const host of hosts) host.ownDisk?.abandon();
       await belongings.undo();
       process.off("exit", onExit);

@@ -20,9 +20,9 @@ export class ThreeHosts extends HostCluster {
   #hasIngresses = false;
 
   /** `configs` has the text of configuration files, by daemon. */
-  static async start(configs: Readonly<Record<string, string>> = {}, { hasIngresses = false } = {}): Promise<ThreeHosts> {
+  static async start(configs: Readonly<Record<string, string>> = {}, { hasIngresses = false, hostOptions = {} } = {}): Promise<ThreeHosts> {
     await using onFailure = new AsyncDisposableStack();
-    const cluster = onFailure.use(new ThreeHosts(await isolatedHosts(4)));
+    const cluster = onFailure.use(new ThreeHosts(await isolatedHosts(4, hostOptions)));
     cluster.#hasIngresses = hasIngresses;
     await cluster.setUp({ agent: "cgroups: off\nresources: cpus:4;mem:4096\n", ...configs });
     // The client looks up the instances and connects to them directly.
