@@ -49,7 +49,7 @@ async function run(t, host, line) {
     return out;
   };
   // A reader is slower than this test, so a query may be repeated.
-  return /^(curl|mesarch (status|service (status|events|copies)))/.test(line) ? eventually(line, attempt) : attempt();
+  return /^(curl|mesarch (status|service (status|events)|data copies))/.test(line) ? eventually(line, attempt) : attempt();
 }
 
 /** Waits as the reader does, until the copy has all orders. Returns the name of the database's host. */
@@ -100,7 +100,7 @@ test.serial.skipIf(Shop.missing)("the tutorial deploys the shop on three hosts w
         const output = await run(t, host, line.replace("TOKEN", token).replace("ADDRESSES", [h1, h2, h3].map(({ address }) => address).join()));
         if (line.startsWith("mesarch token create")) token = /^\S{40,}$/m.exec(output)[0];
         joinCommand ??= /^mesarch join .*--master.*/m.exec(output)?.[0];
-        if (line.startsWith("mesarch service copies")) {
+        if (line.startsWith("mesarch data copies")) {
           const victim = await hostWithCurrentCopy(h1);
           places["that host"] = [h1, h2, h3].filter(({ name }) => name === victim);
           places["another host"] = [[h1, h2, h3].find(({ name }) => name !== victim)];
