@@ -78,7 +78,7 @@ test("--host shows each moment, asks once, recovers what has a copy, and names t
   const { code, out, err } = await answer("y\n", "--host", "agent0", "--host-is-off");
   const [shown, rest, ...more] = err.split("[y/N]");
   t.regex(shown, /\/blog\/db +0 +agent0 +agent1 +20.*Z .* planned\n[^]*the moments differ: the data of \/blog\/\w+ is \w+ older than that of \/blog/);
-  t.regex(shown, /\/shop\/cache, instance 0: its volumes have no copy.*mesarch service wipe \/shop\/cache 0 --keep\n/);
+  t.regex(shown, /\/shop\/cache, instance 0: its volumes have no copy.*mesarch data wipe \/shop\/cache 0 --keep\n/);
   t.regex(rest, /1 of 3 instances is not recovered/);
   t.regex(out, /\/blog\/db .* recovered\n\/blog\/files .* recovered\n/);
   t.deepEqual([code, more, recovered.sort()], [1, [], ["/blog/db", "/blog/files"]]);
@@ -127,7 +127,7 @@ test("after a partly failed recovery with --from, the advice does not take the r
   const from = new Date(startedAt - 8 * SECOND).toISOString();
   const { code, err } = await run("--project", "blog", "--from", from, "--host-is-off", "--yes");
   t.is(code, 1, err);
-  t.true(err.includes(`mesarch service recover /blog/cache 0 --from ${from} --host-is-off`), err);
+  t.true(err.includes(`mesarch data restore copy /blog/cache 0 --from ${from} --host-is-off`), err);
   t.notRegex(err, /safe to repeat/);
 });
 
@@ -146,7 +146,7 @@ test("a service of the project whose host is up counts as another moment, and a 
   const scope = { hosts: ["h2"], hostIsOff: true, goesBack: false };
   const [db, files, plain, ...others] = planRecoveries(services, scope, 2_000);
   t.like([db, files, others.length], [{ id: "/a/db", state: "planned" }, { id: "/a/files", state: "unaffected" }, 0]);
-  t.regex(plain.problem.remedy, /backup of 1970.*mesarch service restore-backup \/c 0$/);
+  t.regex(plain.problem.remedy, /backup of 1970.*mesarch data restore backup \/c 0$/);
   t.regex(momentWarnings([{ ...db, moment: 1_000 }, files], scope).join(), /\/a\/db has the data of 1970.*\/a\/files keeps its current data/);
   t.deepEqual(
     momentWarnings(

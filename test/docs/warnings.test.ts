@@ -1,4 +1,4 @@
-/** docs/recover/troubleshooting.md explains every warning of the product, and none that there is not. */
+/** docs/reference/warnings.md explains every warning of the product, and none that there is not. */
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
@@ -9,7 +9,7 @@ const read = (file: string): string => readFileSync(join(root, file), "utf8");
 const sources = globSync("src/**/*.ts", { cwd: root, exclude: ["src/wire/gen"] });
 
 /** The beginnings of messages, in the first column of the page's tables. */
-const explained = read("docs/recover/troubleshooting.md")
+const explained = read("docs/reference/warnings.md")
   .split("\n")
   .filter((line) => line.startsWith("| `"))
   .flatMap((line) => [...line.split(" | ")[0]!.matchAll(/`([^`]+)`/g)].map(([, message]) => message!));

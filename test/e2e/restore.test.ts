@@ -223,7 +223,7 @@ const Tools = { missing: missingUnless(can("etcdctl snapshot save") && can(`${re
 
 /** Runs the block of the manual that holds `words`, for the paths and addresses of this host. */
 function runBlock(words: string, replacements: readonly (readonly [string | RegExp, string])[]): void {
-  const blocks = readFileSync(join(root, "docs/cluster/manual-setup.md"), "utf8").matchAll(/^```sh\n(.*?)^```/gms);
+  const blocks = readFileSync(join(root, "docs/recover/cluster-state.md"), "utf8").matchAll(/^```sh\n(.*?)^```/gms);
   const [, block] = [...blocks].find(([text]) => text.includes(words))!;
   const script = replacements.reduce((text, [from, to]) => text.replaceAll(from, to), block!);
   execFileSync("sh", ["-euc", script], { stdio: "pipe" });
@@ -237,7 +237,7 @@ test.serial.skipIf(Tools.missing)("a snapshot of etcd is restored by the command
   const file = join(cluster.directory, "backup.db");
   await using scheduler = await cluster.scheduler();
   const before = await services(cluster, scheduler, 1);
-  runBlock("snapshot save", [
+  runBlock("etcdctl --endpoints", [
     ["https://h1.example:2379", endpoint],
     [/"mesarch-.*"/g, file],
   ]);
@@ -245,7 +245,7 @@ test.serial.skipIf(Tools.missing)("a snapshot of etcd is restored by the command
 
   await Promise.all(masters.map((master) => master.end("SIGTERM")));
   await etcd.kill(0);
-  runBlock("snapshot restore", [
+  runBlock("etcdutl snapshot restore", [
     ["etcdutl", restorer],
     ["FILE", file],
     ["/var/lib/etcd/default", join(etcd.directory, name)],

@@ -15,10 +15,10 @@ const blocksOf = (name: string): string =>
 const commandsOf = (name: string): string[] => [...blocksOf(name).matchAll(/^mesarch ([^#\n]*[^#\s])/gm)].map(([, command]) => command!);
 const documented = new Set([
   ...commandsOf("start/production"),
-  ...["recover/cluster-state", "cluster/hosts"].flatMap(commandsOf).filter((command) => /^(host|setup|snapshot) /.test(command)),
+  ...["recover/cluster-state", "cluster/hosts"].flatMap(commandsOf).filter((command) => /^((host|setup|snapshot|token|join) |agent list)/.test(command)),
 ]);
-// backups.test.ts runs the command for the schedule.
-const unused = new Set([...documented].filter((command) => !command.startsWith("snapshot schedule")));
+// backups.test.ts runs the command for the schedule, and `snapshot accept` has its own tests.
+const unused = new Set([...documented].filter((command) => !/^snapshot (schedule|accept)/.test(command)));
 
 /** Runs the command of a unit as its user, with root's inaccessible HOME. test/guest has a real systemd. */
 const SYSTEMCTL = `#!/bin/sh -e
@@ -214,7 +214,7 @@ step("a host that fails while it joins costs no quorum, and the next hosts can j
 
 step("the checks of the guide pass, and a failover drill disturbs no service", async (t) => {
   await h4.sh(joinAsAgent(h1, tokens.agent));
-  t.regex(await until("the agents", () => h1.sh("mesarch agent list")), /\bh4\b/);
+  t.regex(await until("the agents", () => h1.sh(manual("agent list"))), /\bh4\b/);
   t.is(await h4.sh("ls /etc/mesarch/*.key /etc/mesarch/etcd 2>/dev/null || true"), "");
   await untilCluster(h3, [h1, h2, h3], [h1, h2, h3, h4]);
   await applyService(h2, "web", h4);

@@ -8,13 +8,14 @@ import type { ProcessCluster } from "../../support/process-cluster.ts";
 import { shared } from "./cluster.ts";
 import { services } from "../traffic.ts";
 
-const pages = ["recover/cluster-state", "cluster/hosts", "recover/troubleshooting", "cluster/manual-setup"];
+const pages = ["recover/cluster-state", "cluster/hosts", "cluster/maintenance", "recover/troubleshooting", "cluster/manual-setup"];
 const read = (name: string): string => readFileSync(join(import.meta.dirname, `../../../docs/${name}.md`), "utf8");
-// The earlier sections of the manual setup are not about recovery. test/e2e/setup.test.ts runs `host`, `setup` and `snapshot`,
-// and `doctor` and `service accept-restore` have their own tests.
-const text = pages.map((name) => read(name).replace(/^# Set up a cluster manually[^]*?^## Replace an etcd member/m, "")).join("\n");
+// The earlier sections of the manual setup, and the later ones on maintenance, are not about recovery.
+const OTHER_SECTIONS = /^# Set up a cluster manually[^]*?^## Replace an etcd member|^## Drain an agent[^]*/m;
+const text = pages.map((name) => read(name).replace(OTHER_SECTIONS, "")).join("\n");
+// test/e2e/setup.test.ts runs `host`, `setup`, `snapshot` and the commands that add a host. `doctor` and `snapshot accept` have their own tests.
 const unused = new Set(
-  [...text.matchAll(/^mesarch (?!master --|agent --|host |setup |snapshot |doctor|service accept-restore)([^#\n]*[^#\s])/gm)].map(
+  [...text.matchAll(/^mesarch (?!master --|agent --|host |setup |snapshot |token |join |agent list|doctor)([^#\n]*[^#\s])/gm)].map(
     ([, command]) => command!,
   ),
 );
