@@ -13,9 +13,11 @@ const blocksOf = (name: string): string =>
     .match(/^```sh\n.*?^```/gms)!
     .join("\n");
 const commandsOf = (name: string): string[] => [...blocksOf(name).matchAll(/^mesarch ([^#\n]*[^#\s])/gm)].map(([, command]) => command!);
+// documented-recovery.ts runs the other commands of the pages on backups and hosts.
+const HOST_COMMANDS = /^((host|setup|snapshot|token|join) |agent list)/;
 const documented = new Set([
   ...commandsOf("start/production"),
-  ...["recover/cluster-state", "cluster/hosts"].flatMap(commandsOf).filter((command) => /^((host|setup|snapshot|token|join) |agent list)/.test(command)),
+  ...["recover/cluster-state", "cluster/hosts"].flatMap(commandsOf).filter((command) => HOST_COMMANDS.test(command)),
 ]);
 // backups.test.ts runs the command for the schedule, and `snapshot accept` has its own tests.
 const unused = new Set([...documented].filter((command) => !/^snapshot (schedule|accept)/.test(command)));
