@@ -22,8 +22,8 @@ test("a table is written in its place, and one that does not exist is refused", 
   t.throws(() => fill(page.replace("daemon metrics", "nothing")), { message: /no table "nothing"/ });
 });
 
-test("docs/monitor/metrics.md lists every variable that is read", (t) => {
-  const page = readFileSync(join(root, "docs/monitor/metrics.md"), "utf8");
+test("docs/reference/metrics.md lists every variable that is read", (t) => {
+  const page = readFileSync(join(root, "docs/reference/metrics.md"), "utf8");
   const read = readFileSync(join(root, "src/telemetry/configuration.ts"), "utf8").match(/\bOTEL_[A-Z_]*[A-Z]\b/g)!;
   t.true(read.length > 20);
   t.deepEqual(
