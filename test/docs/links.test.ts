@@ -1,4 +1,4 @@
-/** Links between the project's pages lead somewhere, and to the file that their text names. */
+/** Links in the project's pages, messages and comments lead somewhere, and to the file that their text names. */
 import { existsSync, globSync, readFileSync, statSync } from "node:fs";
 import { join, normalize } from "node:path";
 import test from "ava";
@@ -43,6 +43,34 @@ test("a link's text is compared with whole parts of its target's path", (t) => {
   const wrong = ["[old.ts](../src/new.ts)", "[peers.ts](../src/dead-peers.ts)", "[`src/a.ts`](../test/a.ts)", "[a.md](b.md#a)"];
   const right = ["[a.ts](../src/a.ts)", "[docs/b.md](b.md#c)", "[the guide](b.md)", "[6.2](tasks.md#6.2)"];
   t.deepEqual(misnamedLinks("docs/page.md", [...wrong, ...right].join(" ")), wrong);
+});
+
+/** Matches a page's path from the root, with an anchor or, as in "See PAGE, Heading.", with a heading. */
+const PAGE_REFERENCE = /(See )?\b((?:docs|examples|chaos)\/[\w./-]+\.md|ARCHITECTURE\.md|CONTRIBUTING\.md|SECURITY\.md)(?:#([\w.-]*\w)|, ([\w ]+)\.)?/g;
+
+/** Returns the references in a source file's text whose page or section does not exist. */
+function brokenReferences(source: string): string[] {
+  const broken = [...source.matchAll(PAGE_REFERENCE)].filter(([, see, page, anchor, heading]) => {
+    if (!existsSync(join(root, page!))) return true;
+    const section = anchor ?? (see === undefined ? undefined : heading?.toLowerCase().replaceAll(" ", "-"));
+    return section !== undefined && !anchorsOf(page!).has(section);
+  });
+  return broken.map(([reference]) => reference);
+}
+
+test("messages and comments name pages and sections that exist", (t) => {
+  const exclude = ["src/wire/gen", "**/node_modules", "**/target", "**/*.md"];
+  const files = globSync("{src,scripts,examples,proto,drivers}/**", { cwd: root, exclude }).filter((file) => statSync(join(root, file)).isFile());
+  const sources = files.map((file) => ({ file, source: readFileSync(join(root, file), "utf8") }));
+  t.true(sources.filter(({ source }) => source.match(PAGE_REFERENCE) !== null).length > 30);
+  const broken = sources.flatMap(({ file, source }) => brokenReferences(source).map((reference) => `${file}: ${reference}`));
+  t.deepEqual(broken, []);
+});
+
+test("a reference in a message is checked with its anchor or heading", (t) => {
+  const wrong = ["docs/none.md", "docs/upgrade/README.md#none", "See docs/upgrade/README.md, No such heading."];
+  const right = ["docs/upgrade/README.md#etcd.", "docs/protocol/tasks.md#6.2", "See docs/upgrade/README.md, Roll back.", "docs/README.md, if you like."];
+  t.deepEqual(brokenReferences([...wrong, ...right].join(" ")), wrong);
 });
 
 test("the manual's index lists every page", (t) => {
