@@ -1,6 +1,6 @@
 /**
- * The intended differences between Docker Compose and mesarch. docs/apps/compose.md has them as a table, and `scripts/interop podman` checks
- * them. A fault does not belong here.
+ * The intended differences between Docker Compose and mesarch. docs/reference/compose-keys.md has them as a table, and
+ * `scripts/interop podman` checks them. A fault does not belong here.
  */
 
 export interface ComposeDifference {
@@ -32,7 +32,7 @@ export const COMPOSE_DIFFERENCES: readonly ComposeDifference[] = [
   },
   {
     keys: "`deploy.resources`",
-    here: "By default 0.1 cpus and 256 MiB are reserved. Placement counts only reservations. The reservations also decide a service's share of the processors, and which service the kernel kills first when its host lacks memory. Without `pids_limit`, a container may have 15 % of the host's processes. See [memory](#memory)",
+    here: "By default 0.1 cpus and 256 MiB are reserved. Placement counts only reservations. The reservations also decide a service's share of the processors, and which service the kernel kills first when its host lacks memory. Without `pids_limit`, a container may have 15 % of the host's processes. See [memory](../apps/compose.md#memory)",
     named: /follow deploy\.resources\.reservations/,
     seen: [/ cgroup cpu\.(shares|weight): /, / oom score: 0 => 9\d\d$/, / cgroup pids\.max: max => \d+$/],
   },
@@ -44,7 +44,7 @@ export const COMPOSE_DIFFERENCES: readonly ComposeDifference[] = [
   },
   {
     keys: "`depends_on`",
-    here: "A service that others await with `service_completed_successfully` becomes a [release step](releases.md#a-step-of-a-group): it runs once before they are deployed. So does a service with `deploy.mode: replicated-job`",
+    here: "A service that others await with `service_completed_successfully` becomes a [release step](../apps/releases.md#a-step-of-a-group): it runs once before they are deployed. So does a service with `deploy.mode: replicated-job`",
     named: /this is a release step/,
   },
   {
@@ -70,17 +70,13 @@ export const COMPOSE_DIFFERENCES: readonly ComposeDifference[] = [
     seen: [/^update restarts\/(never|on-failure)-0 instances: 1 => \(absent\)$/],
   },
   {
-    keys: "`restart`, in a project that release 0.3.0 deployed",
-    here: "A service keeps the policy `always`, whatever its `restart` says, until you give it `x-mesarch: { restartPolicy: on-failure }` or give the project stable addresses",
-  },
-  {
     keys: "`healthcheck`",
     here: "An unhealthy instance is replaced. A new instance has at least 5 minutes to pass its first check, and until then is checked every `start_interval`, but at most once a second. As in Docker, settings that the file leaves out come from the image's `HEALTHCHECK`, unless `disable` is set",
     named: /is replaced if it fails the health check/,
   },
   {
     keys: "`replicas`",
-    here: "If the file has no `replicas`, a service that you have [scaled](services.md#scaling) keeps its number of instances when you apply the file again. With [`x-mesarch.autoscale`](autoscaling.md), `replicas` is only the number with which the service starts",
+    here: "If the file has no `replicas`, a service that you have [scaled](../apps/services.md#scaling) keeps its number of instances when you apply the file again. With [`x-mesarch.autoscale`](../apps/autoscaling.md), `replicas` is only the number with which the service starts",
   },
   {
     keys: "`update_config`",
@@ -142,7 +138,7 @@ export const COMPOSE_DIFFERENCES: readonly ComposeDifference[] = [
   },
   {
     keys: "a writable local directory that a container has written to",
-    here: "`apply` sends local edits only with `--overwrite`. See [local directories](#local-directories)",
+    here: "`apply` sends local edits only with `--overwrite`. See [local directories](../apps/compose.md#local-directories)",
     named: /\.\/data /,
     seen: [/^update local-files\/data file \/m\/data\/seed: (.*) two => \1 one$/],
   },
