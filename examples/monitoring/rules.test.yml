@@ -122,7 +122,10 @@ tests:
         exp_alerts:
           - exp_labels: { job: mesarch, instance: m1, severity: warning }
             exp_annotations:
-              { summary: m1 does not answer, runbook_url: "docs/recover/troubleshooting.md#process-down" }
+              {
+                summary: m1 does not answer,
+                runbook_url: "docs/recover/troubleshooting.md#process-down",
+              }
   - name: a slow failover and a slow etcd
     interval: 10s
     input_series:

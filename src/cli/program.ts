@@ -7,6 +7,7 @@ import { suggestion } from "../util/base/suggest.ts";
 import { commands, type CommandEntry } from "./commands.ts";
 import { Exit, EXIT_USAGE, exitCodeOf, exitCodes, explain } from "./exit-codes.ts";
 import { type Io, withPrintableText } from "./io.ts";
+import { attachFormerNames } from "./former-names.ts";
 import { addOptions } from "./options.ts";
 import { version } from "./version.ts";
 import { plainDashes, readWords } from "./words.ts";
@@ -44,11 +45,16 @@ export async function defineProgram(args: readonly string[], io: Io): Promise<Co
   const wanted = firstWord(args.map(plainDashes));
   for (const entry of commands) {
     const command = addCommand(program, entry);
-    if (entry.name === wanted) (await entry.load()).define(command, io);
+    if (entry.name === wanted) await defineCommand(command, entry, args, io);
   }
   addHelp(program, io);
   inherit(program);
   return program;
+}
+
+async function defineCommand(command: Command, entry: CommandEntry, args: readonly string[], io: Io): Promise<void> {
+  (await entry.load()).define(command, io);
+  if (entry.name === "service") await attachFormerNames(command, args, io);
 }
 
 function newProgram(io: Io): Command {
@@ -118,7 +124,8 @@ function addHelp(program: Command, io: Io): void {
 /** Returns the leading arguments that name subcommands, at any depth. */
 async function subcommands(name: string, args: readonly string[], io: Io): Promise<string[]> {
   let command = new Command(name).enablePositionalOptions();
-  (await commands.find((entry) => entry.name === name)?.load())?.define(command, io);
+  const entry = commands.find((each) => each.name === name);
+  if (entry !== undefined) await defineCommand(command, entry, args, io);
   const names: string[] = [];
   for (const arg of args) {
     const next = command.commands.find((each) => each.name() === arg || each.aliases().includes(arg));

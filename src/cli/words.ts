@@ -4,6 +4,7 @@ import { cleanText } from "../util/base/clean-text.ts";
 import { switchOf } from "./config/declare.ts";
 import { suggestion } from "../util/base/suggest.ts";
 import { UsageError } from "./config/usage-error.ts";
+import { movedSuggestion } from "./former-names.ts";
 import { nameOf } from "./options.ts";
 
 /** Every command has this option, though not among its own. */
@@ -94,7 +95,14 @@ function named(command: Command, argument: string, word: string): string {
 }
 
 function none(command: Command, what: "command" | "option", word: string): UsageError {
-  const known = what === "command" ? command.commands.map((each) => each.name()) : command.options.flatMap(({ long }) => long ?? []);
+  const known =
+    what === "command"
+      ? command
+          .createHelp()
+          .visibleCommands(command)
+          .map((each) => each.name())
+      : command.options.flatMap(({ long }) => long ?? []);
   const line = nameOf(command);
-  return new UsageError(`${line}: unknown ${what} "${word}"${suggestion(word, known)}`, { remedy: `See: ${line} --help` });
+  const hint = (what === "command" ? movedSuggestion(line, word, known) : undefined) ?? suggestion(word, known);
+  return new UsageError(`${line}: unknown ${what} "${word}"${hint}`, { remedy: `See: ${line} --help` });
 }

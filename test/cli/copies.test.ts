@@ -110,7 +110,7 @@ test("recover leaves an instance alone whose host is up, unless it names a snaps
   const { run, changes } = await start(t, [service()]);
   const { code, err } = await run("recover", "db", "--yes");
   t.is(code, 1);
-  t.regex(err, /on h1, which is up[^]*service move \/db 0[^]*--from/);
+  t.regex(err, /on h1, which is up[^]*data move \/db 0[^]*--from/);
   t.deepEqual(changes, []);
 });
 

@@ -90,6 +90,7 @@ test("help runs nothing: words behind a command are not for it", async (t) => {
   t.regex((await run("help", "run", "echo", "hello")).out, /^Usage: mesarch run /);
   t.regex((await run("help", "task", "kill", "x")).out, /^Usage: mesarch task kill /);
   t.regex((await run("help", "service", "secret", "set", "x")).out, /^Usage: mesarch service secret set /);
+  t.regex((await run("help", "data", "restore", "copy", "x")).out, /^Usage: mesarch data restore copy /);
 });
 
 test("help of the program", async (t) => {
@@ -133,4 +134,28 @@ test("a resource that is nearly a well-known one is refused, but kept by an agen
 test("the help begins with the commands for applications, and keeps every group short", async (t) => {
   t.regex((await run("--help")).out, /Applications:\n +service [^]*Start a cluster:/);
   for (const [group, members] of Map.groupBy(commands, (entry) => entry.group)) t.true(members.length <= 9, group);
+});
+
+test("a subcommand that resembles a former name leads to the present one", async (t) => {
+  const cases = {
+    "service recovr": "mesarch data restore copy",
+    "service route": "mesarch route list",
+    "service secrets": "mesarch secret",
+    "service remov": "remove",
+    "data recover": "mesarch data restore copy",
+    "data restore switch-back": "mesarch data restore kept",
+    "data purg": "purge",
+    "snapshot accept-restore": "mesarch snapshot accept",
+    routes: "route",
+  };
+  for (const [line, meant] of Object.entries(cases)) {
+    const { code, err } = await run(...line.split(" "));
+    t.deepEqual([code, /did you mean (.*)\?/.exec(err)?.[1]], [64, meant], line);
+  }
+});
+
+test("the help of service has groups, and that of data restore names what each source loses", async (t) => {
+  t.regex((await run("service", "--help")).out, /^Deploy:\n +apply [^]*^Inspect:\n +list[^]*^Reach in:\n +exec [^]*mesarch data /m);
+  const { out } = await run("data", "restore", "--help");
+  for (const source of ["copy", "backup", "kept", "directory"]) t.regex(out, new RegExp(`^ +${source} +Use .*\\n +Needs: .*\\n +Loses: `, "m"));
 });

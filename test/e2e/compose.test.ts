@@ -80,7 +80,7 @@ test.after.always(() => cluster?.[Symbol.asyncDispose]());
 
 step("a dry run of a Compose file stores no secret", async (t) => {
   t.regex(await sh("mesarch service apply shop/compose.yaml --dry-run"), /\/shop\/my-db: create/);
-  t.notRegex(await sh("mesarch service secret list"), /password/);
+  t.notRegex(await sh("mesarch secret list"), /password/);
 });
 
 step("a Compose project runs with its names, files and users, and answers at the printed URL", async (t) => {

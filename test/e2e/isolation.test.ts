@@ -114,7 +114,7 @@ ava.before(async () => {
   [h1] = cluster.hosts;
   await cluster.pushImage("server:1", [fileLayer(FILES)], { Cmd: ["httpd", "-f", "-p", "8000", "-h", "/www"], StopSignal: "SIGKILL" });
   for (const tenant of ["alice", "bob"]) await h1.sh(`mesarch token create framework ${tenant} | MESARCH_IDENTITY=/root/${tenant}.pem mesarch login`);
-  await h1.sh("mesarch service grant add shop.example alice");
+  await h1.sh("mesarch route grant add shop.example alice");
 });
 
 ava.afterEach.always(async (t) => {

@@ -152,8 +152,8 @@ test("after the loss of their host, the application and the worker continue from
   await eventually("a newer copy", async () => (await service("volumes")).copies[0].copies[0]?.takenAt > start);
   await victim.cutPower();
   await eventually("the silence", async () => (await service("volumes")).copies[0].hostState === "silent");
-  t.regex(await sh("mesarch service status photos/app"), /mesarch service recover/);
-  await sh("mesarch service recover photos/volumes --host-is-off --yes");
+  t.regex(await sh("mesarch service status photos/app"), /mesarch data restore copy/);
+  await sh("mesarch data restore copy photos/volumes --host-is-off --yes");
 
   await expectPage(t, survivors, "/version", "2");
   await expectPage(t, survivors, "/photos/second", "SECOND");

@@ -116,7 +116,7 @@ test.serial("no request fails in a restore, and a site that the backup lacks sta
   const [early, late] = [sites.watch("early"), sites.watch("late")];
 
   await sites.restore(() => restoreData(cluster.etcd, sites.file("backup")));
-  await sites.untilStatus(/Restore +etcd has lost routes .* late\.test, and a service .* \/late\b[^]*mesarch service accept-restore/);
+  await sites.untilStatus(/Restore +etcd has lost routes .* late\.test, and a service .* \/late\b[^]*mesarch snapshot accept/);
   await eventually("v2 has been stopped", async () => (await cluster.operator.tasks()).tasks.length === 2 && (await sites.get("early")) === "v1");
   t.deepEqual([await early(), await late()], [["v1", "v2"], ["late"]]);
   t.deepEqual(await sites.dns.resolve4("late.services.mesarch"), ["127.0.0.1"]);

@@ -77,7 +77,7 @@ test.serial("the status names the command that replaces a destroyed volume", asy
   await service("scale", "shop/db", "0");
   await cluster.command("volume", "destroy", (await read("volumes/shop/db"))[0].persistenceId, "--yes");
   await service("scale", "shop/db", "1", "--detach");
-  await eventually("the remedy", async () => (await service("status", "shop/db")).out.includes("mesarch service wipe /shop/db 0"));
+  await eventually("the remedy", async () => (await service("status", "shop/db")).out.includes("mesarch data wipe /shop/db 0"));
   t.like(await service("wipe", "/shop/db", "0", "--yes"), { code: 0 });
   await rowsAre("b");
 });
@@ -85,11 +85,11 @@ test.serial("the status names the command that replaces a destroyed volume", asy
 test.serial("wipe --keep starts empty, and switch-back returns to the old volume and keeps the new one", async (t) => {
   t.like(await service("apply", database("e", 32)), { code: 0 });
   await rowsAre("be");
-  t.regex((await service("wipe", "shop/db", "0", "--keep", "--yes")).err, /are kept until purged; mesarch service switch-back \/shop\/db/);
+  t.regex((await service("wipe", "shop/db", "0", "--keep", "--yes")).err, /are kept until purged; mesarch data restore kept \/shop\/db/);
   await rowsAre("e");
   await eventually("the old volume is available", async () => (await read("removed"))[0].awaitsHost === undefined);
   const [{ version }] = await read("removed");
-  t.true((await service("switch-back", "shop/db")).err.includes(`Run mesarch service switch-back /shop/db ${version}.`));
+  t.true((await service("switch-back", "shop/db")).err.includes(`Run mesarch data restore kept /shop/db ${version}.`));
   t.regex((await service("switch-back", "shop/db", version)).err, /are kept until purged/);
   await rowsAre("bee");
   t.like(await service("purge", "shop/db", "--yes"), { code: 0 });

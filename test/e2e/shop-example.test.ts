@@ -60,7 +60,7 @@ async function followReadme(t, cluster) {
   const starts = () => sql("select string_agg(version::text, ',' order by version) from starts");
   const webTasks = async () => (await cluster.admin.callServices("GET", "/mesarch/v1/services/shop/web")).instances.map(({ taskId }) => taskId);
 
-  await host.sh("echo sesame | mesarch service secret set shop-password");
+  await host.sh("echo sesame | mesarch secret set shop-password");
   const deployed = await apply(1);
   t.regex(deployed, /applied 001-orders.sql[^]*3\/3 ready[^]*exit 0/);
   t.true(deployed.includes(`http://${host.address}`), deployed);
@@ -92,7 +92,7 @@ async function followReadme(t, cluster) {
 
   const uploads = cluster.outside.load(import.meta.resolve("../support/app-cluster/upload-server.ts"));
   await uploads.start(cluster.outside.address, 8000);
-  await host.sh(`echo ${BACKUPS} | mesarch service secret set shop-backup-url`);
+  await host.sh(`echo ${BACKUPS} | mesarch secret set shop-backup-url`);
   await host.sh(`mesarch cron apply ${EXAMPLE}/backup.yaml --timeout 2m && mesarch cron run shop-backup --wait`);
   await sql("drop table orders");
   await host.sh(`mesarch service run shop/web -- /app/restore ${BACKUPS}${(await uploads.paths()).at(-1)}`);

@@ -35,7 +35,7 @@ test.before(async (t) => {
   ]) {
     await cluster.hosts[0].sh(`mesarch login --identity /root/${name}.pem "$(mesarch token create ${kind} ${name})"`);
   }
-  await succeeds(t, as("bob", "echo swordfish | mesarch service secret set password"));
+  await succeeds(t, as("bob", "echo swordfish | mesarch secret set password"));
   const database = {
     id: "shop/db",
     cpus: 0.1,
@@ -56,7 +56,7 @@ onCluster("a job gets the secret and the short names of its own owner", async (t
   t.is(await output("bob"), "swordfish rows swordfish");
 
   t.regex((await apply("eve", "cron", { ...JOB, name: "eve" })).err, /principal 'eve' has no secret named "password"/);
-  await succeeds(t, as("eve", "echo other | mesarch service secret set password"));
+  await succeeds(t, as("eve", "echo other | mesarch secret set password"));
   t.regex((await succeeds(t, apply("eve", "cron", { ...JOB, name: "eve" }))).err, /has no service in the group \/shop/);
   t.is(await output("eve"), "other other");
 });

@@ -50,7 +50,7 @@ async function startCluster(restic: "host" | "registry") {
 }
 
 async function storeSecrets(prefix = "") {
-  for (const [name, value] of Object.entries(SECRETS)) await host.sh(`${prefix}echo '${value}' | mesarch service secret set ${name}`);
+  for (const [name, value] of Object.entries(SECRETS)) await host.sh(`${prefix}echo '${value}' | mesarch secret set ${name}`);
 }
 
 function writeProject(bucket, top = {}, secrets = {}) {
@@ -99,18 +99,18 @@ test("21.8 a corrected definition restarts nothing, and live databases are backe
     await eventually(`a backup of ${name}`, async () => (await backupsOf(name)).state === "current", 300_000);
     saved.set(name, acknowledgedOn([host], name));
     t.true(saved.get(name).length > 0);
-    await host.sh(`mesarch service backup bank/${name}`);
+    await host.sh(`mesarch data backup bank/${name}`);
   }
   t.deepEqual(await tasks(), before);
-  t.regex(await host.sh("mesarch service backups bank/postgres"), /^INSTANCE .*(\n +0 +[0-9a-f]{8} .*){2}$/);
+  t.regex(await host.sh("mesarch data backups bank/postgres"), /^INSTANCE .*(\n +0 +[0-9a-f]{8} .*){2}$/);
 });
 
 test("a running database returns to its backup, and its volumes are kept", async (t) => {
   t.timeout(600_000);
   const later = acknowledgedOn([host], "postgres").at(-1);
-  await host.sh("mesarch service restore-backup bank/postgres --yes");
+  await host.sh("mesarch data restore backup bank/postgres --yes");
   t.false((await assertRestored(t, "postgres")).has(later.id));
-  t.regex(await host.sh("mesarch service removed"), /bank\/postgres/);
+  t.regex(await host.sh("mesarch data kept"), /bank\/postgres/);
   await eventually("a backup of the restored data", async () => (await backupsOf("postgres")).state === "current", 300_000);
 });
 
@@ -129,7 +129,7 @@ test("one command restores both databases for a tenant, who can back them up aga
   writeProject("backups", { role: "bank" });
   t.log(await host.sh(`${TENANT}mesarch service apply compose.yaml --from-backup 2>&1`));
   for (const name of DATABASES) await assertRestored(t, name, TENANT);
-  t.regex(await host.sh(`${TENANT}mesarch service backup bank/postgres 2>&1`), /is backed up/);
+  t.regex(await host.sh(`${TENANT}mesarch data backup bank/postgres 2>&1`), /is backed up/);
 });
 
 test("a service without an image is backed up, and is warned when it starts empty beside its backups", async (t) => {
@@ -142,8 +142,8 @@ test("a service without an image is backed up, and is warned when it starts empt
   t.notRegex(await service("apply notes.json"), /started empty/);
   await service("backup notes");
   await service("remove notes --yes");
-  const [, advice] = /has started empty.* run mesarch service (restore-backup .*)/.exec(await service("apply notes.json")) ?? [];
-  await service(`${advice} --yes`);
+  const [, advice] = /has started empty.* run (mesarch data restore backup .*)/.exec(await service("apply notes.json")) ?? [];
+  await host.sh(`${TENANT}${advice} --yes 2>&1`);
   t.is(await service("exec notes -- cat data/starts"), "start\nstart");
 });
 

@@ -101,11 +101,11 @@ test("21.5 after a power cut during a round, one command recovers both databases
   await h2.cutPower();
   await forEach(async (name) => {
     await eventually("the silence", async () => (await copiesOf(name)).hostState === "silent");
-    const refusal = await h1.run(`mesarch service recover bank/${name} --yes`);
+    const refusal = await h1.run(`mesarch data restore copy bank/${name} --yes`);
     t.regex(refusal.err, /--host-is-off/);
   });
   const start = Date.now();
-  const { items, warnings } = JSON.parse(await h1.sh("mesarch service recover --host h2 --host-is-off --yes -o json"));
+  const { items, warnings } = JSON.parse(await h1.sh("mesarch data restore copy --host h2 --host-is-off --yes -o json"));
   t.log(`both were ready ${Date.now() - start} ms after the command`);
   t.like(items, [
     { id: "/bank/postgres", state: "recovered" },
@@ -113,7 +113,7 @@ test("21.5 after a power cut during a round, one command recovers both databases
   ]);
   t.is(warnings.length, items[0].moment === items[1].moment ? 0 : 1);
   await forEach(async (name) => {
-    t.regex(await h1.sh(`mesarch service recover bank/${name} --host-is-off --yes 2>&1`), /already recovered.*lost/);
+    t.regex(await h1.sh(`mesarch data restore copy bank/${name} --host-is-off --yes 2>&1`), /already recovered.*lost/);
     const { host, transfer } = await copiesOf(name);
     t.not(host, "h2");
     t.like(transfer, { kind: "recovery", stage: "done" });
@@ -132,7 +132,7 @@ test("21.5 the returning host's newer data is kept, and can be opened as another
     const diverged = await eventually("the diverged data", async () => (await snapshotsOf(name)).find(({ kind }) => kind === "diverged"));
     t.is(diverged.host, "h2");
     t.regex(await h1.sh(`mesarch service status bank/${name} 2>&1`), /on h2 may have writes/);
-    await h1.sh(`mesarch service recover bank/${name} --from ${diverged.id} --as old/${name} --yes`);
+    await h1.sh(`mesarch data restore copy bank/${name} --from ${diverged.id} --as old/${name} --yes`);
     const { transfers, sum } = await readDatabase(h1, `old/${name}`);
     t.is(sum, 0);
     const lostHere = acknowledgedOn([h2], name).filter(({ id }) => lost.has(id));
@@ -149,7 +149,7 @@ test("21.4 a move and a safe drain lose no commit", async (t) => {
   t.timeout(900_000);
   for (const name of DATABASES) {
     const start = Date.now();
-    await h1.sh(`mesarch service move bank/${name} --to h2`);
+    await h1.sh(`mesarch data move bank/${name} --to h2`);
     t.is((await untilCopied(name)).host, "h2");
     await assertData(t, name);
     t.log(`${name}: the move paused writes for ${longestPause(name, start)} ms`);

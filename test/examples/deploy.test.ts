@@ -9,7 +9,7 @@ const FILES = {
   "node_modules/.bin/node": `#!/bin/sh
     shift
     echo "$*" >>calls
-    case $2 in apply) cat "$3" ;; secret) [ "$3" = set ] || echo "\${SECRETS:-[]}" ;; esac`,
+    case $2 in apply) cat "$3" ;; list) echo "\${SECRETS:-[]}" ;; esac`,
   "bin/apt-get": "#!/bin/sh\nexit 100\n",
   "examples/mariadb/service.yaml": "@ROLE@ @ARCHIVE@\n",
   "examples/mariadb/package.sh": "${FETCH:-true}\ntouch server\n",
@@ -51,8 +51,8 @@ test("the password is stored on the cluster and as the user that the options sel
   const { deploy, calls } = checkout(t);
   t.is(deploy(["mariadb", "--wait", "1m", "--masters", "h1", "-d", "--identity=me.pem"]).status, 0);
   t.deepEqual(calls(), [
-    "service secret list --masters h1 --identity=me.pem --output json",
-    "service secret set mariadb/password --masters h1 --identity=me.pem",
+    "secret list --masters h1 --identity=me.pem --output json",
+    "secret set mariadb/password --masters h1 --identity=me.pem",
     "service apply FILE --wait 1m --masters h1 -d --identity=me.pem",
   ]);
 });
@@ -61,7 +61,7 @@ test("an existing password is not replaced, and a dry run stores none", (t) => {
   const { deploy, calls } = checkout(t);
   deploy(["mariadb"], { SECRETS: '[{"name": "mariadb/password"}]' });
   deploy(["mariadb", "--dry-run"]);
-  t.deepEqual(calls(), ["service secret list --output json", "service apply FILE", "service apply FILE --dry-run"]);
+  t.deepEqual(calls(), ["secret list --output json", "service apply FILE", "service apply FILE --dry-run"]);
 });
 
 test("the definition gets the role and the archive's URL or absolute path, and other users can read the archive", (t) => {

@@ -9,7 +9,7 @@ import { ADDRESS, PACKAGE, uploadPackages, uploadShop } from "./production.ts";
 const { GUEST_IMAGE: image, GUEST_DIRECTORY: keptDirectory } = process.env;
 const DEPLOY = `
   cd /root; [ -e shop-password ] || head -c 18 /dev/urandom | base64 > shop-password
-  mesarch service secret set shop-password < shop-password
+  mesarch secret set shop-password < shop-password
   export IMAGE=file:/root/packages/shop.tar DB_IMAGE=file:/root/packages/postgres.tar
   mesarch service apply /root/packages/compose.yaml --publish 2>&1`;
 /** Each order passes the ingress, a lookup of `db` in a container, and a new connection between two containers. */

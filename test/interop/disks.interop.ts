@@ -115,7 +115,7 @@ scenario("the copy's disk fills: the writer continues, the team is told, and the
   await cluster.untilComplete();
   await cluster.untilNotified(freedAt, /^recovery/, `disk ${copy.name}:`);
   await db.untilCopied();
-  await copy.sh("mesarch service move db");
+  await copy.sh("mesarch data move db");
   t.is((await db.copies()).host, copy.name);
   t.deepEqual(await db.lostRecords(), []);
 });
@@ -146,7 +146,7 @@ scenario("a copy is removed and added again: the data stays, the copy's space re
 
   await db.deploy(SIZE, COPIED);
   const hosts = await db.untilCopied();
-  await hosts.copy.sh("mesarch service move db");
+  await hosts.copy.sh("mesarch data move db");
   t.is((await db.copies()).host, hosts.copy.name);
   t.deepEqual(await db.lostRecords(), []);
   // Notifications arrive in order, so none from before the test is still on its way.
@@ -171,7 +171,7 @@ scenario("the copy's host dies before the writer's: the recovery loses only what
   await cluster.untilNotified(since, /^problem/, /service \/db/);
 
   const recoveredAt = Date.now();
-  await copy.sh("mesarch service recover db --host-is-off --yes");
+  await copy.sh("mesarch data restore copy db --host-is-off --yes");
   const { host, transfer } = await db.copies();
   t.is(host, copy.name);
   t.deepEqual(await db.lostRecords(transfer!.lost!.from), []);

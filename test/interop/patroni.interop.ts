@@ -80,7 +80,7 @@ scenario("the example deploys, and its names distinguish the primary from the st
   const [h1] = cluster.hosts;
   image = await pushPatroni(cluster, "orders:1");
   for (const name of ["admin-password", "replication-password", "password"])
-    await h1.sh(`echo the-${name} | mesarch service secret set orders-${name} --timeout 2m`);
+    await h1.sh(`echo the-${name} | mesarch secret set orders-${name} --timeout 2m`);
   await apply();
   const primary = await untilHealthy();
   t.regex(await h1.sh("mesarch service status orders/db --timeout 2m"), new RegExp(`ready, primary +${primary.name} `));

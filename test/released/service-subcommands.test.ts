@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import test from "ava";
+import { FORMER_NAMES } from "../../src/cli/former-names.ts";
 import { FEATURES_HEADER } from "../../src/security/api-connection.ts";
 import { FrameworkAddress } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import { runCliInProcess } from "../support/cli-in-process.ts";
@@ -96,10 +97,23 @@ async function run(line: string) {
 }
 
 for (const [line, code, request, output] of LINES) {
-  test.serial(`service ${line} works as it did`, async (t) => {
+  test.serial(`service ${line} works as it did, and like its new name`, async (t) => {
     const result = await run(`service ${line}`);
     t.is(result.code, code, result.err);
     t.is(result.requests.findLast((each) => !each.startsWith("GET")) ?? result.requests.at(-1), request);
     t.regex(result.out + result.err, output);
+    t.deepEqual(await run(line.replace(/^\S+/, (former) => FORMER_NAMES[former].name)), result);
   });
 }
+
+test.serial("each former name has the options and subcommands of its new name, but is in no list", async (t) => {
+  const list = (await run("service --help")).out + (await run("completion candidates fish -- mesarch service ")).out;
+  t.regex(list, /^ +apply [^]*^apply\t/m);
+  t.deepEqual(Object.keys(FORMER_NAMES).toSorted(), [...new Set(LINES.map(([line]) => line.split(" ")[0]))].toSorted());
+  for (const [former, { name }] of Object.entries(FORMER_NAMES)) {
+    const [old, present] = [(await run(`help service ${former}`)).out, (await run(`${name} --help`)).out];
+    t.true(old.startsWith(`Usage: mesarch service ${former} `), old);
+    t.is(old.replace(/.*\n/, ""), `${present.replace(/.*\n/, "")}\nThe manual calls this command mesarch ${name}.\n`);
+    t.notRegex(list, new RegExp(`^ {0,2}${former}\\s`, "m"));
+  }
+});

@@ -90,11 +90,7 @@ export const define: Define = (command, io) => {
 function defineAdd(command: Command, io: Io): void {
   clientCommand(command, undefined, jobOptions)
     .option("--env <NAME=value>", "set an environment variable of the task; may be repeated", repeatable)
-    .option(
-      "--service-secret <NAME=secret>",
-      "set a variable to a secret that you stored with mesarch service secret set; may be repeated",
-      repeatable,
-    )
+    .option("--service-secret <NAME=secret>", "set a variable to a secret that you stored with mesarch secret set; may be repeated", repeatable)
     .option("--network-group <name>", "join only this group of an isolated network, and default to --network cluster; may be repeated", repeatable)
     .option("--uri <URI>", "fetch this URI into the task's working directory, extracting archives; may be repeated", repeatable)
     .option("--volume <SOURCE:TARGET[:ro]>", "mount a host file or directory into the task; may be repeated", repeatable)

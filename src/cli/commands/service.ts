@@ -18,13 +18,10 @@ import { frameworkApi } from "../framework-api.ts";
 import { explainMissing, explainWarnings, missingFeature, requireFields } from "../framework-features.ts";
 import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
-import { defineAcceptRestore } from "../services/accept-restore.ts";
 import type { PreparedFiles } from "../services/apply-files.ts";
 import { checkRepositories, parseBackupChoice } from "../services/backup-queries.ts";
-import { defineBackupCommands } from "../services/backups.ts";
 import { noteWaits, failureOutput } from "../services/causes.ts";
 import { chooseInstance, instanceOption } from "../services/choose-instance.ts";
-import { defineCopyCommands } from "../services/copies.ts";
 import { noteCopies, noteUncopied } from "../services/copy-advice.ts";
 import { defineForgetIngress } from "../services/forget-ingress.ts";
 import { defineEventsCommand } from "../services/events.ts";
@@ -35,19 +32,22 @@ import { defineImagesCommand } from "../services/images.ts";
 import { chooseStreams, printServiceLogs } from "../services/logs.ts";
 import { API, call, details, outputSource, pathOf } from "../services/requests.ts";
 import { followRollout } from "../services/rollout.ts";
-import { defineRouteCommands, noteRoutes } from "../services/routes.ts";
+import { noteRoutes } from "../services/routes.ts";
 import { defineRun } from "../services/run.ts";
-import { defineSecrets } from "../services/secrets.ts";
 import { noteSharing } from "../services/sharing.ts";
 import { defineUsageCommand } from "../services/usage.ts";
 import { changesText, services, statusText } from "../services/views.ts";
-import { defineRecoveryCommands } from "../services/volume-recovery.ts";
-import { confirmRemoval, defineVolumeCommands, removalNotes } from "../services/volumes.ts";
+import { confirmRemoval, removalNotes } from "../services/volumes.ts";
 import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../task/exec-command.ts";
 import { type LogFlags, selectionOf, selectionOptions, withTimestampsOption } from "../task/print-logs.ts";
 import { noteReasons } from "../workload-health.ts";
 
 const YES_HELP = "do not ask before removing a service that has volumes";
+const RELATED_HELP = `
+Related commands:
+  mesarch data      copies and backups of volumes, and how to get data back
+  mesarch route     public URLs, domains and certificates
+  mesarch secret    passwords and keys`;
 const sources = { file: true };
 
 const rolloutOptions = { wait: duration({ doc: "Maximum time to wait for the rollout, which continues afterwards", default: "10m", min: 1 }) };
@@ -72,6 +72,7 @@ export const define: Define = (command, io) => {
   const change = (usage: string, description: string, call: ChangeRequest): Command =>
     defineChange(command.command(usage).description(description), io, call);
 
+  command.commandsGroup("Deploy:");
   const apply = change(
     "apply <file...>",
     "create or update the services in Compose files or in a file of definitions (- for standard input), and follow the rollout",
@@ -115,6 +116,37 @@ export const define: Define = (command, io) => {
     .addOption(new Option("-o, --output <format>", "format of the definitions").choices(["yaml", "json"]).default("yaml"))
     .action(async (paths: string[], flags: FileFlags & { output: string }) => (await loadFileReader()).convertFiles(io, paths, flags));
 
+  change("scale <id> <instances>", "change the number of instances", ([id = "", instances = ""]) => {
+    if (!/^\d+$/.test(instances)) throw new UsageError(`"${instances}" must be a whole number of instances`);
+    return { method: "PUT", path: pathOf("scale", id), query: { instances } };
+  });
+  change("restart <id>", "replace all instances of a service or a group in a rolling update", ([id = ""]) => ({
+    method: "POST",
+    path: pathOf("restart", id),
+  }));
+  change("rollback <id> [version]", "return to a version; default: the last other one that had a ready instance", ([id = "", version]) => ({
+    method: "POST",
+    path: pathOf("rollback", id),
+    ...(version !== undefined && { query: { version } }),
+  }));
+  change("remove <id>", "remove a service or a group; its persistent volumes are kept, by default for a day", ([id = ""]) => ({
+    method: "DELETE",
+    path: pathOf("services", id),
+    mayRemove: true,
+  }))
+    .alias("rm")
+    .option("-y, --yes", YES_HELP);
+  change(
+    "restore <id> [removed]",
+    "bring a removed service back with its volumes; the time chooses among several removals",
+    ([id = "", version]) => ({
+      method: "POST",
+      path: pathOf("restore", id),
+      ...(version !== undefined && { query: { version } }),
+    }),
+  );
+
+  command.commandsGroup("Inspect:");
   const list = command.command("list").alias("ls").description("list services");
   clientCommand(list).action(() =>
     withClient(list, io, async (client) => {
@@ -157,6 +189,9 @@ export const define: Define = (command, io) => {
       ),
     );
 
+  defineImagesCommand(command, io);
+
+  command.commandsGroup("Reach in:");
   const exec = command.command("exec <id> <command...>").description("run a command in one instance of a service");
   withExecOptions(clientCommand(exec, connectionOptions, instanceOption), [
     "mesarch service exec web -- ls -l",
@@ -178,46 +213,10 @@ export const define: Define = (command, io) => {
   defineCp(command, io);
   defineRun(command, io);
 
-  change("scale <id> <instances>", "change the number of instances", ([id = "", instances = ""]) => {
-    if (!/^\d+$/.test(instances)) throw new UsageError(`"${instances}" must be a whole number of instances`);
-    return { method: "PUT", path: pathOf("scale", id), query: { instances } };
-  });
-  change("restart <id>", "replace all instances of a service or a group in a rolling update", ([id = ""]) => ({
-    method: "POST",
-    path: pathOf("restart", id),
-  }));
-  change("rollback <id> [version]", "return to a version; default: the last other one that had a ready instance", ([id = "", version]) => ({
-    method: "POST",
-    path: pathOf("rollback", id),
-    ...(version !== undefined && { query: { version } }),
-  }));
-  change("remove <id>", "remove a service or a group; its persistent volumes are kept, by default for a day", ([id = ""]) => ({
-    method: "DELETE",
-    path: pathOf("services", id),
-    mayRemove: true,
-  }))
-    .alias("rm")
-    .option("-y, --yes", YES_HELP);
-  change(
-    "restore <id> [removed]",
-    "bring a removed service back with its volumes; the time chooses among several removals",
-    ([id = "", version]) => ({
-      method: "POST",
-      path: pathOf("restore", id),
-      ...(version !== undefined && { query: { version } }),
-    }),
-  );
-  defineVolumeCommands(command, io);
-  defineRecoveryCommands(command, io);
-  defineBackupCommands(command, io);
-  defineCopyCommands(command, io);
-  defineImagesCommand(command, io);
-  defineRouteCommands(command, io);
-  defineAcceptRestore(command, io);
-  defineForgetIngress(command, io);
-
-  defineSecrets(command.command("secret").description("store values that only your own services and jobs can use"), io);
+  command.commandsGroup("Operate the framework:");
   defineServe(command.command("serve").description("run an instance of the services framework; further instances wait as standbys"), io);
+  defineForgetIngress(command, io);
+  command.addHelpText("after", RELATED_HELP);
 };
 
 /** A command always takes over from a rollout in progress, because that is how a failing one is corrected. */

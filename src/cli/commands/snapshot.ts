@@ -1,4 +1,4 @@
-/** `mesarch snapshot`: schedules, saves, verifies and restores backups of the registry. */
+/** `mesarch snapshot`: schedules, saves, verifies and restores backups of etcd, which has the cluster's state. */
 import type { Command } from "commander";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Define } from "../commands.ts";
@@ -36,14 +36,27 @@ const restoreOptions = {
 };
 
 export const define: Define = (command, io) => {
-  defineSchedule(command.command("schedule").description("turn on or change the automatic backups of this host's master"), io);
+  defineSchedule(command.command("schedule").description("turn on or change the automatic backups of etcd on this host's master"), io);
   defineSave(command.command("save <file>").description("save a verified snapshot of etcd, while the cluster runs"), io);
   defineInspect(command.command("inspect <file>").description("verify a snapshot, and show what it contains"), io);
   defineRestore(
     command.command("restore <file>").description("replace the registry with a snapshot; stop all masters first, and leave etcd running"),
     io,
   );
+  defineAccept(command.command("accept"), io);
+  command.addHelpText("after", "\nA snapshot lacks the files in volumes. For those, see mesarch data.");
 };
+
+export function defineAccept(command: Command, io: Io): void {
+  command.description("give up the routes, certificates and instances that a restore of etcd has lost");
+  addOptions(command, answerOptions)
+    .option("-y, --yes", "confirm; required without a terminal")
+    .action(async ({ yes = false }: { yes?: boolean }) => {
+      // The other subcommands start without the client of the masters.
+      const { acceptRestore } = await import("../services/accept-restore.ts");
+      await acceptRestore(command, io, yes);
+    });
+}
 
 function defineSchedule(command: Command, io: Io): void {
   addOptions(command, scheduleOptions, scheduleSources)

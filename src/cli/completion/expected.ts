@@ -26,14 +26,14 @@ const KINDS: readonly (readonly [RegExp, Completion])[] = [
   [/^(agent .*|wait agent) id$| (--)?agent$/, "agent"],
   [/^(framework .*|wait framework) id$| --framework$/, "framework"],
   [/ signal$/, ["HUP", "INT", "QUIT", "KILL", "USR1", "USR2", "TERM", "CONT", "STOP", "WINCH"].map((value) => ({ value }))],
-  [/ hosts$|^service recover --host$/, "host"],
+  [/ hosts$|^(data restore copy|service recover) --host$/, "host"],
   [/ (--)?role$/, "role"],
   [/^store delete /, "store"],
-  [/^service (?!restore|purge)\w+ id$/, "service"],
+  [/^service (?!restore|purge)\w+ id$|^data (?!purge).* id$/, "service"],
   [/^cron (?!add )\w+ name$/, "job"],
   [/^notify \w+ name$/, "channel"],
   [/^context \w+ name$| --context$/, "context"],
-  [/ (file|files|destination)$/, "files"],
+  [/ (file|files|destination|directory)$/, "files"],
 ];
 
 /** `words` follow the program's name, and the last one is being completed. The command that they name must be defined. */

@@ -38,7 +38,10 @@ function unless(lost: boolean, names: string, text: string): Rules {
 
 const authentication: Rule = (value) =>
   switchOf(value) === true
-    ? { options: { "require-security": "true" }, note: ["action", "require-security applies to every API and needs TLS: see docs/cluster/security.md"] }
+    ? {
+        options: { "require-security": "true" },
+        note: ["action", "require-security applies to every API and needs TLS: see docs/cluster/security.md"],
+      }
     : { note: ["unneeded", "authentication is off by default"] };
 
 function sharedRules(daemon: Daemon): Rules {

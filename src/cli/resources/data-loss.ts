@@ -19,8 +19,8 @@ export async function noteDataLoss({ note, operator }: Client, agentId: string):
   }
   if (volumes.every(({ service }) => service === "")) return;
   note("If the host may return, wait for it: its services then continue with their data.");
-  note("An instance with a copy on another host waits for mesarch service recover, and a lost copy is made again; see mesarch service copies ID.");
+  note("An instance with a copy on another host waits for mesarch data restore copy, and a lost copy is made again; see mesarch data copies ID.");
   note(
-    "The others start empty elsewhere, and get no traffic until their owners run mesarch service accept or import, unless they refill themselves.",
+    "The others start empty elsewhere, and get no traffic until their owners run mesarch data accept or mesarch data restore directory, unless they refill themselves.",
   );
 }

@@ -1,29 +1,24 @@
-/** `mesarch service accept-restore`: gives up the routes and instances that a restore of etcd has left without definitions. */
+/** `mesarch snapshot accept`: gives up the routes and instances that a restore of etcd has left without definitions. */
 import type { Command } from "commander";
 import type { RestoreView } from "../../frameworks/services/views.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
-import { clientCommand, withClient } from "../client.ts";
+import { withClient } from "../client.ts";
 import { confirm, isInteractive } from "../confirm.ts";
 import type { Io } from "../io.ts";
 import { counted } from "../output/render.ts";
 import { API, call } from "./requests.ts";
 
-export function defineAcceptRestore(command: Command, io: Io): void {
-  const accept = command.command("accept-restore").description("give up the routes, certificates and instances that a restore of etcd has lost");
-  clientCommand(accept)
-    .option("-y, --yes", "confirm; required without a terminal")
-    .action(({ yes }: { yes?: boolean }) =>
-      withClient(accept, io, async (client) => {
-        const lines = previewOf((await call(client, { path: `${API}/accept-restore` })) as RestoreView);
-        for (const line of lines) io.stderr.write(`${printable(line)}\n`);
-        if (yes !== true && !isInteractive(io))
-          throw new MesarchError("invalid", "not confirmed; nothing was changed", { remedy: "To confirm, add --yes." });
-        if (yes !== true) await confirm(io, "Accept the restore?");
-        await call(client, { method: "POST", path: `${API}/accept-restore` });
-        await client.done("accept", "restore", "the restore is accepted; the ingresses serve only the routes that are defined");
-      }),
-    );
+export function acceptRestore(command: Command, io: Io, isConfirmed: boolean): Promise<void> {
+  return withClient(command, io, async (client) => {
+    const lines = previewOf((await call(client, { path: `${API}/accept-restore` })) as RestoreView);
+    for (const line of lines) io.stderr.write(`${printable(line)}\n`);
+    if (!isConfirmed && !isInteractive(io))
+      throw new MesarchError("invalid", "not confirmed; nothing was changed", { remedy: "To confirm, add --yes." });
+    if (!isConfirmed) await confirm(io, "Accept the restore?");
+    await call(client, { method: "POST", path: `${API}/accept-restore` });
+    await client.done("accept", "restore", "the restore is accepted; the ingresses serve only the routes that are defined");
+  });
 }
 
 export function previewOf({ ingresses, services, serviceCount, endedServices }: RestoreView): string[] {

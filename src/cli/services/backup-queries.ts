@@ -82,16 +82,16 @@ export async function checkRepositories(client: Client, report: ChangeReport, si
     if (action !== "start" || earlier === undefined) continue;
     client.note(
       `warning: ${id} has started empty, but its repository has backups up to ${new Date(earlier.takenAt).toISOString()}. ` +
-        `They are kept. To use that one, run mesarch service restore-backup ${id} ${earlier.index} --from ${printable(earlier.id)}`,
+        `They are kept. To use that one, run mesarch data restore backup ${id} ${earlier.index} --from ${printable(earlier.id)}`,
     );
   }
 }
 
 export function restoreError(id: string, { index, problem }: Pick<IndexBackupsView, "index" | "problem">): MesarchError {
-  const command = `mesarch service restore-backup ${id} ${index}`;
+  const command = `mesarch data restore backup ${id} ${index}`;
   return new MesarchError("conflict", printable(`instance ${index} of ${id} does not start: ${problem}`), {
     remedy:
-      `The restore is repeated until it succeeds. mesarch service backups ${id} lists the backups. ` +
+      `The restore is repeated until it succeeds. mesarch data backups ${id} lists the backups. ` +
       `To choose another, run ${command} --from ID. To start empty, run ${command} --cancel.`,
   });
 }

@@ -1,4 +1,4 @@
-/** The commands for backups of volumes: backup, backups and restore-backup. */
+/** The commands for backups of volumes: `data backup`, `data backups` and `data restore backup`. */
 import { randomUUID } from "node:crypto";
 import type { Command } from "commander";
 import type { ServiceDetails } from "../../frameworks/services/api/native.ts";
@@ -44,32 +44,36 @@ const rows: Kind<StoredBackup> = {
   ],
 };
 
-export function defineBackupCommands(command: Command, io: Io): void {
-  const now = command.command("backup <id> [index]").description("back up the volumes of a service now; default: those of all instances");
-  clientCommand(now, undefined, waitOptions)
+export function defineBackup(command: Command, io: Io): void {
+  command.arguments("<id> [index]").description("back up the volumes of a service now; default: those of all instances");
+  clientCommand(command, undefined, waitOptions)
     .option("-d, --detach", DETACH_HELP)
     .action((id: string, index: string | undefined, flags: Partial<Options>) =>
-      withClient(now, io, (client, { wait: waitMs }) => backUp(client, id, index, { ...flags, waitMs }), waitOptions),
+      withClient(command, io, (client, { wait: waitMs }) => backUp(client, id, index, { ...flags, waitMs }), waitOptions),
     );
+}
 
-  const list = command.command("backups <id>").description("list the backups in a service's repository");
-  clientCommand(list).action((name: string) =>
-    withClient(list, io, async (client) => {
+export function defineBackups(command: Command, io: Io): void {
+  command.arguments("<id>").description("list the backups of a service's volumes in its repository");
+  clientCommand(command).action((name: string) =>
+    withClient(command, io, async (client) => {
       using stop = stopSignal(io);
       const { id, volumeBackups = [] } = await copiesDetails(client, name);
       await client.list(rows, (await listBackups(client, id, stop.signal)).reverse());
       for (const { index, problem } of volumeBackups) if (problem !== undefined) client.note(printable(`warning: instance ${index}: ${problem}`));
     }),
   );
+}
 
-  const restoring = command.command("restore-backup <id> [index]").description("restart an instance with a backup, and keep its present volumes");
-  clientCommand(restoring, undefined, waitOptions)
+export function defineRestoreBackup(command: Command, io: Io): void {
+  command.arguments("<id> [index]").description("restart an instance with a backup, and keep its present volumes");
+  clientCommand(command, undefined, waitOptions)
     .option("--from <backup>", "a backup's id, a time such as 2027-01-31T09:00Z, or an age such as 2d; default: the latest")
     .option("--cancel", "give up a restore that has not finished; the instance starts empty")
     .option("-y, --yes", "confirm; required without a terminal")
     .option("-d, --detach", DETACH_HELP)
     .action((id: string, index: string | undefined, flags: Partial<Options>) =>
-      withClient(restoring, io, (client, { wait: waitMs }) => restore(client, id, index, { ...flags, waitMs }), waitOptions),
+      withClient(command, io, (client, { wait: waitMs }) => restore(client, id, index, { ...flags, waitMs }), waitOptions),
     );
 }
 
@@ -92,7 +96,7 @@ async function backUp(client: Client, name: string, given: string | undefined, o
     if (taskId !== undefined) for (const line of outputLines(await lastOutput(client.operator, taskId))) client.note(line);
     throw new MesarchError("conflict", printable(`the backup of ${id}, instance ${index}: ${problem}`));
   }
-  await client.done("backup", id, `${id} is backed up; mesarch service backups ${id} lists its backups`);
+  await client.done("backup", id, `${id} is backed up; mesarch data backups ${id} lists its backups`);
 }
 
 async function restore(client: Client, name: string, given: string | undefined, options: Options): Promise<void> {
@@ -105,7 +109,7 @@ async function restore(client: Client, name: string, given: string | undefined, 
   const path = `${pathOf("restore-backup", id)}?index=${index}`;
   if (options.cancel === true) {
     await call(client, { method: "DELETE", path });
-    return client.done("restore-backup", id, `the restore of ${id}, instance ${index} is cancelled; mesarch service removed lists earlier volumes`);
+    return client.done("restore-backup", id, `the restore of ${id}, instance ${index} is cancelled; mesarch data kept lists earlier volumes`);
   }
   const chosen = await interruptible(client, (signal) => chooseBackup(client, id, index, from, signal));
   const data = `the backup ${chosen.id.slice(0, 8)} of ${new Date(chosen.takenAt).toISOString()}`;
@@ -126,7 +130,7 @@ async function restore(client: Client, name: string, given: string | undefined, 
     }
     return instances.find((instance) => instance.index === index && instance.isReady);
   });
-  await client.done("restore-backup", id, `instance ${index} of ${id} runs with ${data}; mesarch service removed lists its earlier volumes`);
+  await client.done("restore-backup", id, `instance ${index} of ${id} runs with ${data}; mesarch data kept lists its earlier volumes`);
 }
 
 function indexesOf({ id, volumeBackups }: ServiceDetails, given: string | undefined): number[] {

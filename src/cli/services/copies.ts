@@ -1,4 +1,4 @@
-/** The commands for the standby copies of volumes: copies, move and recover. */
+/** The commands for the standby copies of volumes: `data copies`, `data move` and `data restore copy`. */
 import type { Command } from "commander";
 import type { CopyImageView, IndexCopiesView } from "../../frameworks/services/copy-views.ts";
 import { printable } from "../../util/base/printable.ts";
@@ -43,22 +43,24 @@ const waitOptions = { wait: duration({ doc: "Maximum time to wait for the instan
 const DETACH_HELP = "return when the request is stored";
 const repeated = (text: string, earlier: string[] | undefined): string[] => [...(earlier ?? []), text];
 
-export function defineCopyCommands(command: Command, io: Io): void {
-  const copies = command.command("copies <id>").description("list the copies and snapshots of a service's volumes, with their hosts and ages");
-  clientCommand(copies).action((id: string) => withClient(copies, io, (client) => listCopies(client, id)));
+export function defineCopies(command: Command, io: Io): void {
+  command.arguments("<id>").description("list the copies and snapshots of a service's volumes, with their hosts and ages");
+  clientCommand(command).action((id: string) => withClient(command, io, (client) => listCopies(client, id)));
+}
 
-  const moving = command.command("move <id> [index]").description("move an instance and its volumes to another host, without losing a write");
-  clientCommand(moving, undefined, waitOptions)
+export function defineMove(command: Command, io: Io): void {
+  command.arguments("<id> [index]").description("move an instance and its volumes to another host, without losing a write");
+  clientCommand(command, undefined, waitOptions)
     .option("--to <host>", "a host name or an agent id; default: the host of the copy")
     .option("-d, --detach", DETACH_HELP)
     .action((id: string, index: string | undefined, { to, detach }: { to?: string; detach?: boolean }) =>
-      withClient(moving, io, (client, { wait: waitMs }) => move(client, id, index, to, { waitMs, detach }), waitOptions),
+      withClient(command, io, (client, { wait: waitMs }) => move(client, id, index, to, { waitMs, detach }), waitOptions),
     );
+}
 
-  const recovering = command
-    .command("recover [id] [index]")
-    .description("continue an instance, or all of a host or a project, from a copy or an earlier snapshot");
-  clientCommand(recovering, undefined, waitOptions)
+export function defineRestoreCopy(command: Command, io: Io): void {
+  command.arguments("[id] [index]").description("recover an instance, or all of a host or a project, from a copy or an earlier snapshot");
+  clientCommand(command, undefined, waitOptions)
     .option("--host <host>", "in place of an id: every instance with volumes on this lost host; may be repeated", repeated)
     .option("--project <name>", "in place of an id: the services of this project or group")
     .option("--from <snapshot>", "a snapshot's id, latest, a time such as 2027-01-31T09:00Z, or an age such as 2h")
@@ -72,7 +74,7 @@ export function defineCopyCommands(command: Command, io: Io): void {
         throw new UsageError("give either the id of a service, or --host or --project");
       const run = (client: Client, waitMs: number): Promise<void> =>
         id === undefined ? recoverAll(client, { ...flags, waitMs }) : recover(client, id, index, { ...flags, waitMs });
-      return withClient(recovering, io, (client, { wait }) => run(client, wait), waitOptions);
+      return withClient(command, io, (client, { wait }) => run(client, wait), waitOptions);
     });
 }
 
@@ -81,8 +83,9 @@ async function listCopies(client: Client, name: string): Promise<void> {
   const indexes = (await call(client, { path: pathOf("copies", service.id) })) as IndexCopiesView[];
   await client.list(rows, indexes.flatMap(rowsOf));
   if (indexes.length === 0) client.note(`${service.id} has no volumes`);
-  else if (service.app.durability === undefined) client.note("To get a copy, add durability: { copies: 1 } to its definition. See docs/data/copies.md.");
-  if (service.volumeBackups !== undefined) client.note(`To list its backups, run mesarch service backups ${service.id}.`);
+  else if (service.app.durability === undefined)
+    client.note("To get a copy, add durability: { copies: 1 } to its definition. See docs/data/copies.md.");
+  if (service.volumeBackups !== undefined) client.note(`To list its backups, run mesarch data backups ${service.id}.`);
   for (const line of protectionLines(service)) if (line.startsWith("warning")) client.note(printable(line));
   const reasons = indexes.flatMap(({ copies }) => copies.flatMap(({ image }) => image?.message ?? []));
   for (const reason of new Set(reasons)) client.note(printable(reason));

@@ -1,4 +1,4 @@
-/** `mesarch service recover --host` and `--project`: shows the moment of each instance, asks once, and follows all recoveries together. */
+/** `mesarch data restore copy --host` and `--project`: shows the moment of each instance, asks once, and follows all recoveries together. */
 import { resolveId, ROOT } from "../../frameworks/services/definitions/ids.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import { delay } from "../../util/async/abort.ts";
@@ -206,7 +206,7 @@ function repeatAdvice(recoveries: readonly Planned[], from: string | undefined):
   if (from === undefined) return "It is safe to repeat the command.";
   const { id, index, volumes } = recoveries.find(({ problem }) => problem !== undefined)!;
   const statement = volumes.hostState === "silent" ? " --host-is-off" : "";
-  return `Then continue with each instance alone, as in mesarch service recover ${id} ${index} --from ${from}${statement}`;
+  return `Then continue with each instance alone, as in mesarch data restore copy ${id} ${index} --from ${from}${statement}`;
 }
 
 /** Rethrows anything but the refusal or the failure of one request. */

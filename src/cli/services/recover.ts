@@ -1,4 +1,4 @@
-/** `mesarch service recover`: chooses the snapshot, shows what would be lost, and asks before it acts. */
+/** `mesarch data restore copy`: chooses the snapshot, shows what would be lost, and asks before it acts. */
 import type { ServiceDetails } from "../../frameworks/services/api/native.ts";
 import type { IndexCopiesView, SnapshotView, TransferView } from "../../frameworks/services/copy-views.ts";
 import { resolveId } from "../../frameworks/services/definitions/ids.ts";
@@ -109,7 +109,7 @@ async function explainHostIsUp(
     return printResult(client, { id, index, transfer }, `already recovered: ${outcomeText({ id, index, transfer })}`);
   }
   throw new MesarchError("conflict", printable(`instance ${index} of ${id} is on ${host}, which is up; nothing was changed`), {
-    remedy: `To change its host without a loss, run mesarch service move ${id} ${index}. To return to earlier data, add --from; mesarch service copies ${id} lists the snapshots.`,
+    remedy: `To change its host without a loss, run mesarch data move ${id} ${index}. To return to earlier data, add --from; mesarch data copies ${id} lists the snapshots.`,
   });
 }
 
@@ -120,7 +120,7 @@ export async function snapshotFor(client: Client, id: string, index: number, fro
   const chosen = chooseSnapshot(all.find((each) => each.index === index)?.snapshots ?? [], from, Date.now());
   if (chosen !== undefined) return chosen;
   throw new MesarchError("not_found", printable(`instance ${index} of ${id} has no snapshot for --from ${from}`), {
-    remedy: `mesarch service copies ${id} lists its snapshots.`,
+    remedy: `mesarch data copies ${id} lists its snapshots.`,
   });
 }
 

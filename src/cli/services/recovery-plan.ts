@@ -1,4 +1,4 @@
-/** Decides what `mesarch service recover --host` and `--project` do with each instance, and where the moments of their data differ. */
+/** Decides what `mesarch data restore copy --host` and `--project` do with each instance, and where the moments of their data differ. */
 import type { IndexCopiesView, TransferView } from "../../frameworks/services/copy-views.ts";
 import { parentOf, ROOT } from "../../frameworks/services/definitions/ids.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
@@ -72,10 +72,8 @@ function withoutCopy({ id, volumeBackups = [] }: ServiceView, { index, host, hos
     ...(hostState === "silent" ? [`It continues with all its data if ${host} returns.`] : []),
     ...(backupAt === undefined
       ? []
-      : [`To restore its backup of ${new Date(backupAt).toISOString()}, run mesarch service restore-backup ${id} ${index}`]),
-    ...(backupAt === undefined && hostState !== "up"
-      ? [`To start empty and keep the old volumes, run mesarch service wipe ${id} ${index} --keep`]
-      : []),
+      : [`To restore its backup of ${new Date(backupAt).toISOString()}, run mesarch data restore backup ${id} ${index}`]),
+    ...(backupAt === undefined && hostState !== "up" ? [`To start empty and keep the old volumes, run mesarch data wipe ${id} ${index} --keep`] : []),
   ];
   const message = copies.length === 0 ? "its volumes have no copy" : "its copy has no complete snapshot";
   return { code: "not_found", message, remedy: steps.join(" ") || "It keeps its current data" };

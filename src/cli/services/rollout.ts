@@ -82,7 +82,7 @@ function unmetConstraint(changes: ChangeReport["changes"], view: ServiceView | u
   if (view === undefined || notice === undefined) return undefined;
   if (!changes.some(({ id, differences }) => id === view.id && differences.some(({ field }) => field.startsWith("constraints")))) return undefined;
   return new MesarchError("conflict", `${view.id} is updated, but ${printable(notice.message)}`, {
-    remedy: `Change the constraint back, or start empty on a matching host with mesarch service wipe ${view.id} ${notice.indexes[0]} --keep.`,
+    remedy: `Change the constraint back, or start empty on a matching host with mesarch data wipe ${view.id} ${notice.indexes[0]} --keep.`,
   });
 }
 

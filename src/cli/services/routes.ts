@@ -37,13 +37,11 @@ const grants: Kind<GrantView> = {
   ],
 };
 
-export function defineRouteCommands(command: Command, io: Io): void {
-  const list = command.command("routes").description("list the public URLs of services, with their certificates and problems");
-  clientCommand(list).action(() =>
-    withClient(list, io, async (client) => client.list(routes, (await call(client, { path: `${API}/routes` })) as RouteView[])),
+export function defineRouteList(command: Command, io: Io): void {
+  command.description("list the public URLs of services, with their certificates and problems");
+  clientCommand(command).action(() =>
+    withClient(command, io, async (client) => client.list(routes, (await call(client, { path: `${API}/routes` })) as RouteView[])),
   );
-  defineGrants(command.command("grant").description("let principals other than admins use domains and public ports in routes"), io);
-  defineAcme(command.command("acme").description("choose the certificate authority for routes with tls: auto"), io);
 }
 
 /** Prints the URLs of the changed services. It reads them again, because a certificate may have been issued during the rollout. */
@@ -70,7 +68,8 @@ export async function noteInvalidCertificates(client: Client, name: string, valu
   for (const message of new Set(messages)) if (message.endsWith(name)) client.note(printable(`warning: ${message}`));
 }
 
-function defineGrants(command: Command, io: Io): void {
+export function defineGrants(command: Command, io: Io): void {
+  command.description("let principals other than admins use domains and public ports in routes");
   const add = command.command("add <target> <principal>").description("grant a domain with its subdomains, a port, or ports such as 7000-7099");
   add.addOption(
     add.createOption("--routes <action>", "for the routes that the holder of a shorter domain has in it; default: keep").choices(["remove", "keep"]),
@@ -97,7 +96,8 @@ function defineGrants(command: Command, io: Io): void {
   );
 }
 
-function defineAcme(command: Command, io: Io): void {
+export function defineAcme(command: Command, io: Io): void {
+  command.description("choose the certificate authority for routes with tls: auto");
   const enable = command
     .command("enable <authority>")
     .description("use letsencrypt, letsencrypt-staging or the URL of an ACME directory, and agree to its terms of service");
@@ -109,7 +109,7 @@ function defineAcme(command: Command, io: Io): void {
         const directory = DIRECTORIES.get(authority) ?? authority;
         const trustedRoots = trust === undefined ? undefined : (await readInput(trust, io, MAX_ROOTS_BYTES)).toString();
         await call(client, { method: "PUT", path: `${API}/acme`, body: { directory, email, trustedRoots } });
-        await client.done("enable", directory, `certificates are ordered from ${directory}; mesarch service routes shows them`);
+        await client.done("enable", directory, `certificates are ordered from ${directory}; mesarch route list shows them`);
       }),
     );
   const show = command.command("show").description("show the authority and the contact address");
@@ -121,7 +121,7 @@ function defineAcme(command: Command, io: Io): void {
     withClient(renew, io, async (client) => {
       const { nextOrderAt, obstacle } = (await call(client, { method: "POST", path: pathOf("acme/renew", name) }, "renewal")) as RenewalView;
       const when = obstacle === undefined ? "now" : `at ${new Date(nextOrderAt).toISOString()}, because ${obstacle}`;
-      await client.done("renew", name, printable(`the certificate of ${name} is ordered ${when}; mesarch service routes shows the result`));
+      await client.done("renew", name, printable(`the certificate of ${name} is ordered ${when}; mesarch route list shows the result`));
     }),
   );
   const disable = command.command("disable").description("stop ordering and renewing certificates");

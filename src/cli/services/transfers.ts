@@ -184,7 +184,7 @@ class TransferWatch {
     if (failure === undefined || this.#failures.add(failure.taskId).size < MAX_FAILURES) return;
     const retry = this.#isNewService
       ? `To try another snapshot, first run mesarch service remove ${id}.`
-      : `mesarch service copies ${id} lists earlier snapshots.`;
+      : `mesarch data copies ${id} lists earlier snapshots.`;
     throw new MesarchError("conflict", printable(`${id} keeps failing on ${toHost}: ${failure.message}`), {
       remedy: failure.remedy ?? `See mesarch service logs ${id} --stderr. ${retry}`,
     });

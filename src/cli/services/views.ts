@@ -81,7 +81,7 @@ export function protectionLines({ id, protection = [] }: ServiceDetails): string
     `volumes${which([volumes.index])}: ${describeSaves(volumes, Date.now())}`,
     ...volumes.warnings.map(({ message }) => `warning${which([volumes.index])}: ${message}`),
   ]);
-  return shown.length < protection.length ? [...lines, `mesarch service copies ${id} lists the volumes of all instances`] : lines;
+  return shown.length < protection.length ? [...lines, `mesarch data copies ${id} lists the volumes of all instances`] : lines;
 }
 
 function transferLines({ copies = [] }: ServiceView): string[] {

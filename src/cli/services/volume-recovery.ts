@@ -1,4 +1,4 @@
-/** The commands that bring a service back after the loss of a host: accept, switch-back and import. */
+/** The commands that bring a service back after the loss of a host: `data accept`, `data restore kept` and `data restore directory`. */
 import { join, resolve } from "node:path";
 import type { Command } from "commander";
 import { type ImportPlan, importFiles, planImport } from "../../agent/volumes/import-files.ts";
@@ -18,12 +18,10 @@ const POLL_MS = 250;
 /** In addition to the instance's grace period. */
 const STOP_TIMEOUT_MS = 120_000;
 
-export function defineRecoveryCommands(command: Command, io: Io): void {
-  const accept = command
-    .command("accept <id> [index]")
-    .description("let instances whose volumes were lost serve clients with the data they have now");
-  clientCommand(accept).action((id: string, index: string | undefined) =>
-    withClient(accept, io, async (client) => {
+export function defineAccept(command: Command, io: Io): void {
+  command.arguments("<id> [index]").description("let instances whose volumes were lost serve clients with the data they have now");
+  clientCommand(command).action((id: string, index: string | undefined) =>
+    withClient(command, io, async (client) => {
       const accepted = await acceptData(client, id, index === undefined ? undefined : parseIndex(index));
       const none =
         index === undefined ? `no instance of ${id} is held; to end an import, name its index` : `no instance of ${id} was waiting for that`;
@@ -31,28 +29,30 @@ export function defineRecoveryCommands(command: Command, io: Io): void {
       await client.done("accept", id, message);
     }),
   );
+}
 
-  const switchBack = command
-    .command("switch-back <id> [removed]")
-    .description("return an instance to volumes that it had before, and keep its present ones");
-  clientCommand(switchBack)
+export function defineRestoreKept(command: Command, io: Io): void {
+  command.arguments("<id> [removed]").description("return an instance to volumes that it had before, and keep its present ones");
+  clientCommand(command)
     .option("--force", "switch although the host of the earlier volumes has not returned")
-    .addHelpText("after", "\nName the kept volumes by the time that mesarch service removed shows. Without it, the command changes nothing.")
+    .addHelpText("after", "\nName the kept volumes by the time that mesarch data kept shows. Without it, the command changes nothing.")
     .action((id: string, version: string | undefined, { force = false }: { force?: boolean }) =>
-      withClient(switchBack, io, async (client) => {
+      withClient(command, io, async (client) => {
         const query = new URLSearchParams({ force: String(force), ...(version !== undefined && { version }) });
         const { kept } = (await call(client, { method: "POST", path: `${pathOf("switch-back", id)}?${query}` })) as { kept?: RemovalView };
         if (kept !== undefined) client.note(keptNote(kept));
         await client.done("switch-back", id, `the instance of ${id} restarts on its earlier volumes`);
       }),
     );
+}
 
-  const copy = command.command("import <id> <index> <directory...>").description("on the host of an instance: replace the files of its volumes");
-  clientCommand(copy)
+export function defineRestoreDirectory(command: Command, io: Io): void {
+  command.arguments("<id> <index> <directory...>").description("on the host of an instance: import files that replace those of its volumes");
+  clientCommand(command)
     .option("--work-dir <path>", "the work directory of this host's agent", String(agentOptions.workDir.default))
     .addHelpText("after", "\nName one directory for each volume, in the order of the definition. The instance is stopped during the copy.")
     .action((id: string, index: string, directories: string[], { workDir }: { workDir: string }) =>
-      withClient(copy, io, (client) => importVolumes(client, id, parseIndex(index), directories, resolve(workDir))),
+      withClient(command, io, (client) => importVolumes(client, id, parseIndex(index), directories, resolve(workDir))),
     );
 }
 
@@ -93,7 +93,7 @@ async function awaitStop(client: Client, id: string, index: number): Promise<voi
     if (!instances.some((instance) => instance.index === index)) return;
     if (performance.now() - began > STOP_TIMEOUT_MS + (app.taskKillGracePeriodSeconds ?? 0) * 1_000) {
       throw new MesarchError("timed_out", `instance ${index} of ${id} has not stopped, so nothing was copied`, {
-        remedy: `Repeat the command, or let the instance start again with mesarch service accept ${id} ${index}.`,
+        remedy: `Repeat the command, or let the instance start again with mesarch data accept ${id} ${index}.`,
       });
     }
     await delay(POLL_MS, stop.signal);

@@ -28,17 +28,19 @@ const removals: Kind<RemovalView> = {
   ],
 };
 
-export function defineVolumeCommands(command: Command, io: Io): void {
-  const removed = command.command("removed").description("list the kept volumes of removed services and wiped instances");
-  clientCommand(removed).action(() =>
-    withClient(removed, io, async (client) => client.list(removals, (await call(client, { path: `${API}/removed` })) as RemovalView[])),
+export function defineKept(command: Command, io: Io): void {
+  command.description("list the kept volumes of removed services, and of wiped or restored instances");
+  clientCommand(command).action(() =>
+    withClient(command, io, async (client) => client.list(removals, (await call(client, { path: `${API}/removed` })) as RemovalView[])),
   );
+}
 
-  const purge = command.command("purge <id> [removed]").description("destroy the kept volumes of a removed service now");
-  clientCommand(purge)
+export function definePurge(command: Command, io: Io): void {
+  command.arguments("<id> [removed]").description("destroy the kept volumes of a service now");
+  clientCommand(command)
     .option("-y, --yes", YES_HELP)
     .action((id: string, version: string | undefined, { yes }: { yes?: boolean }) =>
-      withClient(purge, io, async (client) => {
+      withClient(command, io, async (client) => {
         const send = (query: Record<string, string>): Promise<unknown> =>
           call(client, { method: "DELETE", path: `${pathOf("removed", id)}?${new URLSearchParams(query)}` });
         const found = (await send({ dryRun: "true", ...(version !== undefined && { version }) })) as RemovalView;
@@ -47,15 +49,15 @@ export function defineVolumeCommands(command: Command, io: Io): void {
         await client.done("purge", found.id, `the kept volumes of ${found.id} are being destroyed`);
       }),
     );
+}
 
-  const wipe = command
-    .command("wipe <id> <index>")
-    .description("start one instance with empty volumes, and destroy its old ones if their host is up");
-  clientCommand(wipe)
-    .option("--keep", "keep the old volumes until purged, for mesarch service switch-back")
+export function defineWipe(command: Command, io: Io): void {
+  command.arguments("<id> <index>").description("start one instance with empty volumes, and destroy its old ones if their host is up");
+  clientCommand(command)
+    .option("--keep", "keep the old volumes until purged, for mesarch data restore kept")
     .option("-y, --yes", YES_HELP)
     .action((id: string, index: string, { keep, yes }: { keep?: boolean; yes?: boolean }) =>
-      withClient(wipe, io, async (client) => {
+      withClient(command, io, async (client) => {
         const volumes = await volumesOfIndex(client, id, parseIndex(index));
         const volume = volumes[0]!.persistenceId;
         if (yes !== true) await (keep === true ? confirmEmptyStart : confirmDestruction)(io, id, volumes);
@@ -83,7 +85,7 @@ export async function volumesOfIndex(client: Client, id: string, index: number):
 
 export function keptNote(removal: RemovalView): string {
   const { id, version, volumes } = removal;
-  return printable(`the volumes on ${volumes[0]?.host} are kept ${keptText(removal)}; mesarch service switch-back ${id} ${version} returns to them`);
+  return printable(`the volumes on ${volumes[0]?.host} are kept ${keptText(removal)}; mesarch data restore kept ${id} ${version} returns to them`);
 }
 
 function keptText({ keptUntil, awaitsHost, untilPurged }: RemovalView): string {

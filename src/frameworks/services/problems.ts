@@ -83,7 +83,7 @@ function problemOf({ id }: ServiceView, details: Details): Problem {
 /** The next step of the problem has that advice. */
 function withoutRecoveryAdvice({ id, health }: ServiceView): string {
   const [first, ...others] = health.reason.split(". ");
-  return [first, ...others.filter((sentence) => !sentence.includes(command("service recover", id)))].join(". ");
+  return [first, ...others.filter((sentence) => !sentence.includes(command("data restore copy", id)))].join(". ");
 }
 
 function hasFailedRollout({ rollout }: ServiceView): boolean {
@@ -140,7 +140,7 @@ function recoveryStep({ id, app }: ServiceView, { index, host, hostState, copies
   const source = `the copy of ${new Date(best.takenAt).toISOString()} on ${best.host}`;
   return {
     remedy: `${first} from ${source}, for this instance or for all that ${host} held.`,
-    commands: [command("service recover", id, index, ...flags), command("service recover --host", host, ...flags)],
+    commands: [command("data restore copy", id, index, ...flags), command("data restore copy --host", host, ...flags)],
   };
 }
 
@@ -209,7 +209,7 @@ function imageProblem(view: ServiceView, { index, copies: [best] }: IndexCopiesV
   if (best?.image?.state !== "failed") return [];
   const [title, cause] = [`The copy of ${view.id} lacks its image`, `instance ${index}: ${best.image.message}`];
   const remedy = "A recovery would probably not start. Check that the copy's host can pull the image, and has room for it.";
-  return [problemOf(view, { kind: "image", title, cause, remedy, commands: [command("service copies", view.id)], index })];
+  return [problemOf(view, { kind: "image", title, cause, remedy, commands: [command("data copies", view.id)], index })];
 }
 
 function recoveryNotice(view: ServiceView, { index, host, transfer }: IndexCopiesView, now: number): Problem[] {
@@ -227,7 +227,7 @@ function recoveryNotice(view: ServiceView, { index, host, transfer }: IndexCopie
       title: `Service ${view.id} was recovered on ${host}${span === undefined ? "" : `, and lost up to ${span} of writes`}`,
       cause: `${event}, and continues on ${host}${loss}`,
       remedy: `Check what clients wrote in that time. Those writes stay on ${fromHost} for as long as its disk works.`,
-      commands: [command("service copies", view.id)],
+      commands: [command("data copies", view.id)],
       index,
       occurrence,
     }),

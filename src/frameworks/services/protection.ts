@@ -53,7 +53,7 @@ function backupWarning({ state, problem, damage }: IndexBackupsView): Protection
 
 function divergedWarning(id: string, hosts: readonly string[]): ProtectionWarning | undefined {
   if (hosts.length === 0) return undefined;
-  const remedy = `See mesarch service copies ${id}. To delete them, run mesarch service purge ${id}`;
+  const remedy = `See mesarch data copies ${id}. To delete them, run mesarch data purge ${id}`;
   return { code: "diverged", message: `the volumes on ${hosts.join(", ")} may have writes that its recovery lacks. ${remedy}` };
 }
 

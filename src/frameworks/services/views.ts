@@ -164,7 +164,7 @@ export interface RouteProblem {
   readonly message: string;
 }
 
-/** The routes and instances that a restore of etcd has left without definitions. `mesarch service accept-restore` gives them up. */
+/** The routes and instances that a restore of etcd has left without definitions. `mesarch snapshot accept` gives them up. */
 export interface RestoreView {
   /** The ingresses that serve routes or certificates which the store lacks. */
   readonly ingresses: readonly (KeptSummary & { readonly host: string })[];

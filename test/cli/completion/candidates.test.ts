@@ -23,6 +23,9 @@ test("commands, options and their choices are completed, but not hidden ones", a
     "task list -o ": ["table", "wide", "json", "yaml"],
     "task logs --tail ": [],
     "completion ": ["bash", "zsh", "fish"],
+    "data restore ": ["copy", "backup", "kept", "directory"],
+    "service re": ["restart", "remove", "restore"],
+    "service recover --host-": ["--host-is-off"],
     "help ex": ["exit-codes"],
     "status --no": [],
     "nonsense --x y": [],
@@ -34,13 +37,21 @@ test("each argument is completed with names of its kind", async (t) => {
   const cases = {
     task: ["task logs -f ", "task stats a ", "trace task ", "task exec -it "],
     agent: ["agent drain ", "task list --agent ", "task list --agent=", "unreserve "],
-    host: ["maintenance down a "],
+    host: ["maintenance down a ", "data restore copy --host ", "service recover --host "],
     framework: ["framework teardown ", "operation list --framework "],
     role: ["quota set ", "run --role "],
-    service: ["service logs "],
+    service: ["service logs ", "data copies ", "data restore backup ", "service copies "],
     job: ["cron history "],
     context: ["context use ", "--context ", "status --context "],
-    files: ["service apply ", "master --config ", "status --identity ", "task exec web-1 ls -", "run cat "],
+    files: [
+      "service apply ",
+      "secret set key ",
+      "data restore directory db 0 ",
+      "master --config ",
+      "status --identity ",
+      "task exec web-1 ls -",
+      "run cat ",
+    ],
   };
   for (const [kind, lines] of Object.entries(cases)) {
     for (const line of lines) {

@@ -43,11 +43,11 @@ test.serial.skipIf(Prerequisites.missing)("a tenant publishes a granted name wit
   await eventually("the first table", () => tables[0]);
 
   writeFileSync(file("web.json"), JSON.stringify({ id: "web", cmd: "sleep 600", cpus: 0.1, mem: 32, routes: [{ host: "shop.test", tls: "auto" }] }));
-  t.regex((await as("bob", "service", "apply", file("web.json"))).err, /mesarch service grant add shop.test bob/);
+  t.regex((await as("bob", "service", "apply", file("web.json"))).err, /mesarch route grant add shop.test bob/);
   await admin("service", "grant", "add", "shop.test", "bob");
   const applied = await as("bob", "service", "apply", file("web.json"));
   t.is(applied.code, 0);
-  t.regex(applied.err, /\/web: https:\/\/shop.test:8443\n.*mesarch service acme enable/);
+  t.regex(applied.err, /\/web: https:\/\/shop.test:8443\n.*mesarch route acme enable/);
   await admin("service", "acme", "enable", pebble.directory, `--trust=${pebble.trustFile}`, "--email=ops@shop.test");
   await eventually("the certificate", () => tables.at(-1).certificates.size === 1 && tables.at(-1).challenges.size === 0);
   const key = () => tables.at(-1).certificates.get("shop.test").key;

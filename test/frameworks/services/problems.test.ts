@@ -44,7 +44,7 @@ test("a recovery is announced once with what it lost, also across a takeover, an
   const cluster = strandedDatabase();
   const { host } = cluster.view();
   const [{ cause, commands }] = problemsOf(cluster);
-  t.deepEqual(commands, ["mesarch service recover /web 0 --host-is-off", `mesarch service recover --host ${host} --host-is-off`]);
+  t.deepEqual(commands, ["mesarch data restore copy /web 0 --host-is-off", `mesarch data restore copy --host ${host} --host-is-off`]);
   t.notRegex(cause, /mesarch/);
   const rig = watch(t, cluster);
   await rig.run(1);

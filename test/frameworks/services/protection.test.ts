@@ -119,5 +119,5 @@ test("the notice about a silent host names waiting first, and then the recovery 
   cluster.connection.inbox.push({ type: "hosts", hosts: [{ agentId: cluster.writerHost.id, state: "silent", seconds: 0 }], isComplete: false });
   cluster.run(0);
   const { message } = cluster.service().notices.find(({ code }) => code === "host_silent");
-  t.regex(message, /with all its data if the host returns.*mesarch service recover \/web 0/);
+  t.regex(message, /with all its data if the host returns.*mesarch data restore copy \/web 0/);
 });

@@ -68,7 +68,7 @@ export function protectionProblems({ service, index, warnings }: VolumeProtectio
       title: title(service),
       cause: `instance ${index}: ${message}`,
       remedy: VOLUME_REMEDIES[kind]!,
-      commands: [command(kind === "backup" ? "service status" : "service copies", service)],
+      commands: [command(kind === "backup" ? "service status" : "data copies", service)],
       workload: { type: "service", name: service },
       index,
     };
@@ -78,7 +78,7 @@ export function protectionProblems({ service, index, warnings }: VolumeProtectio
 export function restoreProblem(cause: string): Problem {
   const remedy = "Apply the definitions again, and then give up the rest.";
   const title = "Routes or instances have lost their definitions";
-  return { kind: "restore", subject: "services", severity: "warning", title, cause, remedy, commands: [command("service accept-restore")] };
+  return { kind: "restore", subject: "services", severity: "warning", title, cause, remedy, commands: [command("snapshot accept")] };
 }
 
 export function channelProblem(cause: string): Problem {

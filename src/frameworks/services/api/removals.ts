@@ -28,7 +28,7 @@ export async function chooseRemoval(
   if (found.length === 0) throw nothingKept(id);
   if (found.length > 1) {
     throw new MesarchError("conflict", `volumes are kept from ${found.length} removals of ${id}`, {
-      remedy: "Add the time of one, as mesarch service removed shows it.",
+      remedy: "Add the time of one, as mesarch data kept shows it.",
     });
   }
   await user.require("change", targetOf(found[0]!));

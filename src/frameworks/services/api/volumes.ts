@@ -25,7 +25,7 @@ export const volumeRoutes: Routes<ApiContext> = {
     // A switch keeps the volumes that it leaves. Without the time, a repeated request would choose those, and undo the switch.
     if (!request.query.has("version")) {
       throw new MesarchError("invalid", `the time of the kept volumes of ${id} is missing`, {
-        remedy: `Run mesarch service switch-back ${id} ${version}.`,
+        remedy: `Run mesarch data restore kept ${id} ${version}.`,
       });
     }
     return json({ kept: await context.services.switchVolumes(id, version, { force: flag(request, "force") }) });

@@ -147,7 +147,7 @@ export function MaintenancePage(): JSX.Element {
           searchIn={({ hostname, ip }) => [hostname, ip]}
           empty={
             <Empty icon="calendar" title="No maintenance is scheduled">
-              Plan a window with <code>mesarch maintenance schedule</code>
+              Plan a window with <code>mesarch maintenance add</code>
             </Empty>
           }
         />

@@ -49,7 +49,7 @@ export function ServiceVolumes({ service }: Props): JSX.Element | null {
         <Table label="volumes" columns={COLUMNS} rows={shown} rowKey={({ index }) => `${index}`} />
         {protection.length > shown.length && (
           <p class="table-footer muted">
-            <code>mesarch service copies {id}</code> lists all {protection.length} instances.
+            <code>mesarch data copies {id}</code> lists all {protection.length} instances.
           </p>
         )}
       </Card>

@@ -54,7 +54,7 @@ test("the status of an earlier release gives each of its warnings once, and coun
 });
 
 test("a name in a command stays one argument of a shell", (t) => {
-  t.is(command("service recover --host", "it's; on"), "mesarch service recover --host 'it'\\''s; on'");
+  t.is(command("data restore copy --host", "it's; on"), "mesarch data restore copy --host 'it'\\''s; on'");
 });
 
 test("a deploy token learns nothing about the disks of hosts", (t) => {

@@ -48,7 +48,7 @@ const PROBLEMS: Readonly<Record<Exclude<keyof typeof EXIT, "otherData">, string>
   address: "the S3 server cannot be reached from the service's network. Check the address in durability.backup.repository",
   certificate:
     "the certificate of the S3 server is not trusted. Check the address, or add its CA to a host that has restic, or to durability.backup.image",
-  emptySecret: "one of the secrets in durability.backup.secrets is empty. Store it again with mesarch service secret set",
+  emptySecret: "one of the secrets in durability.backup.secrets is empty. Store it again with mesarch secret set",
   image: "the image lacks restic 0.17.1 or later. Correct durability.backup.image",
   noSnapshot: "the agent has provided no snapshot of the volumes. Upgrade that agent",
   unreadable: "some files cannot be read by the service's user, so the backup is incomplete. Set user in the definition to the owner of the files",

@@ -76,7 +76,7 @@ export const routingRoutes: Routes<ApiContext> = {
     const host = name.toLowerCase();
     const ownerIn = (state: State): string | undefined => state.of(RoutingState).names.get(host)?.principal;
     const principal = read(ownerIn);
-    const notFound = new MesarchError("not_found", "none of your routes has this host name", { remedy: "See mesarch service routes." });
+    const notFound = new MesarchError("not_found", "none of your routes has this host name", { remedy: "See mesarch route list." });
     if (principal === undefined || (await user.may("view", [{ owner: { principal } }]))[0] !== true) throw notFound;
     await user.require("change", { owner: { principal } });
     const renewal = await command((state): RenewalView => {

@@ -21,7 +21,7 @@ export async function routingTable({ services }: ApiContext, { user, headers, qu
   const isIngress = user.principal === INGRESS_PRINCIPAL || isOpenCluster;
   if (headers[CLIENT_HEADER] === undefined || !isIngress) {
     throw new MesarchError("refused", `only principal '${INGRESS_PRINCIPAL}' may read the routing table, because it contains private keys`, {
-      remedy: "Give the ingress an identity of that principal. To see the routes, run mesarch service routes.",
+      remedy: "Give the ingress an identity of that principal. To see the routes, run mesarch route list.",
     });
   }
   const document = await inTurns(parseDocumentInSteps(new TextEncoder().encode(query.get("request") ?? "{}")));

@@ -44,7 +44,7 @@ export function move(state: State, id: string, { index, requestId, to }: MoveReq
     throw conflict(`${name} cannot move, because ${writer.host} is out of contact`, `Wait for that host, or ${recoveryStep(writer)}`);
   }
   if (writer.set.from !== undefined || writer.set.address === undefined) {
-    throw conflict(`${name} has not started with snapshots on ${writer.host}`, `See mesarch service copies ${id}.`);
+    throw conflict(`${name} has not started with snapshots on ${writer.host}`, `See mesarch data copies ${id}.`);
   }
   const transfer = newTransfer(state, writer, requestId, author, moveCourse(state, writer, to));
   if (dryRun !== true) beginTransfer(state, writer, transfer);
@@ -86,7 +86,7 @@ function moveCourse(state: State, writer: Writer, to: string | undefined): Cours
     return { reason: "move", stage: copy.isConfirmed ? "reserving" : "copying", toHost: copy.host, toAgentId: copy.agentId };
   }
   if (to === undefined)
-    throw conflict("the instance has no copy on a host that can take it", `Name a host, or see mesarch service copies ${writer.serviceId}.`);
+    throw conflict("the instance has no copy on a host that can take it", `Name a host, or see mesarch data copies ${writer.serviceId}.`);
   const agent = state.roster.find(to);
   if (agent === undefined)
     throw new MesarchError("not_found", `there is no agent ${JSON.stringify(to.slice(0, 256))}`, { remedy: "See mesarch agent list." });
@@ -174,13 +174,13 @@ function checkIdle(state: State, writer: Writer, supersedes: boolean = false): v
   if (!isVerified(state, writer)) {
     throw conflict(
       `etcd was restored, and no copy has confirmed that instance ${index} of ${id} still belongs on ${writer.host}`,
-      `Wait for the copy's host. If you know that it does, run mesarch service accept ${id} ${index}.`,
+      `Wait for the copy's host. If you know that it does, run mesarch data accept ${id} ${index}.`,
     );
   }
   if (writer.isImporting === true)
-    throw conflict(`instance ${index} of ${id} is stopped for an import`, `Finish it with mesarch service accept ${id} ${index}.`);
+    throw conflict(`instance ${index} of ${id} is stopped for an import`, `Finish it with mesarch data accept ${id} ${index}.`);
   if (isTransferring(writer) && !supersedes)
-    throw conflict(`instance ${index} of ${id} is being moved or recovered`, `See mesarch service copies ${id}.`);
+    throw conflict(`instance ${index} of ${id} is being moved or recovered`, `See mesarch data copies ${id}.`);
 }
 
 function noSnapshot(state: State, writer: Writer, from: string | undefined): MesarchError {
@@ -188,12 +188,12 @@ function noSnapshot(state: State, writer: Writer, from: string | undefined): Mes
   if (divergedOf(state, state.services.get(id)!, index).some(({ set }) => set.snapshots.includes(from ?? ""))) {
     return conflict(
       `the snapshot ${from} belongs to a volume that a recovery has replaced`,
-      "Recover it as a new service, or use mesarch service switch-back.",
+      "Recover it as a new service, or use mesarch data restore kept.",
     );
   }
   const what = from === undefined ? "snapshot" : `snapshot ${JSON.stringify(from.slice(0, 100))}`;
   return new MesarchError("not_found", `instance ${index} of ${id} has no ${what} on a host that is in contact`, {
-    remedy: `See mesarch service copies ${id}.`,
+    remedy: `See mesarch data copies ${id}.`,
   });
 }
 

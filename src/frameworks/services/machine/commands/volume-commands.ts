@@ -28,7 +28,7 @@ export function restore(state: State, id: string, version: string, options: Chan
       remedy:
         record.setAside === undefined
           ? "Remove that service first, and wait until it is gone. Its volumes are kept too."
-          : `To return its instance to these volumes, run mesarch service switch-back ${id} ${version}.`,
+          : `To return its instance to these volumes, run mesarch data restore kept ${id} ${version}.`,
     });
   }
   const rival = awaySuccessorOf(state, findRemoval(state, id, version));
@@ -97,7 +97,7 @@ export function beginImport(state: State, id: string, volumeId: string): void {
     throw new MesarchError("conflict", `the volume of ${id} is still being created`, { remedy: "Wait until its instance has started." });
   }
   if (isWriter(volume) && (isTransferring(volume) || volume.set.from !== undefined || isLaunchHeld(state, service, volume.index))) {
-    throw new MesarchError("conflict", `the volume of ${id} is being moved, or awaits a recovery`, { remedy: `See mesarch service copies ${id}.` });
+    throw new MesarchError("conflict", `the volume of ${id} is being moved, or awaits a recovery`, { remedy: `See mesarch data copies ${id}.` });
   }
   // The stop is stored first, so that no takeover finds a running instance on a volume that is being imported.
   stopIndex(state, service, volume.index);
@@ -143,6 +143,6 @@ function findRemoval(state: State, id: string, version: string): Removal {
 
 export function nothingKept(id: string): MesarchError {
   return new MesarchError("not_found", `no volumes are kept from that removal of ${id.slice(0, 256)}`, {
-    remedy: "See mesarch service removed. Apply the file of a service without volumes again.",
+    remedy: "See mesarch data kept. Apply the file of a service without volumes again.",
   });
 }

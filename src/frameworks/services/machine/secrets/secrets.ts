@@ -12,7 +12,7 @@ export function readSecret(state: State, { principal }: Owner, source: string): 
   if (value !== undefined) return value;
   const holder = principal === "" ? "there is" : `principal '${principal}' has`;
   throw new MesarchError("invalid", `${holder} no secret named ${JSON.stringify(source)}`, {
-    remedy: "Store it first, with mesarch service secret set.",
+    remedy: "Store it first, with mesarch secret set.",
   });
 }
 

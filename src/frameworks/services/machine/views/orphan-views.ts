@@ -23,7 +23,7 @@ export function orphanNotices(state: State, serviceId: string): Notice[] {
   if (serving.length === 0) return [];
   const undecided = new Set(undecidedOrphans(state, serviceId));
   const outlook = serving.some((orphan) => undecided.has(orphan))
-    ? "The service's definition lacks their number or their routes, so they stay until you apply or scale it, or run mesarch service accept-restore"
+    ? "The service's definition lacks their number or their routes, so they stay until you apply or scale it, or run mesarch snapshot accept"
     : "They stop when their replacements are ready";
   const message = `instances that the restored backup lacks still serve, possibly with a newer version. ${outlook}`;
   return [{ code: "orphans", message, indexes: [...new Set(serving.flatMap(({ record }) => record.launch?.index ?? []))].sort((a, b) => a - b) }];
@@ -39,6 +39,6 @@ export function lookupNotices(state: State, service: Service): Notice[] {
   // Accepting the restore does not stop an orphan before its lookup has failed.
   const remedy = awaited.some((orphan) => state.orphans.undescribed.has(orphan))
     ? ""
-    : ". The lookup has failed, and is being repeated. To give up that instance and start with empty volumes, an admin can run mesarch service accept-restore";
+    : ". The lookup has failed, and is being repeated. To give up that instance and start with empty volumes, an admin can run mesarch snapshot accept";
   return [{ code: "orphan_lookup", message: cause + remedy, indexes }];
 }

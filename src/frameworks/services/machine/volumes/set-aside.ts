@@ -72,7 +72,7 @@ export function beginRetentions(state: State, offer: Offer): void {
     if (service?.record.owner.principal !== record.owner.principal) continue;
     recordEvent(state, service, {
       kind: "move",
-      message: `the earlier volume on ${host} is available; see mesarch service removed`,
+      message: `the earlier volume on ${host} is available; see mesarch data kept`,
       indexes: [index],
     });
   }

@@ -89,5 +89,5 @@ export function keptVolumeWarnings(state: State, changes: readonly ServiceChange
         .some(({ record }) => record.owner.principal === creator?.principal)
     );
   });
-  return recreated.slice(0, 50).map(({ id }) => `${id} starts without the data that is kept from its removal; see mesarch service removed`);
+  return recreated.slice(0, 50).map(({ id }) => `${id} starts without the data that is kept from its removal; see mesarch data kept`);
 }

@@ -19,7 +19,7 @@ function ownerNotices(service: Service): Notice[] {
   if (importing !== undefined) {
     const message =
       `instance ${importing[0]} is stopped for an import. If that was interrupted, repeat it. ` +
-      `To start with the files as they are, run mesarch service accept ${id} ${importing[0]}`;
+      `To start with the files as they are, run mesarch data accept ${id} ${importing[0]}`;
     notices.push({ code: "volume_importing", message, indexes: importing });
   }
   if (lost !== undefined) {
@@ -30,7 +30,7 @@ function ownerNotices(service: Service): Notice[] {
         ? `instance ${index} gets no traffic, because the restored backup lacks its volume ${persistenceId(volume, 0)} on ${host}. ` +
           "If the earlier instance still runs, stop it with mesarch task kill. Copy that volume with"
         : `the data of instance ${index} was lost with ${host}, so it gets no traffic. Restore a backup into it, or copy the old disk with`;
-    const message = `${cause} mesarch service import. To serve clients with the data that it has then, run mesarch service accept ${id} ${index}`;
+    const message = `${cause} mesarch data restore directory. To serve clients with the data that it has then, run mesarch data accept ${id} ${index}`;
     notices.push({ code: "volume_lost", message, indexes: lost });
   }
   return notices;
@@ -50,7 +50,7 @@ function keptNotices(state: State, { record: { id, owner } }: Service): Notice[]
         : `until ${expiry === undefined ? "it is purged" : new Date(expiry).toISOString()}`;
     const message =
       `another volume of instance ${index} is kept on ${volumes.get(index)?.host} ${until}. ` +
-      `To use it, run mesarch service switch-back ${id} ${record.version}`;
+      `To use it, run mesarch data restore kept ${id} ${record.version}`;
     return { code: "volume_kept", message, indexes: [index] };
   });
 }

@@ -43,7 +43,7 @@ export function prepareVolumes(state: State, offer: Offer): boolean {
 export function volumeProblem(state: State, { service, record, phase, volumeWait }: Instance): string | undefined {
   const host = service.volumes.get(record.index)?.host;
   if (host === undefined || (phase !== "waiting" && phase !== "unreachable")) return undefined;
-  const wipe = `mesarch service wipe ${record.serviceId} ${record.index}`;
+  const wipe = `mesarch data wipe ${record.serviceId} ${record.index}`;
   const advice =
     recoveryAdvice(service, service.volumes.get(record.index)!) ?? `To keep that volume, but start empty elsewhere now, run ${wipe} --keep`;
   const remedy = `It continues with its data when that host returns. ${advice}`;

@@ -287,7 +287,7 @@ test("orphans with a route that the backup lacks stay until the definition is ap
   cluster.run(20 * SECOND);
   cluster.onStep = onStep;
   t.deepEqual(cluster.served(), ["v2", "v2", "v2"]);
-  t.regex(cluster.service().notices.find(({ code }) => code === "orphans").message, /mesarch service accept-restore/);
+  t.regex(cluster.service().notices.find(({ code }) => code === "orphans").message, /mesarch snapshot accept/);
   cluster.deploy({ cmd: "v3" });
   t.deepEqual(cluster.commands(), ["v3", "v3", "v3"]);
 });

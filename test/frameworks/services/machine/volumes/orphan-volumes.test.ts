@@ -195,7 +195,7 @@ for (const hasEnded of [false, true]) {
     cluster.run(10 * SECOND);
     const { notices } = cluster.service();
     t.like(notices, [{ code: "orphan_lookup", indexes: [0] }]);
-    t.regex(notices[0].message, new RegExp(`earlier instance ${taskId}, .* run mesarch service accept-restore$`));
+    t.regex(notices[0].message, new RegExp(`earlier instance ${taskId}, .* run mesarch snapshot accept$`));
     t.true(cluster.service().health.reason.includes(notices[0].message));
     cluster.command(acceptRestore);
     cluster.run(10 * SECOND);

@@ -60,7 +60,7 @@ test("I65: a volume that was wiped while its host was unreachable is kept for a 
   cluster.takeOver();
   cluster.run(MINUTE);
   t.deepEqual(existing(cluster), [old, newer].sort());
-  t.regex(cluster.service().notices![0]!.message, /kept on agent0 until 20.*mesarch service switch-back \/web 20/);
+  t.regex(cluster.service().notices![0]!.message, /kept on agent0 until 20.*mesarch data restore kept \/web 20/);
   cluster.run(6 * MINUTE);
   t.deepEqual([existing(cluster), removals(cluster)], [[newer], []]);
 });
@@ -106,7 +106,7 @@ test("I65: a volume that the owner asked to keep stays until it is purged, whate
 test("the status of an unreachable database names waiting first, and then a command that keeps the volume", (t) => {
   const cluster = running();
   setReachable(cluster, false);
-  t.regex(cluster.service().waiting[0]!.message, /when that host returns.*mesarch service wipe \/web 0 --keep$/);
+  t.regex(cluster.service().waiting[0]!.message, /when that host returns.*mesarch data wipe \/web 0 --keep$/);
 });
 
 test("a wipe ends the wait for an instance whose host becomes unreachable just afterwards", (t) => {
@@ -149,7 +149,7 @@ test("I65: an instance on the replacement of a lost volume has no route and is n
   cluster.run(MINUTE);
   t.like(cluster.instances(), [{ phase: "running", state: "TASK_STARTING", hold: "ready", isReady: false, healthy: false }]);
   t.deepEqual([ingress.backends(), volumeStates(cluster), cluster.service().health.state], [[], ["replaced"], "down"]);
-  t.regex(cluster.service().health.reason, /lost with agent0.*mesarch service accept \/web 0$/);
+  t.regex(cluster.service().health.reason, /lost with agent0.*mesarch data accept \/web 0$/);
   const [{ taskId }] = cluster.instances();
   t.deepEqual([act(cluster, accept, 0), act(cluster, accept, 0)], [[0], []]);
   t.like(cluster.instances(), [{ taskId, state: "TASK_RUNNING", isReady: true, healthy: true }]);
@@ -279,7 +279,7 @@ test("a repeated switch-back does not undo the switch", async (t) => {
   const services = { queries: cluster.machine.queries, switchVolumes: (_id, version) => act(cluster, switchVolumes, version) };
   const call = clientOf({ services, signal: new AbortController().signal });
   const [route, [version]] = ["POST /mesarch/v1/switch-back/web", removals(cluster)];
-  t.like(await call(route), { code: "invalid", remedy: `Run mesarch service switch-back /web ${version}.` });
+  t.like(await call(route), { code: "invalid", remedy: `Run mesarch data restore kept /web ${version}.` });
   t.like(await call(`${route}?version=${version}`), { kept: { index: 0 } });
   t.deepEqual([(await call(`${route}?version=${version}`)).code, (await call(route)).code], ["not_found", "invalid"]);
   t.deepEqual(mounted(cluster), [old]);

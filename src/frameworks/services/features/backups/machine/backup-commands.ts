@@ -106,7 +106,7 @@ function isFilledBy(state: State, service: Service, { requestId }: ChangeOptions
 }
 
 function keepsDataWarning({ record: { id } }: Service): string {
-  return `${id} exists already, and keeps its data. To replace that, run mesarch service restore-backup ${id}`;
+  return `${id} exists already, and keeps its data. To replace that, run mesarch data restore backup ${id}`;
 }
 
 function beginRestore(state: State, entry: IndexBackups, from: BackupChoice, requestId: string | undefined): void {

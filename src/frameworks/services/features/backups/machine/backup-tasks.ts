@@ -174,7 +174,7 @@ export function endTask(state: State, entry: IndexBackups, { isSuccess, problem,
   if (action === "backup") {
     const isFirst = record.success?.lineage !== lineage && record.restored?.lineage !== lineage;
     if (code === EXIT.otherData && isFirst)
-      note(`the repository also has backups of other data of this instance; see mesarch service backups ${service.record.id}`);
+      note(`the repository also has backups of other data of this instance; see mesarch data backups ${service.record.id}`);
     const success = isSuccess ? { at: startedAt, lineage, repository } : record.success;
     const pending = requestedAt > startedAt ? record.requestedAt : undefined;
     return updateBackups(state, entry, { task: undefined, attempt, success, check: checkAfter(record, task, code), requestedAt: pending });

@@ -65,7 +65,7 @@ function backupProblem(state: State, entry: IndexBackups): string | undefined {
 
 function restoreProblem(state: State, entry: IndexBackups): string | undefined {
   const { serviceId, index, restore } = entry.record;
-  const command = `mesarch service restore-backup ${serviceId} ${index}`;
+  const command = `mesarch data restore backup ${serviceId} ${index}`;
   if (predatesRestore(state, restore!.id)) {
     return `etcd was restored, so it is unknown whether the restore of the volumes has finished. To repeat it, run ${command}. To use the volumes as they are, add --cancel`;
   }

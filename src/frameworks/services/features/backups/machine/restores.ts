@@ -17,7 +17,7 @@ export function awaitsRestore(state: State, service: Service, index: number): bo
   return state.of(BackupState).get(service, index)?.record.restore !== undefined && isStateful(currentVersion(service).app);
 }
 
-/** Volumes that were filled in part can return to an index, after a removal or with `switch-back`. Their restore begins again. */
+/** Volumes that were filled in part can return to an index, after a removal or with `data restore kept`. Their restore begins again. */
 export function resumeRestores(state: State, service: Service): void {
   for (const { index, token, restoreFrom: from } of service.volumes.values()) {
     if (from === undefined) continue;

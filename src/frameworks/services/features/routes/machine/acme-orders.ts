@@ -48,7 +48,7 @@ export function disableAcme(state: State): void {
 export function requestRenewal(state: State, host: string): void {
   const { acme, acmeHosts, certificates } = state.of(RoutingState);
   if (!acmeHosts.has(host)) throw new MesarchError("invalid", `${host} does not have tls: auto`, { remedy: "To renew a secret, set it again." });
-  if (acme === undefined) throw new MesarchError("conflict", "ACME is disabled", { remedy: "Ask an admin to run mesarch service acme enable." });
+  if (acme === undefined) throw new MesarchError("conflict", "ACME is disabled", { remedy: "Ask an admin to run mesarch route acme enable." });
   const record = certificates.get(host);
   if (record === undefined) return;
   store(state, { ...record, isRequested: true, attempt: record.attempt && { ...record.attempt, retryAt: state.now, error: undefined } });

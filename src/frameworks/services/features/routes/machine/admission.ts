@@ -97,7 +97,7 @@ export class RouteAdmission {
       );
     }
     if (!isAllowed && granteeOf(this.#state, route) !== principal) {
-      const remedy = `Ask an admin to run: mesarch service grant add ${route.host?.replace("*.", "") ?? route.publicPort} ${principal}`;
+      const remedy = `Ask an admin to run: mesarch route grant add ${route.host?.replace("*.", "") ?? route.publicPort} ${principal}`;
       return new MesarchError("refused", `${serviceId}: ${name} is not granted to principal '${principal}'`, { remedy });
     }
     if (

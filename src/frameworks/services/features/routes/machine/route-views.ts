@@ -121,11 +121,11 @@ function secretStatus(state: State, principal: string, secret: string, host: str
   if (standby !== undefined || validFrom > state.now) {
     const fault = validFrom > state.now ? `is not valid before ${timeText(validFrom)}` : `expired at ${timeText(certificateExpiresAt)}`;
     const effect = standby === undefined ? "Clients reject it until then" : "The previous certificate stays in use meanwhile";
-    const message = `the certificate in the secret ${secret} ${fault}. ${effect}. To replace it, run mesarch service secret set ${secret}`;
+    const message = `the certificate in the secret ${secret} ${fault}. ${effect}. To replace it, run mesarch secret set ${secret}`;
     return { certificateExpiresAt: standby?.expiresAt ?? certificateExpiresAt, problem: { code: "certificate_not_valid", message } };
   }
   if (certificateExpiresAt > state.now + EXPIRY_WARNING_MS) return { certificateExpiresAt };
-  const message = `${expiryText(state, certificateExpiresAt)}. Replace it with mesarch service secret set ${secret}`;
+  const message = `${expiryText(state, certificateExpiresAt)}. Replace it with mesarch secret set ${secret}`;
   return { certificateExpiresAt, problem: { code: "certificate_expiring", message } };
 }
 
@@ -140,7 +140,7 @@ function acmeStatus(state: State, host: string): CertificateStatus {
     const current = certificateExpiresAt === undefined ? "there is no certificate yet" : expiryText(state, certificateExpiresAt);
     return { certificateExpiresAt, nextOrderAt, problem: { code, message: `${current}; ${reason}` } };
   };
-  if (nextOrderAt === undefined) return withProblem("acme_disabled", "an admin must choose an authority: mesarch service acme enable letsencrypt");
+  if (nextOrderAt === undefined) return withProblem("acme_disabled", "an admin must choose an authority: mesarch route acme enable letsencrypt");
   const when = `${timeText(nextOrderAt)}${next?.obstacle === undefined ? "" : `, because ${next.obstacle}`}`;
   if (attempt?.error !== undefined && attempt.settingsId === acme?.id) {
     return withProblem("certificate_failed", `the order failed, and is repeated at ${when}: ${attempt.error}`);

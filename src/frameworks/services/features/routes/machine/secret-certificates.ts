@@ -21,7 +21,7 @@ export function requireCertificate(source: string, value: Uint8Array, host: stri
   const parsed = certificateFor(value, host);
   if (parsed.ok) return;
   throw new MesarchError("invalid", `the secret ${JSON.stringify(source)} cannot be the certificate of ${host}: ${parsed.error}`, {
-    remedy: "Store the chain and its key together: cat fullchain.pem privkey.pem | mesarch service secret set NAME",
+    remedy: "Store the chain and its key together: cat fullchain.pem privkey.pem | mesarch secret set NAME",
   });
 }
 

@@ -93,7 +93,7 @@ export function recoveryAdvice(service: Service, volume: VolumeRecord): string |
 
 /** A recovery from a silent host needs the statement that it is off. */
 export function recoveryStep({ serviceId, index, host, set }: Writer): string {
-  const command = `run mesarch service recover ${serviceId} ${index}`;
+  const command = `run mesarch data restore copy ${serviceId} ${index}`;
   return set.isGone === true ? command : `switch ${host} off, and ${command} --host-is-off`;
 }
 
@@ -101,12 +101,12 @@ function holdMessage(state: State, service: Service, writer: Writer): string {
   const { serviceId: id, index, host, set } = writer;
   if (!isVerified(state, writer)) {
     const question = `etcd was restored, and the instance may have left ${host} after the backup was made`;
-    if (set.verifiedIn === UNCONFIRMED_SUCCESSOR) return `${question}. If ${host} was its last host, run mesarch service accept ${id} ${index}`;
-    return `${question}. It waits for the report of its copy. To start on ${host} without that, run mesarch service accept ${id} ${index}`;
+    if (set.verifiedIn === UNCONFIRMED_SUCCESSOR) return `${question}. If ${host} was its last host, run mesarch data accept ${id} ${index}`;
+    return `${question}. It waits for the report of its copy. To start on ${host} without that, run mesarch data accept ${id} ${index}`;
   }
   if (isTransferring(writer)) return `it is being ${isMove(set.transfer!) ? "moved" : "recovered"}: ${transferView(set.transfer!).message}`;
   const advice = recoveryAdvice(service, writer) ?? "Its copy has not reported a snapshot";
-  return `${host} was declared gone. ${advice}. To start empty instead, run mesarch service wipe ${id} ${index}`;
+  return `${host} was declared gone. ${advice}. To start empty instead, run mesarch data wipe ${id} ${index}`;
 }
 
 function copyViews(state: State, service: Service, volume: VolumeRecord): CopyView[] {

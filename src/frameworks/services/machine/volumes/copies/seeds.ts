@@ -1,4 +1,4 @@
-/** Starts a new service with a snapshot of another one (`recover --as`). */
+/** Starts a new service with a snapshot of another one (`data restore copy --as`). */
 import type { WriteInstruction } from "../../../../../core/model/copy-tasks.ts";
 import { type Service, type State, updateService } from "../../state.ts";
 import type { Writer } from "./set-records.ts";

@@ -79,7 +79,7 @@ function checkImageData(before: App, after: App): void {
 function missingHolder({ id, volumesFrom }: App): MesarchError {
   return invalid(
     `${id} shares the volumes of ${volumesFrom}, but its owner has no such service`,
-    "Define that service too, or correct volumesFrom. If it was removed, see mesarch service removed.",
+    "Define that service too, or correct volumesFrom. If it was removed, see mesarch data kept.",
   );
 }
 

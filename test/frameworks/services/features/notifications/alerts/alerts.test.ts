@@ -135,7 +135,7 @@ test("27.2 hosts that fail together share a notification", async (t) => {
 
 test("a recovery repeats neither the cause nor the advice of its problem", async (t) => {
   const rig = new Rig(t);
-  rig.problems = [problem("service", "/db", { message: "the host is silent. To continue, run mesarch service recover /db 0" })];
+  rig.problems = [problem("service", "/db", { message: "the host is silent. To continue, run mesarch data restore copy /db 0" })];
   await rig.run(100);
   rig.problems = [];
   await rig.run(300);

@@ -71,7 +71,7 @@ test("a copy that was old before the loss is used only on request, unless it has
     cluster.run(3 * MINUTE);
     if (!catchesUp) {
       t.is(cluster.view().host, "agent0");
-      t.regex(cluster.service().waiting[0]!.message, /because the copy was already old.*mesarch service recover/);
+      t.regex(cluster.service().waiting[0]!.message, /because the copy was already old.*mesarch data restore copy/);
       cluster.recover({ isHostOff: true });
       cluster.run(5 * SECOND);
     }

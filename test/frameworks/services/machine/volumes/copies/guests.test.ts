@@ -201,7 +201,7 @@ test("24.6: guests follow a recovery immediately, and the old ones are killed an
   cluster.setReachable(lost, false);
   cluster.halted.add(cluster.liveTasks("/web")[0]!);
   cluster.run(10 * SECOND);
-  t.regex(cluster.service("/worker").health.reason, /volumes of \/web: agent\d is out of contact.*mesarch service recover \/web 0/);
+  t.regex(cluster.service("/worker").health.reason, /volumes of \/web: agent\d is out of contact.*mesarch data restore copy \/web 0/);
   cluster.recover({ isHostOff: true });
   t.true(cluster.runUntil(() => hostsOfGuests(cluster).join() === [copy, copy].join()) < 15 * SECOND);
   cluster.onStep = () => t.false(hostsOfGuests(cluster).includes(lost.id));
@@ -224,7 +224,7 @@ test("guests of an unreachable host name the recovery", (t) => {
   cluster.powerOff(cluster.writerHost);
   cluster.run(5 * MINUTE);
   t.like(cluster.service("/app").health, { state: "down" });
-  t.regex(cluster.service("/app").health.reason, /volumes of \/web: agent\d is out of contact.*mesarch service recover \/web 0/);
+  t.regex(cluster.service("/app").health.reason, /volumes of \/web: agent\d is out of contact.*mesarch data restore copy \/web 0/);
 });
 
 test("guests do not start on the replacement of a lost volume before it is accepted", (t) => {

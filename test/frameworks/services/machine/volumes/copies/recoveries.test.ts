@@ -35,7 +35,7 @@ function recovered(): CopyCluster {
 test("21.5: a recovery needs the statement that the host is off, and states the lost interval", (t) => {
   const cluster = withoutWriter();
   cluster.run(5 * MINUTE);
-  t.regex(cluster.service().waiting[0]!.message, /switch agent0 off, and run mesarch service recover \/web 0 --host-is-off/);
+  t.regex(cluster.service().waiting[0]!.message, /switch agent0 off, and run mesarch data restore copy \/web 0 --host-is-off/);
   const { takenAt } = cluster.view().copies[0]!;
   t.like(cluster.recover({ isPreview: true }), { kind: "recovery", toHost: "agent1", lost: { from: takenAt, until: cluster.now } });
   t.throws(() => cluster.recover(), { message: /may still be running/ });
@@ -135,7 +135,7 @@ test("after agent gone, an instance with a copy waits for a recovery or a wipe",
     cluster.takeOver();
     cluster.run(11 * MINUTE);
     t.deepEqual([cluster.liveTasks(), cluster.view().hostState], [[], "gone"]);
-    t.regex(cluster.service().waiting[0]!.message, /declared gone.*mesarch service recover \/web 0.*wipe/);
+    t.regex(cluster.service().waiting[0]!.message, /declared gone.*mesarch data restore copy \/web 0.*wipe/);
     if (wipes) cluster.act(wipe, cluster.machine.queries.volumes("/web")[0]!.persistenceId);
     else cluster.recover();
     cluster.run(MINUTE);
@@ -244,7 +244,7 @@ test("21.7: after a restore of etcd, a replaced writer is not started while its 
   cluster.setReachable(cluster.agents[0]!, true);
   cluster.run(15 * MINUTE);
   t.deepEqual(cluster.liveTasks("/web"), []);
-  t.regex(cluster.service().waiting[0]!.message, /etcd was restored.*mesarch service accept \/web 0/);
+  t.regex(cluster.service().waiting[0]!.message, /etcd was restored.*mesarch data accept \/web 0/);
   cluster.setReachable(cluster.agents[1]!, true);
   cluster.run(2 * MINUTE);
   t.deepEqual(cluster.act(accept, 0), [0]);

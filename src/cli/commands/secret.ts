@@ -1,12 +1,11 @@
-/** `mesarch service secret`. */
-import type { Command } from "commander";
+/** `mesarch secret`: the values that the services framework stores for services and cron jobs. */
 import type { SecretView, StoredSecret } from "../../frameworks/services/api/secrets.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
+import type { Define } from "../commands.ts";
 import { readInput } from "../input-file.ts";
-import type { Io } from "../io.ts";
 import { age, type Kind } from "../output/render.ts";
-import { API, call, pathOf } from "./requests.ts";
-import { noteInvalidCertificates } from "./routes.ts";
+import { API, call, pathOf } from "../services/requests.ts";
+import { noteInvalidCertificates } from "../services/routes.ts";
 
 const MAX_SECRET_BYTES = 64 * 1024;
 const MAX_NAMED_SERVICES = 10;
@@ -21,7 +20,7 @@ const secrets: Kind<SecretView> = {
   ],
 };
 
-export function defineSecrets(command: Command, io: Io): void {
+export const define: Define = (command, io) => {
   const set = command
     .command("set <name> [file]")
     .description("store a secret from a file or standard input; one final line break of the input is dropped");
@@ -43,7 +42,7 @@ export function defineSecrets(command: Command, io: Io): void {
       await client.done("remove", name, `secret ${name} is removed`);
     }),
   );
-}
+};
 
 /** A framework of an earlier release sends only names. */
 async function listSecrets(client: Client): Promise<void> {
