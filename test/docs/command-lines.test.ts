@@ -15,25 +15,25 @@ const FORMER = new RegExp(`(mesarch\\s+|\`)service\\s+(${Object.keys(FORMER_NAME
 /** In a sentence, one of these words after the first one ends the command line. */
 const PROSE = /^(and|or|with|without|to|on|in|for|if|as|of|the|a|an|is|has|at|adds|shows|lists|framework|first|again|instead|then|mesarch)$/;
 
-/** `words` follow `mesarch`. Returns what is wrong with them. Placeholders, and the command that a task runs, are not checked. */
-function mistakeIn(words: readonly string[]): string | undefined {
+/** `args` follow `mesarch`. Returns what is wrong with them. Placeholders, and the command that a task runs, are not checked. */
+function mistakeIn(args: readonly string[]): string | undefined {
   let command = program;
   let position = 0;
-  for (let i = 0; i < words.length && words[i] !== "--"; i++) {
-    const word = words[i];
-    if (/^--?[a-z]/i.test(word)) {
-      const flags = word.startsWith("--") ? [word.split("=")[0]] : [...word.slice(1)].map((letter) => `-${letter}`);
+  for (let i = 0; i < args.length && args[i] !== "--"; i++) {
+    const arg = args[i];
+    if (/^--?[a-z]/i.test(arg)) {
+      const flags = arg.startsWith("--") ? [arg.split("=")[0]] : Array.from(arg.slice(1), (letter) => `-${letter}`);
       for (const flag of flags) {
         const option = command.options.find(({ long, short }) => long === flag || short === flag);
         if (option === undefined && flag !== "--help" && flag !== "-h") return `no option ${flag}`;
-        if (option?.required && !word.includes("=")) i += 1;
+        if (option?.required && !arg.includes("=")) i += 1;
       }
       continue;
     }
     const children = position > 0 ? [] : command === program ? topCommands : command.commands;
-    const child = children.find((each) => each.name() === word || each.aliases().includes(word));
+    const child = children.find((each) => each.name() === arg || each.aliases().includes(arg));
     if (child !== undefined) command = child;
-    else if (children.length > 0 && command.registeredArguments.length === 0) return /^[a-z][a-z-]*$/.test(word) ? `no command ${word}` : undefined;
+    else if (children.length > 0 && command.registeredArguments.length === 0) return /^[a-z][a-z-]*$/.test(arg) ? `no command ${arg}` : undefined;
     else if (command.registeredArguments[position++]?.name() === "command") break;
   }
   return undefined;
@@ -43,9 +43,9 @@ function mistakeIn(words: readonly string[]): string | undefined {
 function shellCommands(script: string): string[][] {
   const starts = script.replaceAll("\\\n", " ").matchAll(/(?:^|[|;&(]|\b(?:sudo|npx|do|then|exec) |^\$ |^\w+=\S* )\s*mesarch +(?=(.*))/gm);
   return [...starts].map(([, rest]) => {
-    const words = rest.match(/(?:'[^']*'|"[^"]*"|\$\([^)]*\)|[^\s|;&)])+|[|;&)]/g) ?? [];
-    const end = words.findIndex((word) => /^([|;&)#]|\d?[<>])/.test(word));
-    return end === -1 ? words : words.slice(0, end);
+    const args = rest.match(/(?:'[^']*'|"[^"]*"|\$\([^)]*\)|[^\s|;&)])+|[|;&)]/g) ?? [];
+    const end = args.findIndex((arg) => /^([|;&)#]|\d?[<>])/.test(arg));
+    return end === -1 ? args : args.slice(0, end);
   });
 }
 
@@ -63,20 +63,20 @@ function commandsOfSource(source: string): string[][] {
   const text = source
     .replaceAll(/^\s*(\/\/|\/?\*|#).*/gm, "")
     .replaceAll(/\$\{[^{}]*\}/g, "X")
-    .replaceAll(/\bcommand\((?:[^()"]*"\w+" \? "[a-z -]+" : )?"([a-z]+ [a-z -]+)"/g, (call, words) =>
-      source.includes("problem.ts") ? `run mesarch ${words}"` : call,
+    .replaceAll(/\bcommand\((?:[^()"]*"\w+" \? "[a-z -]+" : )?"([a-z]+ [a-z -]+)"/g, (call, args) =>
+      source.includes("problem.ts") ? `run mesarch ${args}"` : call,
     );
   return [...text.matchAll(/(\b(?:run|see):? )?(?<![\w./-])mesarch (?=([^"`\n<)\\]*))/gi)].flatMap(([, verb, rest]) => {
-    const words = rest.split(/[.,;:](?: |$)| {3}/)[0].split(" ");
-    const end = words.findIndex((word, index) => index > 0 && PROSE.test(word));
-    const isCommand = verb !== undefined || topCommands.some((each) => each.name() === words[0]);
-    return isCommand ? [end === -1 ? words : words.slice(0, end)] : [];
+    const args = rest.split(/[.,;:](?: |$)| {3}/)[0].split(" ");
+    const end = args.findIndex((arg, index) => index > 0 && PROSE.test(arg));
+    const isCommand = verb !== undefined || topCommands.some((each) => each.name() === args[0]);
+    return isCommand ? [end === -1 ? args : args.slice(0, end)] : [];
   });
 }
 
 function mistakes(files: readonly string[], commandsOf: (text: string) => string[][]): { count: number; found: string[] } {
-  const lines = files.flatMap((file) => commandsOf(read(file)).map((words) => ({ file, words, mistake: mistakeIn(words) })));
-  const found = lines.filter(({ mistake }) => mistake).map(({ file, words, mistake }) => `${file}: mesarch ${words.join(" ")}: ${mistake}`);
+  const lines = files.flatMap((file) => commandsOf(read(file)).map((args) => ({ file, args, mistake: mistakeIn(args) })));
+  const found = lines.filter(({ mistake }) => mistake).map(({ file, args, mistake }) => `${file}: mesarch ${args.join(" ")}: ${mistake}`);
   return { count: lines.length, found };
 }
 
