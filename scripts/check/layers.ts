@@ -76,6 +76,7 @@ const SERVERS = ["security", "api", "api/host", "api/grpc", "api/http"];
 export const layers: readonly Layer[] = [
   { path: "util/base", imports: [] },
   { path: "util/async", imports: ["util/base"] },
+  { path: "util/heap", imports: [] },
   { path: "util/programs", imports: ["util/base", "util/async"] },
   { path: "util/files", imports: ["util/base", "util/programs"] },
   { path: "wire/protobuf", imports: [] },
@@ -124,7 +125,7 @@ export const layers: readonly Layer[] = [
       ...MASTER_FOLDERS.slice(0, 3),
     ],
   },
-  { path: "master/assembly", imports: [...ADAPTER, ...SERVERS, "master", "master/etcd", "master/zookeeper"] },
+  { path: "master/assembly", imports: [...ADAPTER, ...SERVERS, "util/heap", "master", "master/etcd", "master/zookeeper"] },
 
   { path: "agent/util", imports: ADAPTER },
   { path: "agent/checkpoint", imports: AGENT_ADAPTER },
@@ -179,6 +180,7 @@ export const layers: readonly Layer[] = [
     path: "cli",
     imports: [
       ...[...ADAPTER, ...SERVERS, "core/authorization", "core/election", "core/registry", "core/master/step", "core/agent", "core/validation"],
+      "util/heap",
       ...["master", "master/etcd", "master/zookeeper", "master/assembly", "agent", "agent/util", "agent/assembly", ...AGENT_ADAPTERS],
       ...[
         "sdk",

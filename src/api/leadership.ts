@@ -17,6 +17,8 @@ export interface LeadershipAccess {
   readonly servicesInstances?: () => ServicesInstances | undefined;
   /** Returns the same object until the list changes. */
   readonly hostAccess?: () => HostAccess;
+  /** Returns the revision of the tables, or undefined while a write or a transaction is pending. */
+  readonly settledRevision?: () => number | undefined;
   /** `bytes`: what it takes, on the wire or in memory. False when the master cannot take it now: answer 503. */
   submit(input: Input, bytes?: number): boolean;
   /** For what must not be refused. */

@@ -172,6 +172,10 @@ export class OperatorCalls {
       if (answer !== undefined) return this.#fitted(request, answer, caller);
       throw new MesarchError("no_leader", "this master is not the leader");
     }
+    // Every ingress and standby framework repeats this lookup each second, so a barrier for each would be most of an idle cluster's work.
+    const revision = $case === "findFramework" && request.allowStale ? leadership.settledRevision?.() : undefined;
+    const lookedUp = revision === undefined ? undefined : await this.#facts.answerStale(request, caller);
+    if (lookedUp !== undefined) return this.#fitted(request, { ...lookedUp, revision: revision! }, caller);
     if ($case === "crashLeader" || $case === "hangLeader") {
       throwIfDenied(denial(this.#policy, caller, "drill"));
       return this.#drill($case, caller);

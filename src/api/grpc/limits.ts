@@ -44,4 +44,5 @@ export const serverOptions: ServerOptions = Object.freeze({
   "grpc.keepalive_time_ms": 20_000,
   "grpc.keepalive_timeout_ms": 10_000,
   "grpc-node.max_session_memory": 64,
+  "grpc.enable_channelz": 0,
 });

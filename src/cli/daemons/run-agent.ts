@@ -24,6 +24,7 @@ import { watchFiles } from "./watch-files.ts";
 import { readDaemonPorts } from "../host/daemon-ports.ts";
 import { hostPaths, isInstalled, writtenDirectories } from "../host/layout.ts";
 import { buildInfo, version } from "../version.ts";
+import { tuneHeap } from "../../util/heap/tune-heap.ts";
 
 /** Resolves after a clean stop, or when the agent was marked gone. Otherwise rejects with an error for the operator. */
 export async function runAgent(
@@ -31,6 +32,7 @@ export async function runAgent(
   { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>,
   configFile?: string,
 ): Promise<void> {
+  using _heap = tuneHeap("quiet");
   const log = createLogger({
     service: "mesarch-agent",
     role: "agent",

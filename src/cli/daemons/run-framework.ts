@@ -17,6 +17,7 @@ import { readToken } from "../security/join-token.ts";
 import { version } from "../version.ts";
 import { frameworkReporting } from "./framework-reporting.ts";
 import { readinessNotifier } from "./systemd-notify.ts";
+import { tuneHeap } from "../../util/heap/tune-heap.ts";
 
 export async function runFramework(
   role: "services" | "cron",
@@ -24,6 +25,7 @@ export async function runFramework(
   { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>,
   host: (options: HostOptions) => Promise<void>,
 ): Promise<void> {
+  using _heap = tuneHeap("quiet");
   const { masters, identity, ip, apiPort: port, logFile, auditLog } = config;
   const [name, advertiseHost] = [hostname(), advertisedHost(config)];
   const log = createLogger({

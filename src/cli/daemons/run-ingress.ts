@@ -22,10 +22,12 @@ import { version } from "../version.ts";
 import { advertisedAddress } from "./advertised-address.ts";
 import { enrol } from "./run-framework.ts";
 import { readinessNotifier } from "./systemd-notify.ts";
+import { tuneHeap } from "../../util/heap/tune-heap.ts";
 
 const role = "ingress";
 
 export async function runIngress(config: IngressConfig, { signal, onHangup }: DaemonSignals): Promise<void> {
+  using _heap = tuneHeap("quiet");
   const { masters, identity, stateDir: directory, logFile, logLevel: level, metricsIp, metricsPort } = config;
   const name = hostname();
   const log = createLogger({ service: `mesarch-${role}`, role, name, level, ...(logFile !== undefined && { file: logFile, onRotation: onHangup }) });

@@ -26,7 +26,7 @@ import { EtcdTroubles } from "./etcd-troubles.ts";
 import { audited } from "../../security/audit-log.ts";
 import { openOnPort, type PortRequest } from "../../api/http/open-on-port.ts";
 import { publishLeader } from "./publish-leader.ts";
-import { tuneHeap } from "./tune-heap.ts";
+import { tuneHeap } from "../../util/heap/tune-heap.ts";
 import { useAuthority } from "./use-authority.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
 import { masterReadiness } from "../reporting/readiness.ts";
@@ -147,7 +147,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   security?.useRevocations?.(() => running.revocations.current);
   security?.useEndedSessions?.(() => running.revocations.endedSessions);
   if (security?.authority !== undefined) useAuthority(security.authority, running, credentials);
-  const stopTuning = tuneHeap(() => running.taskCount);
+  const tuning = tuneHeap("master", () => running.taskCount);
   running.start();
   const publication = http && options.zooKeeper && publishLeader(options.zooKeeper, http, running.views, telemetry.log);
   return {
@@ -164,7 +164,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
     publishAt: (url) => publication?.moveTo(url),
     async stop() {
       await running.stop();
-      stopTuning();
+      tuning[Symbol.dispose]();
       security?.[Symbol.dispose]();
       await Promise.all([publication?.stop(), close()]);
     },

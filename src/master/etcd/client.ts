@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { abortable, anySignal } from "../../util/async/abort.ts";
 import { StoreError, StoreUnavailable } from "../../core/interfaces/store-errors.ts";
 import type { EtcdMember } from "../../wire/gen/mesarch/v1/overview.ts";
-import { ANSWER_MAX_MS, Endpoint } from "./endpoint.ts";
+import { ANSWER_MAX_MS, Endpoint, type EndpointOwner } from "./endpoint.ts";
 import { expiryWarnings, validities } from "./expiry.ts";
 import { storeError } from "./faults.ts";
 import { doubtsOf, isAgreed, isSetAside, refusalOf, storeCluster } from "./membership.ts";
@@ -59,12 +59,15 @@ export class EtcdClient {
   /** Aborts when a member takes requests. It exists only while a caller waits for that, because aborting creates an error. */
   #served: AbortController | undefined;
   #closed = false;
+  readonly #owner: EndpointOwner = {
+    onStatus: (endpoint, status) => this.#onStatus(endpoint, status),
+    isSpare: (endpoint) => this.#leader?.healthy === true && endpoint !== this.#leader,
+  };
 
   constructor(config: EtcdConfig) {
     this.config = config;
     this.#takeTls(config.tls);
-    const onStatus = this.#onStatus.bind(this);
-    this.#endpoints = config.endpoints.map((address) => new Endpoint(address, config, onStatus));
+    this.#endpoints = config.endpoints.map((address) => new Endpoint(address, config, this.#owner));
     this.#preferred = this.#endpoints[0]!;
   }
 
@@ -77,7 +80,7 @@ export class EtcdClient {
     const known = [...this.#endpoints, ...this.#discovered];
     const config = { ...this.config, ...(this.#tls && { tls: this.#tls }) };
     for (const address of addresses.filter((each) => !known.some((endpoint) => endpoint.address === each))) {
-      this.#discovered.add(new Endpoint(address, config, this.#onStatus.bind(this)));
+      this.#discovered.add(new Endpoint(address, config, this.#owner));
     }
     const kept = this.#endpoints.filter(({ address }) => addresses.includes(address));
     if (kept.length === 0 || !this.isCertain) return;

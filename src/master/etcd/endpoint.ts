@@ -21,6 +21,15 @@ const HASTY_PULSE_MS = 50;
 /** To a member that did not answer the last one: it has to start, and then takes part in an election, which takes longer. */
 const HASTY_RETRY_MS = 200;
 const HASTE_MS = 3_000;
+/** A healthy member that gets no requests and has no stream is polled this many times less often. */
+const SPARE_PULSE_FACTOR = 4;
+
+export interface EndpointOwner {
+  /** Receives the member's status after each good pulse. */
+  onStatus(endpoint: Endpoint, status: MemberStatus): void;
+  /** Whether requests go to another member, which is healthy and leads etcd. */
+  isSpare(endpoint: Endpoint): boolean;
+}
 
 /** A member without an etcd leader answers at once instead of leaving us waiting. */
 const requireLeader: Interceptor = (options, nextCall) =>
@@ -50,26 +59,32 @@ export class Endpoint {
   trouble: StoreError | undefined;
   readonly #pulseMs: number;
   readonly #onTrouble: EtcdConfig["onTrouble"];
-  readonly #onStatus: (endpoint: Endpoint, status: MemberStatus) => void;
+  readonly #owner: EndpointOwner;
   #timer: NodeJS.Timeout | undefined;
   #missed = 0;
+  #streams = 0;
   #hastyUntil = 0;
   #lost = new AbortController();
   #closed = false;
 
-  /** `onStatus` hears, after each good pulse, what the member says of itself. */
-  constructor(address: string, config: EtcdConfig, onStatus: (endpoint: Endpoint, status: MemberStatus) => void) {
+  constructor(address: string, config: EtcdConfig, owner: EndpointOwner) {
     this.address = address;
     this.etcd = openEtcd(address, config.tls);
     this.#pulseMs = config.pulseMs;
     this.#onTrouble = config.onTrouble;
-    this.#onStatus = onStatus;
+    this.#owner = owner;
     this.#schedule(0);
   }
 
   /** Aborts when the member is lost; streams hang on it. A new one after each loss. */
   get lost(): AbortSignal {
     return this.#lost.signal;
+  }
+
+  /** Keeps the pulse at its full rate for a stream, until the returned function is called. */
+  countStream(): () => void {
+    this.#streams += 1;
+    return () => void (this.#streams -= 1);
   }
 
   /** Something failed, here or elsewhere: look more often for a while. */
@@ -137,7 +152,7 @@ export class Endpoint {
       this.trouble = undefined;
       // To requests it says nothing for as long as it has never known one.
       if (!status.serves && !status.isLearner) this.#onTrouble(new StoreUnavailable("status", this.address, "no leader", false));
-      this.#onStatus(this, status);
+      this.#owner.onStatus(this, status);
     } catch (cause) {
       this.#missedOne();
       this.trouble = storeError("status", this.address, cause);
@@ -146,7 +161,9 @@ export class Endpoint {
       clearInterval(overdue);
     }
     const hastyMs = this.trouble === undefined ? HASTY_PULSE_MS : HASTY_RETRY_MS;
-    this.#schedule(performance.now() < this.#hastyUntil ? Math.min(hastyMs, this.#pulseMs) : untilTick(systemClock, this.#pulseMs));
+    const isSpare = this.healthy && this.#streams === 0 && this.#owner.isSpare(this);
+    const periodMs = isSpare ? SPARE_PULSE_FACTOR * this.#pulseMs : this.#pulseMs;
+    this.#schedule(performance.now() < this.#hastyUntil ? Math.min(hastyMs, this.#pulseMs) : untilTick(systemClock, periodMs));
   }
 
   #missedOne(): void {

@@ -51,7 +51,7 @@ export async function watchOnce(
     let ended = false;
     let taken: Promise<void> = Promise.resolve();
     const flow = stream as unknown as Readable;
-    const stopListening: (() => void)[] = [];
+    const stopListening = [endpoint.countStream()];
     const end = (settle: () => void): void => {
       if (ended) return;
       ended = true;

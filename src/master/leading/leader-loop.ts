@@ -99,6 +99,11 @@ export class LeaderLoop {
     return this.#fullStore.on;
   }
 
+  /** The revision of the tables while they hold only committed rows, and no transaction is in flight. */
+  get settledRevision(): number | undefined {
+    return !this.#isEnded && this.#uncommitted.isEmpty && !this.committer.isBusy ? this.committer.revision : undefined;
+  }
+
   /** Serves until the leadership ends. */
   async run(): Promise<LeadershipEnd> {
     const { clock, canaryMs } = this.#options;

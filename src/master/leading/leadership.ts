@@ -276,6 +276,7 @@ export class Leadership {
       serviceDns: () => loop.machine.state.instances.serviceDns,
       servicesInstances: () => loop.machine.state.instances.servicesInstances,
       hostAccess: () => loop.machine.state.tables.agents.accessList.current(loop.machine.state.tables.meta).access,
+      settledRevision: () => loop.settledRevision,
       submit: (input, bytes) => loop.submit(input, bytes),
       room: (share, of) => loop.room(share, of),
       deliver: (input) => loop.deliver(input),

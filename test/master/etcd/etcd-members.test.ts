@@ -1,4 +1,5 @@
 /** Endpoints that are not all members of the store, or not yet. */
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import test from "ava";
 import { EtcdCluster } from "../../../src/cli/dev/etcd-cluster.ts";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
@@ -87,4 +88,20 @@ test("a client that follows the membership outlives the only member that it was 
   await eventually("two members", () => members.length === 2);
   t.deepEqual(members, others.toSorted());
   t.truthy(await eventually("a read", () => loadAll(master.store)));
+});
+
+test("3.4 members that do not lead etcd are polled less often than the leader", async (t) => {
+  await using etcd = await EtcdCluster.start({ members: 3 });
+  const pulses: string[] = [];
+  const onStream = ({ headers }) => void (headers[":path"].endsWith("/Status") && pulses.push(`http://${headers[":authority"]}`));
+  subscribe("http2.client.stream.created", onStream);
+  t.teardown(() => unsubscribe("http2.client.stream.created", onStream));
+  await using store = connectStore({ endpoints: etcd.endpoints, pulseMs: 100 });
+  const roles = await eventually("20 polls, of which the leader gets most", () => {
+    const latest = pulses.filter((endpoint) => etcd.endpoints.includes(endpoint)).slice(-20);
+    const members = store.members().map((member) => ({ ...member, polls: latest.filter((endpoint) => endpoint === member.endpoint).length }));
+    const isSettled = members.every(({ healthy, isLeader, polls }) => healthy && (isLeader ? polls >= 12 : polls >= 2));
+    return latest.length === 20 && isSettled && members.map(({ isLeader }) => isLeader);
+  });
+  t.deepEqual(roles.toSorted(), [false, false, true]);
 });

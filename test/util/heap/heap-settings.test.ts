@@ -1,7 +1,7 @@
 import test from "ava";
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { heapFlags } from "../../../src/master/assembly/heap-settings.ts";
+import { heapFlags } from "../../../src/util/heap/heap-settings.ts";
 
 const MIB = 2 ** 20;
 const V8 = "13.6.233.17-node.37";
@@ -9,7 +9,7 @@ const EMPTY = { survivedBytes: 0, tasks: 0, semiSpaceBytes: MIB };
 const [GROWTH, SEMI_SPACE, EXTERNAL] = ["--heap-growing-percent", "--semi-space-growth-factor", "--external-memory-accounted-in-global-limit"];
 
 function flags(heap, nodeOptions = []) {
-  return Object.fromEntries(heapFlags(V8, nodeOptions)({ ...EMPTY, ...heap }).map((flag) => flag.split("=")));
+  return Object.fromEntries(heapFlags("master", V8, nodeOptions)({ ...EMPTY, ...heap }).map((flag) => flag.split("=")));
 }
 
 test("a small heap may grow as much as V8 allows, and a large one by half", (t) => {
@@ -29,6 +29,11 @@ test("a semi-space does not grow beyond 16 MiB, unless the heap is large", (t) =
   t.is(flags({ semiSpaceBytes: 16 * MIB, tasks: 500_000 })[SEMI_SPACE], "2");
 });
 
+test("the semi-space of another daemon grows only with its heap", (t) => {
+  const flagsOf = (survivedBytes) => heapFlags("quiet", V8, [])({ ...EMPTY, survivedBytes, semiSpaceBytes: 2 * MIB });
+  t.deepEqual([0, 30 * MIB, 40 * MIB].map(flagsOf), [[`${SEMI_SPACE}=1`], [`${SEMI_SPACE}=1`], [`${SEMI_SPACE}=2`]]);
+});
+
 test("an option that the operator gave to Node is not overridden, in any spelling", (t) => {
   const remaining = (option) => Object.keys(flags({}, [option]));
   t.deepEqual(remaining("--max-old-space-size=8192"), [GROWTH, SEMI_SPACE, EXTERNAL]);
@@ -38,14 +43,14 @@ test("an option that the operator gave to Node is not overridden, in any spellin
 });
 
 test("another major version of V8 keeps its defaults", (t) => {
-  t.deepEqual(heapFlags("14.1.146.11-node.13", [])(EMPTY), []);
+  t.deepEqual(heapFlags("master", "14.1.146.11-node.13", [])(EMPTY), []);
 });
 
 /** Allocates 100 MB that survive, a little in each turn of the event loop, and prints the largest semi-space in MiB. */
 const ALLOCATE = `
   import { getHeapSpaceStatistics } from "node:v8";
-  import { tuneHeap } from "${new URL("../../../src/master/assembly/tune-heap.ts", import.meta.url).href}";
-  tuneHeap(() => 0);
+  import { tuneHeap } from "${new URL("../../../src/util/heap/tune-heap.ts", import.meta.url).href}";
+  tuneHeap("master");
   const live = [];
   let largest = 0;
   for (let turn = 0; turn < 400; turn += 1) {
@@ -61,6 +66,6 @@ test("V8 accepts the flags at run time, and keeps its semi-space within the limi
   const args = ["--no-warnings", "--input-type=module", "--eval", ALLOCATE];
   const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { env: { ...process.env, NODE_OPTIONS: "" } });
   t.is(stderr, "");
-  const isTuned = heapFlags(process.versions.v8, [])(EMPTY).length > 0;
+  const isTuned = heapFlags("master", process.versions.v8, [])(EMPTY).length > 0;
   t.true(Number(stdout) >= 1 && (!isTuned || Number(stdout) <= 16), stdout);
 });

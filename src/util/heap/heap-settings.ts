@@ -1,4 +1,4 @@
-/** Decides the flags of V8's garbage collector for a master. `tune-heap.ts` applies them. */
+/** Decides the flags of V8's garbage collector for the daemons. `tune-heap.ts` applies them. */
 
 const MIB = 2 ** 20;
 
@@ -20,6 +20,9 @@ const SEMI_SPACE_BYTES = 16 * MIB;
 /** Each minor collection visits the pages of the old generation, so a large heap may have a semi-space of this fraction of its size. */
 const SEMI_SPACE_SHARE = 1 / 16;
 
+/** The other daemons are idle most of the time, and V8 would keep tens of megabytes for a young generation that they hardly use. */
+const QUIET_SEMI_SPACE_SHARE = 1 / 8;
+
 export interface HeapState {
   /** The size of the old generation after the last full collection, or 0 before the first. */
   readonly survivedBytes: number;
@@ -34,23 +37,31 @@ interface Setting {
   readonly overriddenBy: readonly string[];
 }
 
-const SETTINGS: readonly Setting[] = [
-  { flag: (heap) => `--heap-growing-percent=${growthPercent(heap)}`, overriddenBy: ["heap-growing-percent"] },
-  // V8 reads `--max-semi-space-size` only at startup. A growth factor of 1 has the same effect later.
-  {
-    flag: (heap) => `--semi-space-growth-factor=${2 * heap.semiSpaceBytes <= semiSpaceLimit(heap) ? 2 : 1}`,
+/** V8 reads `--max-semi-space-size` only at startup. A growth factor of 1 has the same effect later. */
+function limitSemiSpace(limitOf: (heap: HeapState) => number): Setting {
+  return {
+    flag: (heap) => `--semi-space-growth-factor=${2 * heap.semiSpaceBytes <= limitOf(heap) ? 2 : 1}`,
     overriddenBy: ["max-semi-space-size", "min-semi-space-size", "semi-space-growth-factor"],
-  },
+  };
+}
+
+const MASTER_SETTINGS: readonly Setting[] = [
+  { flag: (heap) => `--heap-growing-percent=${growthPercent(heap)}`, overriddenBy: ["heap-growing-percent"] },
+  limitSemiSpace(semiSpaceLimit),
   // By default every 64 MB of new buffers start a full collection, during which each further buffer runs a marking step.
   // With a large heap, that stalls the event loop for long enough to cost the leadership.
   { flag: () => "--external-memory-accounted-in-global-limit", overriddenBy: ["external-memory-accounted-in-global-limit"] },
 ];
 
+const SETTINGS = { master: MASTER_SETTINGS, quiet: [limitSemiSpace(({ survivedBytes }) => survivedBytes * QUIET_SEMI_SPACE_SHARE)] };
+
+export type HeapProfile = keyof typeof SETTINGS;
+
 /** Returns the function that gives the flags for a state of the heap. `nodeOptions` are from the command line and `NODE_OPTIONS`. */
-export function heapFlags(v8Version: string, nodeOptions: readonly string[]): (heap: HeapState) => string[] {
+export function heapFlags(profile: HeapProfile, v8Version: string, nodeOptions: readonly string[]): (heap: HeapState) => string[] {
   const given = new Set(nodeOptions.map(optionName));
   const isMeasured = v8Version.split(".")[0] === MEASURED_V8_MAJOR;
-  const settings = SETTINGS.filter(({ overriddenBy }) => isMeasured && !overriddenBy.some((name) => given.has(name)));
+  const settings = SETTINGS[profile].filter(({ overriddenBy }) => isMeasured && !overriddenBy.some((name) => given.has(name)));
   return (heap) => settings.map(({ flag }) => flag(heap));
 }
 

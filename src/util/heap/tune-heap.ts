@@ -1,14 +1,14 @@
 /**
  * Keeps the flags of V8's garbage collector in line with `heap-settings.ts`. V8 reads these flags at each collection, so they take
- * effect in a running process. They apply to the whole process, so only a master daemon sets them.
+ * effect in a running process. They apply to the whole process, so only daemons set them.
  */
 import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, type HeapSpaceInfo, setFlagsFromString } from "node:v8";
-import { heapFlags } from "./heap-settings.ts";
+import { heapFlags, type HeapProfile } from "./heap-settings.ts";
 
-/** Sets the flags now, and revises them after each collection. Returns the function that ends the revisions. */
-export function tuneHeap(countTasks: () => number): () => void {
-  const flagsFor = heapFlags(process.versions.v8, [...process.execArgv, ...(process.env["NODE_OPTIONS"] ?? "").split(/\s+/)]);
+/** Sets the flags now, and revises them after each collection. The revisions end when the result is disposed. */
+export function tuneHeap(profile: HeapProfile, countTasks = (): number => 0): Disposable {
+  const flagsFor = heapFlags(profile, process.versions.v8, [...process.execArgv, ...(process.env["NODE_OPTIONS"] ?? "").split(/\s+/)]);
   let current: readonly string[] = [];
   let survivedBytes = 0;
   const revise = (collections: readonly PerformanceEntry[]): void => {
@@ -21,7 +21,7 @@ export function tuneHeap(countTasks: () => number): () => void {
   revise([]);
   const observer = new PerformanceObserver((list) => revise(list.getEntries()));
   observer.observe({ type: "gc" });
-  return () => observer.disconnect();
+  return { [Symbol.dispose]: () => observer.disconnect() };
 }
 
 function isFullCollection({ detail }: PerformanceEntry & { readonly detail?: { readonly kind?: number } }): boolean {
