@@ -5,7 +5,7 @@ import { dirname, join, normalize } from "node:path";
 /** Folders in which a page may leave out the beginning of a file's path. */
 const SHORTENED = ["", "src", "src/core", "src/core/master"];
 
-/** Links to other pages and files, as `docs/mesos/sdk.md#offers`, also at the end of the page (`[6.2]: tasks.md#6.2`); not those to other sites. */
+/** Links to other pages and files, as `docs/mesos/sdk.md#events`, also at the end of the page (`[6.2]: tasks.md#6.2`); not those to other sites. */
 export function linksIn(page: string): string[] {
   const links = withoutCode(page).matchAll(/\]\(([^()\s]+)\)|^\[[^\]]+\]: (\S+)$/gm);
   return [...links].map(([, target, defined]) => target ?? defined!).filter((target) => !/^[a-z]+:/.test(target));

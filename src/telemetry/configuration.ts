@@ -1,5 +1,5 @@
 /**
- * Reads the standard variables of OpenTelemetry, as docs/monitor/metrics.md lists them; those of an exporter's connection are
+ * Reads the standard variables of OpenTelemetry, as docs/reference/metrics.md lists them; those of an exporter's connection are
  * read by the exporter. Nothing is exported unless a variable asks for it. As the specification has it, what makes no
  * sense, or is not known here, is reported and ignored, never fatal.
  */

@@ -11,8 +11,8 @@ export const DETECTION_MS = 3_000;
 /** Deadlines start this much later after the loss of the leader or of the active framework. */
 const FAILOVER_MS = 7_000;
 const HANDOVER_MS = 1_000;
-/** A replacement needs 10 s of silence, and the report may have been under way for a moment. */
-const MIN_SILENCE_MS = 9_500;
+/** A replacement needs 5 s of silence, and the report may have been under way for a moment. */
+const MIN_SILENCE_MS = 4_500;
 
 /** These faults move no deadline. */
 const AGENT_FAULTS = new Set([

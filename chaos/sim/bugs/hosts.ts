@@ -87,7 +87,7 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
     firstSeed: 2,
   },
   {
-    name: "a replacement does not wait for 10 s of silence",
+    name: "a replacement does not wait for 5 s of silence",
     file: "src/frameworks/services/machine/instances/replacements.ts",
     find: " + settings.silenceMs",
     replace: "",

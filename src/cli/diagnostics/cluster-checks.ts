@@ -67,7 +67,7 @@ function checkAgents({ status, agents, probes, isStale }: ClusterFacts): readonl
   const limited = Map.groupBy(present, ({ record }) => record?.shortcomings ?? "");
   limited.delete("");
   for (const [shortcomings, some] of [...limited].slice(0, 10)) {
-    problems.push(warning("agents", `${names(some)}: ${shortcomings}`, "See docs/recover/troubleshooting.md, Agents."));
+    problems.push(warning("agents", `${names(some)}: ${shortcomings}`, "See docs/reference/warnings.md, Agents."));
   }
   return lost.size > 0 ? problems : orElse(problems, ok("agents", `${counted(present.length, "agent")}, all connected`));
 }

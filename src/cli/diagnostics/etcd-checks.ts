@@ -42,7 +42,7 @@ function checkMembership(members: readonly MemberReport[]): readonly Finding[] {
   });
   const cluster = storeCluster(members, undefined, false);
   const doubts = cluster === undefined || problems.length > 0 ? [] : doubtsOf(members, cluster);
-  problems.push(...doubts.map((doubt) => warning("etcd-members", doubt, "See docs/recover/troubleshooting.md, etcd.")));
+  problems.push(...doubts.map((doubt) => warning("etcd-members", doubt, "See docs/reference/warnings.md, etcd.")));
   const voters = members.find((member) => member.voters !== undefined)?.voters;
   if (voters !== undefined && (voters < 3 || voters % 2 === 0)) {
     const survived = Math.floor((voters - 1) / 2);

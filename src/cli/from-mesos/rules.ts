@@ -103,7 +103,7 @@ const masterRules: Rules = {
      max_operator_event_stream_subscribers registry_max_agent_count offer_constraints_re2_max_mem offer_constraints_re2_max_program_size`,
     "this limit cannot be configured",
   ),
-  ...unsupported("publish_per_framework_metrics", "see docs/monitor/metrics.md"),
+  ...unsupported("publish_per_framework_metrics", "see docs/reference/metrics.md"),
 };
 
 const masters: Rule = (value) => {
@@ -189,7 +189,7 @@ const agentRules: Rules = {
      gc_non_executor_container_sandboxes max_completed_executors_per_framework revocable_cpu_low_priority`,
     "this cannot be configured",
   ),
-  ...unsupported("perf_events perf_interval perf_duration cgroups_cpu_enable_pids_and_tids_count network_cni_metrics", "see docs/monitor/metrics.md"),
+  ...unsupported("perf_events perf_interval perf_duration cgroups_cpu_enable_pids_and_tids_count network_cni_metrics", "see docs/reference/metrics.md"),
 };
 
 const RULES: Readonly<Record<Daemon, Rules>> = { master: masterRules, agent: agentRules };

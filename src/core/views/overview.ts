@@ -6,7 +6,7 @@ import { unitsByName } from "../registry/tables/quota.ts";
 /** Agents may name any number of kinds of resources. */
 const MAX_RESOURCE_NAMES = 64;
 
-/** By the kind of warning. docs/recover/troubleshooting.md has the details. */
+/** By the kind of warning. docs/reference/warnings.md has the details. */
 const remedies = {
   stalled: "Tasks keep running. Check that a majority of the etcd members is up, and look for a slow disk: etcdctl endpoint status.",
   storeFull: "Run mesarch host compact-etcd on a master's host.",
@@ -17,12 +17,12 @@ const remedies = {
   missingMaster: "Start that master. If its host is lost for good, see docs/cluster/hosts.md.",
   noLeader: "Tasks keep running. Check the other warnings, etcd and the masters' logs.",
   oldMaster: "Upgrade that master: see docs/upgrade/README.md.",
-  etcdMember: 'Run mesarch host members on a master\'s host, and see "etcd" in docs/recover/troubleshooting.md.',
+  etcdMember: 'Run mesarch host members on a master\'s host, and see "etcd" in docs/reference/warnings.md.',
   setBack: "If etcd was restored from a backup, confirm that with mesarch registry restore. Otherwise restore the correct data.",
   foreignKeys: "Find the program that writes under --etcd-prefix, and delete these keys.",
   open: "Secure the cluster as described in docs/cluster/security.md, unless only trusted users can reach its network.",
   anyIssuer: "Set --jwt-issuer on the masters and agents.",
-  other: "Look up this message in docs/recover/troubleshooting.md.",
+  other: "Look up this message in docs/reference/warnings.md.",
 } as const;
 
 export type WarningKind = keyof typeof remedies;

@@ -185,17 +185,17 @@ test("I53: a replacement must run within 20 s", (t) => {
   rejects(silent(19_000).instance("c", "s3"), /fewer than 2 instances/);
 });
 
-test("I54: a replacement needs 10 s of silence, or an unreachable agent if its service is exclusive", (t) => {
+test("I54: a replacement needs 5 s of silence, or an unreachable agent if its service is exclusive", (t) => {
   const { accepts, rejects } = assertions(t, "I54");
-  accepts(silent(10_000).instance("c", "s3"));
-  rejects(silent(8_000).instance("c", "s3"), /web.c was launched/);
+  accepts(silent(5_000).instance("c", "s3"));
+  rejects(silent(3_000).instance("c", "s3"), /web.c was launched/);
   const reportedLate = (ms) => {
     const history = new Web().reach("s1", []).after(2_000).record("hostSilent", { master: "m1", agent: "s1" });
-    return history.fault("loseInstanceHost", "framework/services").after(7_000).loses("s1", 0).lists("b").after(ms).replaces("a");
+    return history.fault("loseInstanceHost", "framework/services").after(2_000).loses("s1", 0).lists("b").after(ms).replaces("a");
   };
   accepts(reportedLate(3_000).instance("c", "s3"));
   rejects(reportedLate(1_000).instance("c", "s3"), /web.c was launched/);
-  rejects(new Web().loses("s1").after(6_000).regains("s1").loses("s1").after(6_000).replaces("a").instance("c", "s3"), /web.c was launched/);
+  rejects(new Web().loses("s1").after(3_000).regains("s1").loses("s1").after(3_000).replaces("a").instance("c", "s3"), /web.c was launched/);
   rejects(silent(75_000, { isExclusive: true }).instance("c", "s3"), /web.c was launched/);
   accepts(new Web({ isExclusive: true }).loses("s1").lists("b").givesUp("s1", "web.a").instance("c", "s3"));
 });
@@ -281,7 +281,7 @@ test("I44: only an instance that may be replaced early is left out of the maximu
       .instance("c", "s3");
   accepts(replaced(10_000, true));
   rejects(replaced(10_000, undefined), /web.c is one of 3/);
-  rejects(replaced(8_000, true), /web.c is one of 3/);
+  rejects(replaced(3_000, true), /web.c is one of 3/);
   rejects(replaced(10_000, true).instance("d", "s3"), /web.d is one of 3/);
   rejects(replaced(10_000, true).regains("s1").after(5_000).instance("d", "s1"), /web.d is one of 3/);
 });

@@ -22,7 +22,7 @@ type WarningRule = Pick<Problem, "kind" | "subject" | "severity" | "title">;
 /** Launches are refused at 80 %. */
 export const ETCD_WARNING_SHARE = 0.6;
 export const DISK_REMEDY = "Delete files there, or enlarge the file system. Programs that write to it fail when it is full.";
-const UNTYPED_REMEDY = "Look up this message in docs/recover/troubleshooting.md.";
+const UNTYPED_REMEDY = "Look up this message in docs/reference/warnings.md.";
 /** These describe a choice of configuration, and no fault. */
 const SECURITY_WARNINGS: ReadonlySet<string | undefined> = new Set(["open", "anyIssuer"]);
 

@@ -59,7 +59,7 @@ export const defaultSettings: Omit<Settings, "idPrefix" | "principal"> = {
   deregistrationMs: 2_500,
   drainMs: 30_000,
   stableMs: 30_000,
-  silenceMs: 10_000,
+  silenceMs: 5_000,
   replacementsPerSecond: 20,
   hostStableMs: 30_000,
   rebalanceDelayMs: 60_000,

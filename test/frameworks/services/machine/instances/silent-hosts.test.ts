@@ -41,12 +41,12 @@ for (const [state, shown] of [
   ["silent", "host silent"],
   ["overdue", "agent overdue"],
 ] as const) {
-  test(`an instance whose host is ${state} leaves discovery immediately, and is replaced after 10 s without being stopped`, (t) => {
+  test(`an instance whose host is ${state} leaves discovery immediately, and is replaced after 5 s without being stopped`, (t) => {
     const cluster = running(2, 1);
     cluster.cutOff("agent0", state);
     t.deepEqual(cluster.listed(), agents(1));
-    t.regex(status(cluster), new RegExp(`degraded, 1/2 ready, 1 unreachable.*a replacement starts after 10 s.*${shown} +agent0`, "s"));
-    cluster.run(9_750);
+    t.regex(status(cluster), new RegExp(`degraded, 1/2 ready, 1 unreachable.*a replacement starts after 5 s.*${shown} +agent0`, "s"));
+    cluster.run(4_750);
     t.is(cluster.instances().length, 2);
     cluster.run(4 * SECOND);
     t.deepEqual([cluster.listed(), stopping(cluster), cluster.service().status], [agents(1, 2), [], "running"]);
@@ -57,7 +57,7 @@ test("a short silence launches nothing, and leaves no record except in the histo
   const cluster = running(2, 1);
   const stored = new Map(cluster.store);
   cluster.cutOff("agent0");
-  cluster.run(9 * SECOND);
+  cluster.run(4 * SECOND);
   cluster.reconnect("agent0");
   t.deepEqual(cluster.listed(), agents(0, 1));
   cluster.run(20 * SECOND);
@@ -378,7 +378,7 @@ test("replacements start at a bounded rate, which owners and then their services
   for (const [id, principal] of Object.entries(owners)) cluster.apply({ id, instances: 4 }, { owner: { principal } });
   cluster.run(5 * SECOND);
   cluster.cutOff("agent0");
-  cluster.run(9_750);
+  cluster.run(4_750);
   for (const expected of [
     [1, 1, 2],
     [2, 2, 4],
