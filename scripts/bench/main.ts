@@ -9,6 +9,7 @@
  * `--etcd-defaults` starts etcd without `--max-txn-ops`. With `--against`, both sides get the same etcd flags.
  * `MESARCH_BENCH_MASTER_ARGS`: options for Node, such as `--cpu-prof`, to look into a master.
  */
+import "./use-build.ts";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
@@ -161,12 +162,9 @@ if (values.json !== undefined) {
 }
 process.exit(failures.length > 0 ? 1 : 0);
 
-/** Loads a benchmark late, because the tests' isolated hosts check for namespaces and choose between sources and build when they are loaded. */
+/** Loads a benchmark late, because the tests' isolated hosts check for namespaces when they are loaded. */
 function onIsolatedHosts(load: () => Promise<Benchmark>): Benchmark {
-  return async (context) => {
-    process.env["MESARCH_E2E_DIST"] = "1";
-    return (await load())(context);
-  };
+  return async (context) => (await load())(context);
 }
 
 /** Adds the share of the cores that other programs took meanwhile, because it changes every rate and latency. */
