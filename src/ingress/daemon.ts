@@ -8,12 +8,14 @@ import type { HostWatcher } from "./host-facts.ts";
 import type { Ingress } from "./ingress.ts";
 import { observeIngress } from "./metrics.ts";
 import { servePasswords } from "./passwords/server.ts";
-import { probe } from "./probe.ts";
+import { keepsConnections, probe } from "./probe.ts";
 import { NOT_READY, Readiness } from "./readiness.ts";
 import { reportTraffic } from "./traffic-reporter.ts";
+import { WriteReuse } from "./write-reuse.ts";
 
 const MAINTAIN_MS = 500;
 const SAVE_MS = 1_000;
+const BUSY_CHECK_MS = 2_000;
 const HOST_CHECK_MS = 3_000;
 const READY_CHECK_MS = 3_000;
 const NOT_READY_CHECK_MS = 500;
@@ -40,6 +42,7 @@ export async function serveIngress(
   const listen = (): Promise<AsyncDisposable | void> => servePasswords(ingress.directory, () => ingress.table).catch(onPasswordError);
   await using servers = new AsyncDisposableStack();
   let passwords = servers.use((await listen()) ?? undefined);
+  const writeReuse = new WriteReuse(ingress, keepsConnections);
   await Promise.all([
     followRoutingTable({
       client,
@@ -63,6 +66,10 @@ export async function serveIngress(
       passwords ??= servers.use((await listen()) ?? undefined);
       await host.refresh(signal).catch(onHostError);
       return HOST_CHECK_MS;
+    }),
+    repeat(signal, systemClock, async () => {
+      await writeReuse.check(performance.now()).catch(onMaintainError);
+      return BUSY_CHECK_MS;
     }),
     updateReadiness(ingress, host, signal, onMaintainError),
     reportTraffic({ ingress, client, clock: systemClock, onError: onReportError }, signal),

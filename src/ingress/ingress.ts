@@ -31,6 +31,7 @@ import { emptyTable, loadTable, saveTable } from "./stored-table.ts";
 import { Traffic } from "./traffic.ts";
 import { validTable } from "./valid-table.ts";
 import { Worker } from "./worker.ts";
+import type { Candidate } from "./write-reuse.ts";
 
 export interface IngressOptions extends IngressSettings {
   readonly program: string;
@@ -242,6 +243,23 @@ export class Ingress {
     return this.#traffic.http === before ? undefined : this.#traffic.http;
   }
 
+  /** Returns the instances of busy pools that do not get writes on reused connections yet; see write-reuse.ts. */
+  async writeCandidates(): Promise<Candidate[]> {
+    return (await this.#exclusively(async () => await this.#worker?.writeCandidates())) ?? [];
+  }
+
+  approveForWrites(candidates: readonly Candidate[]): Promise<void> {
+    return this.#exclusively(async () => {
+      try {
+        await this.#worker?.approveForWrites(candidates);
+      } catch (error) {
+        await this.#recordTraffic();
+        this.#worker = undefined;
+        throw error;
+      }
+    });
+  }
+
   #logKept(before: KeptSummary | undefined): void {
     const { log } = this.#options;
     const { kept } = this.status();
@@ -254,9 +272,9 @@ export class Ingress {
     if (kept === undefined && before !== undefined) log.info("the ingress no longer keeps routes or certificates from before the restore");
   }
 
-  async #exclusively(work: () => Promise<void>): Promise<void> {
+  async #exclusively<T>(work: () => Promise<T>): Promise<T> {
     await this.#mutex.acquire();
-    await work().finally(() => this.#mutex.release());
+    return await work().finally(() => this.#mutex.release());
   }
 
   async #inspect(): Promise<Processes | undefined> {

@@ -1,5 +1,5 @@
 /**
- * Assigns the keep-alive servers of one HAProxy worker to instances, and keeps the map by which requests find them:
+ * Assigns the keep-alive servers of one lane of an HAProxy worker to instances, and keeps the map by which requests find them:
  *
  *     slot-2            2:9f3c…             the number of the pool's instances, and its id
  *     0@slot-2          keepalive-0/s5      the servers that take turns
@@ -9,12 +9,15 @@
  *
  * A pool for which there are too few servers lacks the first entry, so its requests get new connections. Of the last free servers, an
  * owner may take only as many as it leaves to the others.
+ *
+ * The keys of the writes have `slot-2+` instead of `slot-2`. There, an instance gets a server only after `approve`, and a pool has the
+ * first entry only while all its instances have one, so that they keep taking equal turns.
  */
 import { hash } from "node:crypto";
 import { systemClock } from "../util/async/clock.ts";
 import { inTurns } from "../util/async/in-turns.ts";
 import type { Command } from "./haproxy/commands.ts";
-import { keepAliveServer, NO_ADDRESS, SERVERS_PER_BACKEND } from "./haproxy/keep-alive-config.ts";
+import { BUSY_RATE, keepAliveServer, type Lane, NO_ADDRESS, READS, SERVERS_PER_BACKEND, WRITE_SERVERS, WRITES } from "./haproxy/keep-alive-config.ts";
 import { KEEP_ALIVE_MAP } from "./haproxy/names.ts";
 import { SEVERAL_OWNERS } from "./owner-map.ts";
 import { isLastResort, type Plan, type PlannedBackend } from "./plan.ts";
@@ -56,6 +59,9 @@ function addTo(counts: Map<string, number>, owner: string, count: number): void 
 }
 
 export class KeepAliveServers {
+  readonly #lane: Lane;
+  /** The `slot/name` of the instances that may get writes on reused connections. */
+  readonly #approved = new Set<string>();
   /** The address of each server, if it has an instance. */
   readonly addresses: (string | undefined)[];
   /** In the order in which they became free. */
@@ -70,19 +76,23 @@ export class KeepAliveServers {
   /** By owner: the servers that it has gained since the worker's start. */
   readonly #taken = new Map<string, number>();
 
-  private constructor(plan: Plan) {
-    const needed = serversNeeded(plan);
-    const count = needed + Math.max(MIN_SPARE_SERVERS, needed / 2);
+  private constructor(lane: Lane, count: number) {
+    this.#lane = lane;
     this.addresses = Array.from({ length: Math.ceil(count / SERVERS_PER_BACKEND) * SERVERS_PER_BACKEND });
     this.#free = new Set(this.addresses.keys());
   }
 
-  /** Returns the state in which a worker starts. Its files have that state, so the commands are dropped. */
+  /** Returns the state in which the reads of a worker start. Its files have that state, so the commands are dropped. */
   static async forStart(plan: Plan): Promise<KeepAliveServers> {
-    const servers = new KeepAliveServers(plan);
+    const needed = serversNeeded(plan);
+    const servers = new KeepAliveServers(READS, needed + Math.max(MIN_SPARE_SERVERS, needed / 2));
     await inTurns(systemClock, TURN_MS, httpPools(plan), ([slot]) => void servers.#changePool(slot, plan).toArray());
     servers.#taken.clear();
     return servers;
+  }
+
+  static forWrites(): KeepAliveServers {
+    return new KeepAliveServers(WRITES, WRITE_SERVERS);
   }
 
   get hasWaitingPools(): boolean {
@@ -113,13 +123,13 @@ export class KeepAliveServers {
 
   *mapEntries(): Generator<[string, string]> {
     for (const { entries } of this.#pools.values()) yield* entries;
-    for (const [path, index] of this.#assigned) yield [keepAliveServer(index), path.split("/")[1]!];
+    for (const [path, index] of this.#assigned) yield [keepAliveServer(this.#lane, index), path.split("/")[1]!];
   }
 
   /** Returns `backend/server` for the `slot/name` of an instance. */
   serverOf(path: string): string | undefined {
     const index = this.#assigned.get(path);
-    return index === undefined ? undefined : keepAliveServer(index);
+    return index === undefined ? undefined : keepAliveServer(this.#lane, index);
   }
 
   /** The `slot/name` of each instance that has a server. */
@@ -132,6 +142,7 @@ export class KeepAliveServers {
     const commands: Command[] = [];
     for (const [slot, planned] of httpPools(plan)) {
       const before = this.#pools.get(slot)?.planned;
+      if (before === undefined && this.#lane === WRITES) continue;
       const isSame = before?.servers === planned.servers && before.reusesConnections === planned.reusesConnections;
       if (!isSame || this.#waiting.has(slot)) for (const command of this.#changePool(slot, plan)) commands.push(command);
     }
@@ -139,6 +150,25 @@ export class KeepAliveServers {
       if (!plan.backends.has(slot)) for (const command of this.#changePool(slot, plan)) commands.push(command);
     }
     return commands;
+  }
+
+  /** Yields the slot, name and address of each instance of a busy pool that awaits `approve`. `rates` are those of `Control.requestRates`. */
+  *unapproved(plan: Plan, rates: ReadonlyMap<string, number>): Generator<[slot: string, name: string, address: string]> {
+    const { suffix } = this.#lane;
+    for (const [key, rate] of rates) {
+      const slot = key.slice(0, key.length - suffix.length);
+      const planned = key.endsWith(suffix) ? plan.backends.get(slot) : undefined;
+      const instances = planned === undefined ? new Map<string, string>() : instancesOf(planned);
+      if (rate < BUSY_RATE * instances.size || instances.size > this.addresses.length) continue;
+      for (const [name, address] of instances) if (!this.#approved.has(`${slot}/${name}`)) yield [slot, name, address];
+    }
+  }
+
+  /** Lets instances of the plan get writes on reused connections. Returns the commands for the worker. */
+  approve(plan: Plan, instances: readonly { readonly slot: string; readonly name: string }[]): Command[] {
+    const current = instances.filter(({ slot, name }) => plan.backends.get(slot)?.servers.has(name));
+    for (const { slot, name } of current) this.#approved.add(`${slot}/${name}`);
+    return [...new Set(current.map(({ slot }) => slot))].flatMap((slot) => this.#changePool(slot, plan).toArray());
   }
 
   /** A change of its address makes HAProxy close the idle connections of a removed instance's server. */
@@ -149,12 +179,13 @@ export class KeepAliveServers {
 
   /** Frees the server of a removed instance, after `closeIdle`. */
   release(path: string): Command[] {
+    this.#approved.delete(path);
     const index = this.#assigned.get(path);
     if (index === undefined) return [];
     this.#assigned.delete(path);
     this.#free.add(index);
     addTo(this.#taken, this.#owners[index]!, -1);
-    return [{ line: `del map ${KEEP_ALIVE_MAP} ${keepAliveServer(index)}` }];
+    return [{ line: `del map ${KEEP_ALIVE_MAP} ${keepAliveServer(this.#lane, index)}` }];
   }
 
   *#changePool(slot: string, plan: Plan): Generator<Command> {
@@ -162,6 +193,8 @@ export class KeepAliveServers {
     const owner = plan.maps.owners.get(slot) ?? "";
     const before = this.#pools.get(slot);
     const instances = planned === undefined ? new Map<string, string>() : instancesOf(planned);
+    const wanted = instances.size;
+    if (this.#lane === WRITES) for (const name of instances.keys()) if (!this.#approved.has(`${slot}/${name}`)) instances.delete(name);
     const unassigned = [...instances.keys()].filter((name) => !this.#assigned.has(`${slot}/${name}`));
     this.#waiting.delete(slot);
     if (!mayTake(unassigned.length, this.#taken.get(owner) ?? 0, this.#free.size, plan)) {
@@ -173,7 +206,7 @@ export class KeepAliveServers {
     for (const [name, address] of instances) if (!enabled.has(name)) yield* this.#enable(slot, name, address, owner);
 
     const turns = nextTurns(before?.turns ?? [], new Set(instances.keys()));
-    const entries = planned === undefined ? new Map<string, string>() : this.#entriesOf(slot, planned, turns);
+    const entries = planned === undefined ? new Map<string, string>() : this.#entriesOf(slot, planned, turns, wanted);
     for (const [key, value] of entries) {
       const previous = before?.entries.get(key);
       if (previous !== value) yield { line: `${previous === undefined ? "add" : "set"} map ${KEEP_ALIVE_MAP} ${key} ${value}` };
@@ -192,10 +225,10 @@ export class KeepAliveServers {
       this.#owners[index] = owner;
       addTo(this.#taken, owner, 1);
       this.#assigned.set(`${slot}/${name}`, index);
-      yield { line: `add map ${KEEP_ALIVE_MAP} ${keepAliveServer(index)} ${name}` };
+      yield { line: `add map ${KEEP_ALIVE_MAP} ${keepAliveServer(this.#lane, index)} ${name}` };
     }
     if (this.addresses[index] !== address) yield this.#setAddress(index, address);
-    yield { line: `enable server ${keepAliveServer(index)}` };
+    yield { line: `enable server ${keepAliveServer(this.#lane, index)}` };
   }
 
   #setAddress(index: number, address: string | undefined): Command {
@@ -203,14 +236,15 @@ export class KeepAliveServers {
     const target = address ?? NO_ADDRESS;
     const colon = target.lastIndexOf(":");
     const ip = target.slice(0, colon).replaceAll(/[[\]]/g, "");
-    return { line: `set server ${keepAliveServer(index)} addr ${ip} port ${target.slice(colon + 1)}`, success: /changed|no need to change/ };
+    return { line: `set server ${keepAliveServer(this.#lane, index)} addr ${ip} port ${target.slice(colon + 1)}`, success: /changed|no need to change/ };
   }
 
-  #entriesOf(slot: string, { poolKey }: PlannedBackend, turns: readonly string[]): Map<string, string> {
+  #entriesOf(slot: string, { poolKey }: PlannedBackend, turns: readonly string[], wanted: number): Map<string, string> {
     const id = hash("sha256", poolKey!).slice(0, POOL_ID_LENGTH);
-    const entries = new Map([[id, slot]]);
-    for (const [turn, name] of turns.entries()) entries.set(`${turn}@${slot}`, this.serverOf(`${slot}/${name}`)!);
-    if (turns.length > 0 && !this.#waiting.has(slot)) entries.set(slot, `${turns.length}:${id}`);
+    const key = slot + this.#lane.suffix;
+    const entries = new Map(this.#lane === READS ? [[id, slot]] : []);
+    for (const [turn, name] of turns.entries()) entries.set(`${turn}@${key}`, this.serverOf(`${slot}/${name}`)!);
+    if (turns.length > 0 && turns.length === wanted) entries.set(key, `${turns.length}:${id}`);
     return entries;
   }
 }

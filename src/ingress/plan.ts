@@ -53,6 +53,8 @@ export interface PlannedBackend {
   readonly poolKey?: string;
   /** Default: true. If false, all requests go to the slot's own servers. */
   readonly reusesConnections?: boolean;
+  /** The host of one of its routes that is no wildcard. */
+  readonly site?: string | undefined;
 }
 
 export interface Plan extends Layout {
@@ -130,7 +132,8 @@ export function planFor(
       }
       const isH2c = pool.httpRoutes.some(({ h2c }) => h2c);
       const isSticky = pool.httpRoutes.some(({ sticky }) => sticky);
-      backends.set(slotBackend(slot), { ...backend, isH2c, poolKey: key, reusesConnections: !isH2c && !isSticky });
+      const site = pool.httpRoutes.find(({ host, redirect }) => !host.startsWith("*") && redirect === undefined)?.host;
+      backends.set(slotBackend(slot), { ...backend, isH2c, poolKey: key, reusesConnections: !isH2c && !isSticky, site });
       if (isSticky) for (const each of pool.backends) instances.set(`${slotBackend(slot)}/${each.id}`, serverName(each));
       place(pool.httpRoutes, slotBackend(slot));
     }

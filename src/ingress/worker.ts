@@ -1,9 +1,12 @@
 /** The current HAProxy worker, which is changed without a reload. */
+import { parseHostPort } from "../core/model/host-port.ts";
 import { type Command, commandsBetween, serversOnlyIn } from "./haproxy/commands.ts";
 import { type Control, MAX_SEPARATE_QUERIES, type StatRow } from "./haproxy/control.ts";
-import type { KeepAliveServers } from "./keep-alive.ts";
+import { BUSY_RATE } from "./haproxy/keep-alive-config.ts";
+import { KeepAliveServers } from "./keep-alive.ts";
 import type { Plan } from "./plan.ts";
 import { type Column, KeepAliveTraffic, TRAFFIC_COLUMNS } from "./traffic.ts";
+import type { Candidate } from "./write-reuse.ts";
 
 /** A request that waits between two connection attempts still refers to its server, although HAProxy does not count it. */
 export const DELETE_AFTER_MS = 30_000;
@@ -14,38 +17,55 @@ export class Worker {
   readonly pid: number;
   plan: Plan;
   readonly #control: Control;
-  readonly #keepAlive: KeepAliveServers;
+  readonly #reads: KeepAliveServers;
+  readonly #writes = KeepAliveServers.forWrites();
+  readonly #lanes: readonly KeepAliveServers[];
   readonly #keepAliveTraffic = new KeepAliveTraffic();
   /** By `backend/server`: when a removed server was first seen without connections. */
   readonly #disabled = new Map<string, number | undefined>();
   /** The number of requests of each backend that was idle at the last reading. Its servers need no new reading while that stays. */
   #idleAt: ReadonlyMap<string, number> = new Map();
 
-  constructor(control: Control, pid: number, plan: Plan, keepAlive: KeepAliveServers) {
+  constructor(control: Control, pid: number, plan: Plan, reads: KeepAliveServers) {
     this.#control = control;
     this.pid = pid;
     this.plan = plan;
-    this.#keepAlive = keepAlive;
+    this.#reads = reads;
+    this.#lanes = [reads, this.#writes];
   }
 
   /** Returns the ids of the services that only a reload can give keep-alive servers. */
   servicesWithoutRoom(): string[] {
-    return Array.from(this.#keepAlive.poolsWithoutRoom(this.plan), (slot) => this.plan.backends.get(slot)!.serviceId);
+    return Array.from(this.#reads.poolsWithoutRoom(this.plan), (slot) => this.plan.backends.get(slot)!.serviceId);
   }
 
   /** After a rejection, the worker's state is unknown, and it must be replaced. */
   async update(plan: Plan): Promise<void> {
     await this.#run(commandsBetween(this.plan, plan, this.#disabled));
-    await this.#run(this.#keepAlive.update(plan));
+    for (const lane of this.#lanes) await this.#run(lane.update(plan));
     for (const [server] of serversOnlyIn(plan, this.plan)) this.#disabled.delete(server);
     for (const [server] of serversOnlyIn(this.plan, plan)) this.#disabled.set(server, undefined);
     this.plan = plan;
   }
 
+  async writeCandidates(): Promise<Candidate[]> {
+    return Array.from(this.#writes.unapproved(this.plan, await this.#control.requestRates(BUSY_RATE)), ([slot, name, address]) => ({
+      ...parseHostPort(address)!,
+      slot,
+      name,
+      site: this.plan.backends.get(slot)!.site,
+    }));
+  }
+
+  /** After a rejection, the worker must be replaced, as for `update`. */
+  approveForWrites(candidates: readonly Candidate[]): Promise<void> {
+    return this.#run(this.#writes.approve(this.plan, candidates));
+  }
+
   /** Returns the names of the removed servers that still have connections, and deletes those that have been idle for a while. */
   async drain(now: number): Promise<string[]> {
     const pending = new Set(this.#disabled.keys().filter((path) => this.#disabled.get(path) === undefined));
-    const reused = await this.#readKeepAlive(pending);
+    const reused = await this.#readKeepAlive(this.#lanes, pending);
     const busy: string[] = [];
     const backends = new Set(pending.values().map(backendOf));
     for (const queried of backends.size > MAX_SEPARATE_QUERIES ? [undefined] : backends) {
@@ -56,7 +76,7 @@ export class Worker {
         if (scur > 0 || reused.has(path)) {
           busy.push(server);
         } else {
-          await this.#run(this.#keepAlive.closeIdle(path));
+          for (const lane of this.#lanes) await this.#run(lane.closeIdle(path));
           this.#disabled.set(path, now);
         }
       }
@@ -69,7 +89,9 @@ export class Worker {
   async traffic(): Promise<StatRow<Column>[]> {
     const rows = await this.#control.stats({ of: "backends", columns: TRAFFIC_COLUMNS });
     const changed = new Set(rows.filter(({ proxy, stot }) => this.#idleAt.get(proxy) !== stot).map(({ proxy }) => proxy));
-    await this.#readKeepAlive([...this.#keepAlive.instances()].filter((path) => changed.has(backendOf(this.#keepAlive.serverOf(path)!))));
+    for (const lane of this.#lanes) {
+      await this.#readKeepAlive([lane], [...lane.instances()].filter((path) => changed.has(backendOf(lane.serverOf(path)!))));
+    }
     this.#idleAt = new Map(rows.filter(({ scur }) => scur === 0).map(({ proxy, stot }) => [proxy, stot]));
     return rows.map((row) => this.#keepAliveTraffic.addTo(row));
   }
@@ -78,21 +100,20 @@ export class Worker {
     const count = this.#disabled.size;
     for (const [path, idleSince = now] of this.#disabled) {
       if (now - idleSince < DELETE_AFTER_MS) continue;
-      await this.#run(this.#keepAlive.release(path));
+      for (const lane of this.#lanes) await this.#run(lane.release(path));
       await this.#control.run({ line: `del server ${path}`, success: /Server deleted|No such server/ }).then(
         () => this.#disabled.delete(path),
         () => this.#disabled.set(path, undefined),
       );
     }
-    if (this.#disabled.size < count && this.#keepAlive.hasWaitingPools) await this.#run(this.#keepAlive.update(this.plan));
+    for (const lane of this.#lanes) if (this.#disabled.size < count && lane.hasWaitingPools) await this.#run(lane.update(this.plan));
   }
 
   /** Records the traffic of the keep-alive servers of these instances, given as `slot/name`. Returns those that have requests. */
-  async #readKeepAlive(paths: Iterable<string>): Promise<Set<string>> {
+  async #readKeepAlive(lanes: readonly KeepAliveServers[], paths: Iterable<string>): Promise<Set<string>> {
     const instances = new Map<string, string>();
     for (const path of paths) {
-      const server = this.#keepAlive.serverOf(path);
-      if (server !== undefined) instances.set(server, path);
+      for (const server of lanes.map((lane) => lane.serverOf(path))) if (server !== undefined) instances.set(server, path);
     }
     const busy = new Set<string>();
     for (const backend of new Set(instances.keys().map(backendOf))) {

@@ -6,7 +6,7 @@ import type { IngressSettings } from "../settings.ts";
 import { pools } from "./backends.ts";
 import { SHARES_TABLE } from "./connection-shares.ts";
 import { ownFrontends, successor } from "./frontends.ts";
-import { keepAliveSections } from "./keep-alive-config.ts";
+import { keepAliveSections, PURGE_INTERVAL_MS } from "./keep-alive-config.ts";
 import { maxConnections } from "./max-connections.ts";
 import { CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
 import { maxFirstSteps } from "./passthrough-config.ts";
@@ -83,6 +83,7 @@ defaults
   option allbackups
   http-reuse never
   max-session-srv-conns 0
+  default-server pool-purge-delay ${PURGE_INTERVAL_MS}
   retries ${RETRIES}
   option redispatch 1
   option idle-close-on-response

@@ -10,7 +10,7 @@ import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { inTurns } from "../../util/async/in-turns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Command } from "./commands.ts";
-import { FLAGS_FILE, KEEP_ALIVE_MAP } from "./names.ts";
+import { FLAGS_FILE, KEEP_ALIVE_MAP, TURNS_TABLE } from "./names.ts";
 
 export const MASTER_SOCKET = "master.sock";
 
@@ -75,6 +75,13 @@ export class Control {
   /** Returns the name of the instance that a keep-alive server of an old worker leads to. */
   async instanceBehind(worker: number, server: string): Promise<string | undefined> {
     return /value="([^"]+)"/.exec(await this.#sendToOld(worker, `get map ${KEEP_ALIVE_MAP} ${server}`))?.[1];
+  }
+
+  /** Returns the requests a second of each lane of a slot that has at least `minRate`, by its key in the table of turns. */
+  async requestRates(minRate: number): Promise<Map<string, number>> {
+    const response = await this.#send(`${CURRENT_WORKER} show table ${TURNS_TABLE} data.http_req_rate ge ${minRate}`);
+    // Example of a line: 0x55d0: key=slot-2+ use=3 exp=0 http_req_cnt=9120 http_req_rate(1000)=412
+    return new Map(response.matchAll(/ key=(\S+) .* http_req_rate\(\d+\)=(\d+)/g).map(([, key, rate]) => [key!, Number(rate)]));
   }
 
   /** Returns undefined for a worker of an earlier release. */

@@ -7,6 +7,8 @@ export const CERTIFICATE_LIST = `${CONFIG_DIRECTORY}/certificates.list`;
 export const FRONTEND_PREFIX = "port-";
 export const KEEP_ALIVE_PREFIX = "keepalive-";
 export const KEEP_ALIVE_MAP = `${CONFIG_DIRECTORY}/keepalive.map`;
+/** The stick table that counts the requests of each slot, in each lane. */
+export const TURNS_TABLE = "turns";
 export const SUCCESSOR = "successor";
 /** The backend for the connections of the HTTPS port that are not passed through. */
 export const TERMINATION = "termination";
