@@ -12,8 +12,9 @@
 import { hostPort } from "../core/model/host-port.ts";
 import { type Backend, type HttpRoute, isProtected, passesTls, type Pool, type RoutingTable } from "../frameworks/routing/table.ts";
 import { memoized } from "../util/base/memoized.ts";
+import { type AccessList, type AccessLists, addressList } from "./access-lists.ts";
 import { ownerMap } from "./owner-map.ts";
-import { allowValue, type PlacedRoute, routeMaps } from "./route-maps.ts";
+import { allowValue, listsOf, type PlacedRoute, routeMaps } from "./route-maps.ts";
 
 export const MIN_SPARE_SLOTS = 64;
 const LAST_RESORT = "_last";
@@ -62,6 +63,7 @@ export interface Plan extends Layout {
   /** The TCP backends whose only server is a primary. */
   readonly primaries: ReadonlySet<string>;
   readonly maps: Readonly<Record<(typeof MAPS)[number], ReadonlyMap<string, string>>>;
+  readonly accessLists: AccessLists;
 }
 
 export const slotKey = (serviceId: string, pool: Pool): string => `${serviceId} ${pool.name}${passesTls(pool) ? " tls" : ""}`;
@@ -102,14 +104,19 @@ export function planFor(
   const primaries = new Set<string>();
   const placed: PlacedRoute[] = [];
   const allowed = new Map<string, string>();
+  const lists: AccessList[] = [];
   const instances = new Map<string, string>();
   for (const [serviceId, { pools }] of table.services) {
     for (const pool of pools) {
       const backend = { serviceId, servers: serversOf(pool) };
       for (const port of pool.tcpPorts) if (tcpPorts.has(port)) backends.set(tcpBackend(port), backend);
       if (pool.isPrimary === true) for (const port of pool.tcpPorts) primaries.add(tcpBackend(port));
-      for (const port of pool.tcpPorts)
-        if (tcpPorts.has(port) && pool.allowByPort?.[port]) allowed.set(String(port), allowValue(pool.allowByPort[port]));
+      for (const port of pool.tcpPorts) {
+        const ranges = pool.allowByPort?.[port];
+        if (!tcpPorts.has(port) || ranges === undefined) continue;
+        allowed.set(String(port), allowValue(ranges));
+        lists.push(addressList(ranges));
+      }
       const key = slotKey(serviceId, pool);
       const place = (routes: readonly HttpRoute[], backend?: string): void =>
         void placed.push(...routes.map((route) => ({ route, backend, poolKey: key })));
@@ -141,5 +148,6 @@ export function planFor(
   const challenges = new Map(table.challenges.entries().map(([token, body]) => [`/.well-known/acme-challenge/${token}`, body]));
   const services = new Map(backends.entries().map(([name, { serviceId }]) => [name, serviceId.replaceAll(/[^\w./-]/g, "_")]));
   const maps = { ...routeMaps(placed), instances, challenges, services, ports: allowed, owners: ownerMap(table, backends) };
-  return { ports, tcpPorts, hasPassthrough, slotCount, slots, backends, primaries, maps };
+  const accessLists = new Map([...lists, ...placed.flatMap(({ route }) => listsOf(route))].map((list) => [list.id, list]));
+  return { ports, tcpPorts, hasPassthrough, slotCount, slots, backends, primaries, maps, accessLists };
 }

@@ -4,18 +4,19 @@
  * The value of a plain route is its backend. That of a route with features has all of them, so one command changes them together:
  *
  *     shop.example/         |slot-0|13
- *     shop.example/admin/   |slot-0||,4-0A:0123456789ABCDEF|KEY|DIGEST,DIGEST
+ *     shop.example/admin/   |slot-0||9f3c…|KEY|41d7…
+ *
+ * There, 9f3c… and 41d7… name the lists of its addresses and users; see access-lists.ts.
  *
  * The map `passthrough` has the hosts whose TLS connections go to a backend unchanged, with the allowed addresses if there is a list:
  *
- *     blog.example          tls-1|,4-0A:0123456789ABCDEF
+ *     blog.example          tls-1|9f3c…
  *
  * A key of `prefixes` such as `/app|/app/` matches the start of `PREFIX|PATH/` if the path has that prefix.
  */
 import { hash } from "node:crypto";
-import { parseRange } from "../frameworks/routing/address-ranges.ts";
 import { type HttpRoute, isProtected } from "../frameworks/routing/table.ts";
-import { memoized } from "../util/base/memoized.ts";
+import { type AccessList, addressList, userList } from "./access-lists.ts";
 
 /** The fields of a value, in order. Each follows a `|`, and is empty if it does not apply. */
 export const ROUTE_FIELDS = [
@@ -23,7 +24,7 @@ export const ROUTE_FIELDS = [
   "length",
   "allow",
   "key",
-  "digests",
+  "users",
   "hashes",
   "redirect",
   "prefix",
@@ -46,20 +47,14 @@ export interface PlacedRoute {
 type RouteMaps = Record<"routes" | "passthrough" | "hosts" | "protected" | "reserved" | "prefixes", Map<string, string>>;
 
 const keyOf = ({ host, path }: HttpRoute): string => (path === "/" ? `${host}/` : `${host}${path}/`);
-const digestsOf = memoized((digests: readonly string[]): string => digests.join(","));
 
-/** A range is its family and its whole hexadecimal digits, and then the digits that may follow them: 10.64.0.0/10 is `,4-0A:4567`. */
-export const allowValue = memoized((ranges: readonly string[]): string => {
-  const entries = ranges.map((range) => {
-    const { family, prefix } = parseRange(range)!;
-    const groups = prefix.match(/.{1,4}/g) ?? [];
-    const last = groups.pop() ?? "";
-    const first = parseInt(last.padEnd(4, "0"), 2);
-    const following = "0123456789ABCDEF".slice(first, first + 2 ** (4 - last.length));
-    return `,${family}-${groups.map((group) => parseInt(group, 2).toString(16).toUpperCase()).join("")}:${following}`;
-  });
-  return entries.join("") || CLOSED;
-});
+/** The value of the field `allow`. */
+export const allowValue = (ranges: readonly string[]): string => (ranges.length === 0 ? CLOSED : addressList(ranges).id);
+
+/** The lists that the values of a route name. */
+export function listsOf({ allow, users }: HttpRoute): AccessList[] {
+  return [...(allow === undefined ? [] : [addressList(allow)]), ...(users === undefined ? [] : [userList(users.digests)])];
+}
 
 export function routeMaps(placed: readonly PlacedRoute[]): RouteMaps {
   const maps: RouteMaps = {
@@ -106,7 +101,7 @@ function valueOf({ route, backend = CLOSED, poolKey }: PlacedRoute, length: numb
     length,
     allow: allow && allowValue(allow),
     key: users?.key,
-    digests: users && digestsOf(users.digests),
+    users: users && userList(users.digests).id,
     hashes: users?.hashes?.length,
     redirect,
     prefix: stripPrefix && path,

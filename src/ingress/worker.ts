@@ -1,5 +1,6 @@
 /** The current HAProxy worker, which is changed without a reload. */
 import { parseHostPort } from "../core/model/host-port.ts";
+import { AccessMap } from "./access-lists.ts";
 import { type Command, commandsBetween, serversOnlyIn } from "./haproxy/commands.ts";
 import { type Control, MAX_SEPARATE_QUERIES, type StatRow } from "./haproxy/control.ts";
 import { BUSY_RATE } from "./haproxy/keep-alive-config.ts";
@@ -17,6 +18,7 @@ export class Worker {
   readonly pid: number;
   plan: Plan;
   readonly #control: Control;
+  readonly #access: AccessMap;
   readonly #reads: KeepAliveServers;
   readonly #writes = KeepAliveServers.forWrites();
   readonly #lanes: readonly KeepAliveServers[];
@@ -30,6 +32,7 @@ export class Worker {
     this.#control = control;
     this.pid = pid;
     this.plan = plan;
+    this.#access = new AccessMap(control, plan.accessLists);
     this.#reads = reads;
     this.#lanes = [reads, this.#writes];
   }
@@ -41,6 +44,7 @@ export class Worker {
 
   /** After a rejection, the worker's state is unknown, and it must be replaced. */
   async update(plan: Plan): Promise<void> {
+    await this.#access.update(this.plan.accessLists, plan.accessLists);
     await this.#run(commandsBetween(this.plan, plan, this.#disabled));
     for (const lane of this.#lanes) await this.#run(lane.update(plan));
     for (const [server] of serversOnlyIn(plan, this.plan)) this.#disabled.delete(server);

@@ -2,6 +2,7 @@ import test from "ava";
 import fc from "fast-check";
 import { commandsBetween } from "../../src/ingress/haproxy/commands.ts";
 import { newLayout, planFor } from "../../src/ingress/plan.ts";
+import { allowValue } from "../../src/ingress/route-maps.ts";
 import { runs } from "../support/property-runs.ts";
 
 const ROUTES = ["a.test", "*.test", "*"].flatMap((host) => ["/", "/admin"].map((path) => ({ host, path, tls: false })));
@@ -24,7 +25,7 @@ function tableOf(chosen) {
 function openBackend({ hosts, routes }): string | undefined {
   const site = ["a.test", "*.test", "*"].find((host) => hosts.has(host));
   const value = routes.get(`${site}/admin/`) ?? routes.get(`${site}/`) ?? "";
-  return value.includes(",4-") ? undefined : /slot-\d+/.exec(value)?.[0];
+  return value.includes(allowValue(["10.0.0.1"])) ? undefined : /slot-\d+/.exec(value)?.[0];
 }
 
 test("a request for a protected route reaches no new backend unchecked, at any moment of a change", (t) => {

@@ -1,4 +1,5 @@
 /** The files from which an HAProxy worker starts. */
+import { mapLines } from "../access-lists.ts";
 import { USABLE_DESCRIPTORS } from "../capacity.ts";
 import type { KeepAliveServers } from "../keep-alive.ts";
 import { MAPS, type Plan } from "../plan.ts";
@@ -8,7 +9,7 @@ import { SHARES_TABLE } from "./connection-shares.ts";
 import { ownFrontends, successor } from "./frontends.ts";
 import { keepAliveSections, PURGE_INTERVAL_MS } from "./keep-alive-config.ts";
 import { maxConnections } from "./max-connections.ts";
-import { CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
+import { ACCESS_MAP, CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
 import { maxFirstSteps } from "./passthrough-config.ts";
 import { PASSWORD_ENGINE, PASSWORD_ENGINE_FILE, PASSWORD_SECTIONS } from "./password-rules.ts";
 
@@ -36,6 +37,7 @@ export function* configFiles(
   const settings = { ...given, connectionCapacity: Math.min(given.connectionCapacity, limit) };
   for (const name of MAPS) yield [mapFile(name), lines(Array.from(plan.maps[name], ([key, value]) => `${key} ${value}`))];
   yield [KEEP_ALIVE_MAP, lines(Array.from(keepAlive.mapEntries(), ([key, value]) => `${key} ${value}`))];
+  yield [ACCESS_MAP, lines([...plan.accessLists.values()].flatMap(mapLines))];
   yield [PASSWORD_ENGINE_FILE, PASSWORD_ENGINE];
   yield [FLAGS_FILE, `readiness ${readiness}\n`];
   const frontends = [...ownFrontends(plan, settings, hasTable), successor(settings)];

@@ -77,6 +77,14 @@ export class Control {
     return /value="([^"]+)"/.exec(await this.#sendToOld(worker, `get map ${KEEP_ALIVE_MAP} ${server}`))?.[1];
   }
 
+  /** Begins an empty version of a map, and returns its number. */
+  async prepareMap(file: string): Promise<string> {
+    const response = await this.#send(`${CURRENT_WORKER} prepare map ${file}`);
+    const version = /^New version created: (\d+)$/.exec(response)?.[1];
+    if (version === undefined) throw new MesarchError("refused", `HAProxy refused a new version of ${file}: ${response.slice(0, 300)}`);
+    return version;
+  }
+
   /** Returns the requests a second of each lane of a slot that has at least `minRate`, by its key in the table of turns. */
   async requestRates(minRate: number): Promise<Map<string, number>> {
     const response = await this.#send(`${CURRENT_WORKER} show table ${TURNS_TABLE} data.http_req_rate ge ${minRate}`);

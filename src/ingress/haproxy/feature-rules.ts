@@ -1,29 +1,24 @@
 /** The rules that apply the features of a route. They are the same for all routes, whose values come from maps; see route-maps.ts. */
 import { DIGEST_BYTES } from "../../frameworks/routing/table.ts";
 import { CLOSED, ROUTE_FIELDS } from "../route-maps.ts";
-import { mapFile } from "./names.ts";
+import { ACCESS_MAP, mapFile } from "./names.ts";
 import { CHALLENGE, FITS_CHECK, IS_VERIFIED, PASSWORD_BACKEND } from "./password-rules.ts";
 import { PREFIX_RESPONSE_RULES } from "./prefix-responses.ts";
 import { respond } from "./responses.ts";
 
 /** It bounds the work of finding a path's usual spelling. */
 const MAX_CHECKED_PATH = 4_096;
-/** Writes an address as its family and its hexadecimal digits. 10.70.0.1 and ::ffff:10.70.0.1 both become `4-0A460001`. */
-const HEX_ADDRESS = String.raw`hex,regsub("^(0{20}FFFF)?(.{8})$","4-\2"),regsub("^(.{32})$","6-\1")`;
+/** The start of an IPv4 address in IPv6 notation, in hexadecimal digits. */
+const MAPPED_IPV4 = `${"0".repeat(20)}FFFF`;
 /**
- * Matches `ADDRESS|RANGES` if the address begins with the digits of a range, and continues with one of those that may follow them.
- *
- * Example: 10.70.0.1 and the range 10.64.0.0/10 give `4-0A460001|,4-0A:4567`. The first group takes `4-0A`, and the second `4`. After
- * the bar, `,4-0A:` repeats the first group, and `4567` contains the second. For 10.128.0.1 the second group is `8`, which is not listed.
+ * Replaces each hexadecimal digit with its four bits, for which HAProxy 2.6 has no converter. Example: `0A4` becomes `000010100100`.
+ * 0 and 1 come first, so that no replacement is replaced again.
  */
-const IS_ALLOWED = isListed("address", "allow", String.raw`([46]-[0-9A-F]*)([0-9A-F])[0-9A-F]*[|].*,\1:[0-9A-F]*\2`);
+const TO_BITS = Array.from("0123456789ABCDEF", (digit, value) => `regsub(${digit},${value.toString(2).padStart(4, "0")},g)`).join(",");
 
-/**
- * No ACL compares with a list in a variable, and only `regsub` supports back references. The list is part of the route's value, and
- * not in a map of its own, so that one command changes a route together with its protection.
- */
-function isListed(item: string, list: string, pattern: string): string {
-  return `{ 'var(txn.${item}),concat(|,txn.${list}),regsub("^${pattern}.*","listed")' -m str listed }`;
+/** The keys are described in access-lists.ts. `parts` are the variables that follow the id of the list. */
+function isListed(list: string, ...parts: readonly string[]): string {
+  return `{ var(txn.${list}),${parts.map((part) => `concat(:,txn.${part})`).join(",")},map_beg(${ACCESS_MAP}) -m found }`;
 }
 
 const has = (name: string): string => `{ var(txn.${name}) -m found }`;
@@ -40,7 +35,8 @@ export function featureRules(responseTimeoutMs: number): string {
     `http-request set-timeout client ${Math.ceil(responseTimeoutMs)} if ${has("h2c")}`,
     ".endif",
     ...spellingRules(),
-    ...addressRules(),
+    `${respond(503, "this route is closed")} if { var(txn.allow) -m str ${CLOSED} }`,
+    ...addressRules("http-request", "var(txn.client)", respond(403, "your address may not use this route")),
     ...passwordRules(),
     ...redirectRules(),
     `${respond(503, "this route is closed")} if { var(txn.backend) -m str ${CLOSED} }`,
@@ -60,7 +56,8 @@ function spellingRules(): string[] {
     `${respond(414, "the path is too long")} if ${has("length")} { path_len gt ${MAX_CHECKED_PATH} }`,
     // URL parsers take the segment after two slashes for a host name. So /a and http://shop/a pass, but //a and http://shop//a do not.
     String.raw`${refuse} !{ url_reg -i '^(https?://[^/?#]*)?/([^/]|$)' }`,
-    String.raw`${refuse} { path_reg '\x5c|%00' }`,
+    // Some services take a backslash for a slash, and end a path at NUL.
+    String.raw`${refuse} { path_sub '\' %00 }`,
     // Services differ in whether an escaped slash ends a parameter.
     `${refuse} { path_sub -i ; %3b } { path_sub -i %2f %5c }`,
     `http-request set-var(txn.usual) 'path,${normalize}' if ${has("length")}`,
@@ -69,19 +66,21 @@ function spellingRules(): string[] {
   ];
 }
 
-function addressRules(): string[] {
+/** The rules of the kind `prefix` that end with `refusal` if `txn.allow` is set, and lacks the address that `client` yields. */
+function addressRules(prefix: string, client: string, refusal: string): string[] {
   return [
-    `${respond(503, "this route is closed")} if { var(txn.allow) -m str ${CLOSED} }`,
-    `http-request set-var(txn.address) 'var(txn.client),${HEX_ADDRESS}' if ${has("allow")}`,
-    `${respond(403, "your address may not use this route")} if ${has("allow")} ! ${IS_ALLOWED}`,
+    `${prefix} set-var(txn.address) ${client},hex if ${has("allow")}`,
+    `${prefix} set-var(txn.address) var(txn.address),bytes(${MAPPED_IPV4.length}) if { var(txn.address) -m beg ${MAPPED_IPV4} }`,
+    `${prefix} set-var(txn.width) var(txn.address),${TO_BITS},set-var(txn.bits),length`,
+    `${refusal} if ${has("allow")} ! ${isListed("allow", "width", "bits")}`,
   ];
 }
 
 /** The client cannot compute the digest, so it learns nothing from the time of the comparison. */
 function passwordRules(): string[] {
   const digest = `http_auth_user,concat(:,txn.password),hmac(sha256,txn.key),bytes(0,${DIGEST_BYTES}),hex`;
-  // Example: in `3F09|A17C,3F09`, the group takes the request's digest and finds it again in the list. All digests have the same length.
-  const isUnknown = `${has("key")} ! ${isListed("digest", "digests", String.raw`([0-9A-F]+)[|].*\1`)} ! ${IS_VERIFIED}`;
+  // All digests have the same length, so none is the start of another.
+  const isUnknown = `${has("key")} ! ${isListed("users", "digest")} ! ${IS_VERIFIED}`;
   return [
     `http-request set-var(txn.password) http_auth_pass,sha1,hex if ${has("key")}`,
     `http-request set-var(txn.digest) ${digest} if ${has("key")}`,
@@ -108,6 +107,7 @@ function redirectRules(): string[] {
 function prefixRules(): string[] {
   return [
     `http-request set-header x-forwarded-prefix %[var(txn.prefix)] if ${has("prefix")}`,
+    // Before version 2.9, `bytes` takes no variable, so only a back reference can cut off a prefix whose length differs between routes.
     // Example: in `/app|/app/cart`, the group takes the prefix. It is removed on both sides of the bar, which leaves /cart.
     String.raw`http-request set-path '%[var(txn.prefix),concat(|,txn.path),regsub("^([^|]+)[|]\1/*","/")]' if ${has("prefix")}`,
     `http-request set-var(txn.stripped) path if ${has("rewrites")}`,
@@ -117,8 +117,10 @@ function prefixRules(): string[] {
 
 /** The cookie has the id of an instance. */
 function stickyRules(): string[] {
-  // `req.cook` needs a constant name, so the name is put before the header. Example: in `mesarch-1a=theme=dark; mesarch-1a=ID`, the first
-  // group takes `mesarch-1a=`, and the third the ID after its next occurrence. Without that cookie, the result is empty.
+  // `req.cook` needs a constant name, and no ACL or map sees the name of a cookie. The value alone would not do, because two pools of one
+  // service have the same instances. So the name is put before the header, and a back reference finds it again.
+  // Example: in `mesarch-1a=theme=dark; mesarch-1a=ID`, the first group takes `mesarch-1a=`, and the third the ID after its next occurrence.
+  // Without that cookie, the result is empty.
   const value = String.raw`regsub("^([^=]+=)(.*?\1([0-9a-f]{32}))?.*$","\3")`;
   const served = "srv_name,field(1,_)";
   const changed = `if ${has("cookie")} !{ ${served},strcmp(txn.instance) eq 0 }`;
@@ -142,5 +144,6 @@ export function portRules(port: number): string[] {
 }
 
 /** They close the connection if `txn.allow` is set, and lacks the client's address. */
-export const TCP_ADDRESS_RULES = `  tcp-request content set-var(txn.address) 'src,${HEX_ADDRESS}' if ${has("allow")}
-  tcp-request content reject if ${has("allow")} ! ${IS_ALLOWED}`;
+export const TCP_ADDRESS_RULES = addressRules("tcp-request content", "src", "tcp-request content reject")
+  .map((rule) => `  ${rule}`)
+  .join("\n");

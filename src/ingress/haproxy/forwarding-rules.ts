@@ -46,6 +46,7 @@ function portRules(): string[] {
   const setPort = (value: string, condition: string): string =>
     `http-request set-header x-forwarded-port ${value} if trusted !{ req.fhdr(x-forwarded-port) -m found } ${condition}`;
   return [
+    // The expression matches shop.example:8080 and [::1]:8080, but not [::1].
     setPort("%[req.fhdr(host),field(-1,:)]", "{ req.fhdr(host) -m reg ':[0-9]{1,5}$' }"),
     setPort("443", "{ req.hdr(x-forwarded-proto,1) -i -m str https wss }"),
     setPort("80", "{ req.hdr(x-forwarded-proto,1) -i -m str http ws }"),

@@ -4,6 +4,7 @@ import type { MAPS } from "../plan.ts";
 export const CONFIG_DIRECTORY = "haproxy-config";
 export const CONFIG_FILE = `${CONFIG_DIRECTORY}/haproxy.cfg`;
 export const CERTIFICATE_LIST = `${CONFIG_DIRECTORY}/certificates.list`;
+export const ACCESS_MAP = `${CONFIG_DIRECTORY}/access.map`;
 export const FRONTEND_PREFIX = "port-";
 export const KEEP_ALIVE_PREFIX = "keepalive-";
 export const KEEP_ALIVE_MAP = `${CONFIG_DIRECTORY}/keepalive.map`;

@@ -28,6 +28,7 @@ const REDIRECT_RULES = [
 /**
  * Only `replace-header` reaches each of several cookies, and its pattern cannot have a variable. So the first rule turns `Path=/a` into
  * `Path=/app|/a`, and the second one removes the bar, with the prefix if that follows again. `Path=/` covers the prefix already.
+ * Example: `Path=/app|/app/a` becomes `Path=/app/a`, where the back reference finds the prefix again, and `Path=/app|/apple` becomes `Path=/app/apple`.
  */
 const COOKIE_RULES = [
   String.raw`http-response replace-header set-cookie '(?i)^(.*?;\s*path=)(/[^;\s].*)$' '\1%[var(txn.prefix)]|\2'`,
