@@ -27,6 +27,7 @@ const has = (name: string): string => `{ var(txn.${name}) -m found }`;
 export function featureRules(responseTimeoutMs: number): string {
   const fields = ROUTE_FIELDS.map((name, index) => `http-request set-var(txn.${name},ifnotempty) var(txn.route),field(${index + 2},|)`);
   const rules = [
+    `http-response allow unless ${has("route")}`,
     "http-request set-var(txn.route) var(txn.backend)",
     ...fields,
     `${respond(404, "no service has a route for this host and path")} if ${has("except")} { str(.),concat(,txn.host),map_end(${mapFile("reserved")}) -m found }`,
@@ -36,7 +37,7 @@ export function featureRules(responseTimeoutMs: number): string {
     ".endif",
     ...spellingRules(),
     `${respond(503, "this route is closed")} if { var(txn.allow) -m str ${CLOSED} }`,
-    ...addressRules("http-request", "var(txn.client)", respond(403, "your address may not use this route")),
+    ...addressRules("http-request", "var(txn.client),ipmask(32,128)", respond(403, "your address may not use this route")),
     ...passwordRules(),
     ...redirectRules(),
     `${respond(503, "this route is closed")} if { var(txn.backend) -m str ${CLOSED} }`,

@@ -10,18 +10,21 @@ export function forwardingRules(scheme: "http" | "https", { trustedProxies }: In
   const hasProxies = trustedProxies.length > 0;
   const setUnlessSent = (name: string, value: string): string =>
     `http-request add-header ${name} ${value}${hasProxies ? ` unless { req.fhdr(${name}) -m found }` : ""}`;
+  // Only a trusted proxy's header is still there.
+  const replace = (name: string, value: string): string => `http-request ${hasProxies ? "set" : "add"}-header ${name} ${value}`;
   return [
     ...trustedProxies.flatMap((range) => [`acl trusted src ${range}`, `acl trusted_hop var(txn.hop) -m ip ${range}`]),
     ...FORWARDING_PREFIXES.map((prefix) => `http-request del-header ${prefix} -m beg${hasProxies ? " unless trusted" : ""}`),
     // CGI would turn this header into the variable HTTP_PROXY.
     "http-request del-header proxy",
-    "http-request set-var(txn.client) src",
+    // As a string, the address is formatted only once.
+    "http-request set-var(txn.client) src,lower",
     ...(hasProxies ? [...clientRules(), ...portRules()] : []),
     setUnlessSent("x-forwarded-proto", scheme),
     setUnlessSent("x-forwarded-port", "%[dst_port]"),
-    setUnlessSent("x-forwarded-for", "%[src]"),
-    "http-request set-header x-forwarded-host %[req.fhdr(host)]",
-    "http-request set-header x-real-ip %[var(txn.client)]",
+    setUnlessSent("x-forwarded-for", hasProxies ? "%[src]" : "%[var(txn.client)]"),
+    replace("x-forwarded-host", "%[req.fhdr(host)]"),
+    replace("x-real-ip", "%[var(txn.client)]"),
   ].map((rule) => `  ${rule}`);
 }
 

@@ -9,7 +9,7 @@ import { respond } from "./responses.ts";
 
 /**
  * `txn.site` is the host of the routes that apply: the request's own, its wildcard, or else `*`. `map_beg` finds the longest prefix.
- * `siteRules` run as soon as the site is known.
+ * `siteRules` run as soon as the site is known. A request for a route without features leaves at the second `allow`.
  *
  * Example: the host `WWW.Shop.example.:8080` becomes `www.shop.example`, whose wildcard is `*.shop.example`. The paths `/a/../b` and
  * `/a%2f%2e%2e;x` are refused, because they have two dots between separators. `/a/..b` is not.
@@ -26,19 +26,19 @@ export function routingRules(settings: IngressSettings, siteRules: readonly stri
   return String.raw`  http-request allow if { stopping } !{ str(last),map_str(${FLAGS_FILE}) -m found }
   http-request return status 200 content-type text/plain lf-string %[${challenge}] if { ${challenge} -m found }
   ${respond(400, "the path must not have a .. segment")} if { path_reg -i '(/|\\|%2f|%5c)(\.|%2e){2}($|[/;\\]|%2f|%5c)' }
-  http-request set-var(txn.host) 'req.fhdr(host),lower,regsub("\.?(:[0-9]*)?$","")'
-  http-request set-var(txn.scheme) var(txn.host),${trySite}
+  http-request set-var(txn.scheme) req.fhdr(host),lower,set-var(txn.host),${trySite}
+  http-request set-var(txn.scheme) 'var(txn.host),regsub("\.?(:[0-9]*)?$",""),set-var(txn.host),${trySite}' unless { var(txn.scheme) -m found }
   http-request set-var(txn.scheme) 'var(txn.host),regsub("^[a-z0-9_-]+","*"),${trySite}' unless { var(txn.scheme) -m found }
   http-request set-var(txn.scheme) str(*),${trySite} unless { var(txn.scheme) -m found }
   ${[...siteRules, ...redirects].join("\n  ")}
   http-request set-var(txn.path) path
   http-request set-var(txn.backend) var(txn.site),concat(,txn.path,/),map_beg(${mapFile("routes")}) if { var(txn.scheme) -m found }
+${httpShareRules(settings)}
+${SERVER_CHOICE}
+  http-request allow if { var(txn.server) -m found } || { var(txn.backend) -m beg slot- }
   # A connection from before the host's TLS passthrough.
   ${MISDIRECTED_RULE} !{ var(txn.backend) -m found }
   ${respond(404, "no service has a route for this host and path")} unless { var(txn.backend) -m found }
-${httpShareRules(settings)}
-${SERVER_CHOICE}
-  http-request allow if { var(txn.backend) -m beg slot- }
 ${featureRules(settings.responseTimeoutMs)}
 ${httpShareRules(settings)}
 ${SERVER_CHOICE}

@@ -9,6 +9,7 @@ import grpc from "@grpc/grpc-js";
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { parsePasswords } from "../../../src/frameworks/services/features/routes/machine/password-files.ts";
+import { MIN_UNUSED_LISTS } from "../../../src/ingress/access-lists.ts";
 import { servePasswords } from "../../../src/ingress/passwords/server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
@@ -118,6 +119,29 @@ testBothWays(
   },
   { trustedProxies: [LOOPBACK] },
 );
+
+test.serial("no request passes or fails wrongly while lists of addresses change, and unused lists leave the worker", async (t) => {
+  const rig = await openRig(t);
+  const web = await rig.instance("web");
+  const users = usersOf(Array.from({ length: 100 }, (_, index) => `user${index}:secret`).join("\n"));
+  const long = Array.from({ length: 63 }, (_, index) => `2001:db8::${index}`);
+  const apply = (round) => rig.apply({ web: routed({ "a.test": { allow: [`10.0.0.${round}`, ...long.slice(1), LOOPBACK], users } }, web) });
+  await rig.apply({});
+  await apply(0);
+  const worker = await rig.worker();
+  const results = new Set();
+  const done = new AbortController();
+  t.teardown(() => done.abort());
+  const clients = [LOOPBACK, "127.0.0.2"].map(async (localAddress) => {
+    while (!done.signal.aborted) results.add(`${localAddress} ${await rig.get("a.test", { localAddress, ...login("user99:secret") })}`);
+  });
+  for (let round = 1; round <= MIN_UNUSED_LISTS + 8; round++) await apply(round);
+  done.abort();
+  await Promise.all(clients);
+  t.deepEqual([...results].sort(), [`${LOOPBACK} web`, "127.0.0.2 403"]);
+  await rig.haproxy.control.run({ line: "show map", success: /access\.map.*curr_ver=1 .*entry_cnt=\d{3}\b/ });
+  t.is(await rig.worker(), worker);
+});
 
 test.serial("a public port accepts only the addresses in its ranges, which change without a reload", async (t) => {
   const rig = await openRig(t);

@@ -8,39 +8,19 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import ava from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
-import { MIN_USER_TIMEOUT_MS } from "../../../src/ingress/haproxy/keep-alive-config.ts";
+import { BUSY_RATE, MIN_USER_TIMEOUT_MS } from "../../../src/ingress/haproxy/keep-alive-config.ts";
 import { findHaproxy } from "../../../src/ingress/haproxy/program.ts";
 import { MIN_SPARE_SERVERS } from "../../../src/ingress/keep-alive.ts";
 import { DELETE_AFTER_MS } from "../../../src/ingress/worker.ts";
 import { eventually } from "../../support/eventually.ts";
 import { IngressTools } from "../../support/host-programs.ts";
+import { recordingInstance, untilReused } from "./recording.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 
 const test = ava.serial.skipIf(IngressTools.missing);
 
-/** It responds with its name, unless `handle` returns true. `requests` has the path of each, and whether its connection was reused. */
-async function recordingInstance(t, name, handle = (_request, _response, _isReused) => false, address = LOOPBACK) {
-  const requests = [];
-  const sockets = new Set();
-  const server = http.createServer({ keepAliveTimeout: 0 }, (request, response) => {
-    const { socket, url } = request;
-    const isReused = sockets.has(socket);
-    if (!isReused) sockets.add(socket.once("close", () => sockets.delete(socket)));
-    requests.push({ url, isReused });
-    if (!handle(request, response, isReused)) request.resume().once("end", () => response.end(name));
-  });
-  await once(server.listen(0, address), "listening");
-  t.teardown(() => server.close().closeAllConnections());
-  return { backend: { id: randomBytes(16).toString("hex"), address, port: server.address().port }, requests, sockets };
-}
-
-/** Each of HAProxy's threads prefers its own connections, so the first requests may open new ones. */
-function untilReused(rig, target, { requests }, options = {}) {
-  return eventually("a reused connection", async () => (await rig.get(target, options), requests.at(-1)?.isReused === true));
-}
-
 for (const when of ["at a start", "at run time"]) {
-  test(`only requests that may be repeated reuse a connection, with instances added ${when}`, async (t) => {
+  test(`before a probe, only requests that may be repeated reuse a connection, with instances added ${when}`, async (t) => {
     const rig = await openRig(t);
     if (when === "at run time") await rig.apply({});
     const web = await recordingInstance(t, "web");
@@ -55,11 +35,27 @@ for (const when of ["at a start", "at run time"]) {
       { headers: { connection: "upgrade", upgrade: "other" } },
     ];
     for (const options of [...others, ...others]) {
+      await rig.seemBusy();
       t.is(await rig.get("a.test", options), "web");
       t.false(web.requests.at(-1).isReused, JSON.stringify(options));
     }
   });
 }
+
+test("a quiet service gets a new connection for each request, and a busy one does not", async (t) => {
+  const rig = await openRig(t);
+  const web = await recordingInstance(t, "web");
+  await rig.apply({ web: service(["a.test"], web.backend) });
+  const agent = new http.Agent({ keepAlive: true });
+  t.teardown(() => agent.destroy());
+  for (let count = 0; count < 10; count++) t.is(await rig.get("a.test", { agent }), "web");
+  t.false(web.requests.some(({ isReused }) => isReused));
+  t.true((await rig.request("a.test", { agent })).isReused, "the client keeps its own connection");
+  await eventually("a reused connection", async () => {
+    await Promise.all(Array.from({ length: 2 * BUSY_RATE }, () => rig.get("a.test", { agent })));
+    return web.requests.some(({ isReused }) => isReused);
+  });
+});
 
 test("the instances of each service take turns, also after one has left", async (t) => {
   const rig = await openRig(t);
@@ -86,6 +82,7 @@ for (const close of ["destroy", "resetAndDestroy"]) {
     await rig.apply({ web: service(["a.test"], web.backend) });
     let count = 0;
     while (web.requests.filter(({ isReused }) => isReused).length < 3) {
+      await rig.seemBusy();
       t.is(await rig.get("a.test"), "web");
       count++;
     }

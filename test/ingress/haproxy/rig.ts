@@ -118,6 +118,13 @@ export async function openRig(t, settings = {}) {
       return { echo, close: () => socket.destroy() };
     },
 
+    /** For the next second, both lanes of the first three slots count as busy. */
+    async seemBusy() {
+      for (const key of [0, 1, 2].flatMap((slot) => [`slot-${slot}`, `slot-${slot}+`])) {
+        await haproxy.control.run({ line: `set table turns key ${key} data.http_req_rate 1000000` });
+      }
+    },
+
     untilDraining: (...instances) =>
       eventually(`${instances.length} draining instances`, async () => {
         await rig.ingress.maintain();

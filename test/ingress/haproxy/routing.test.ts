@@ -49,6 +49,7 @@ test("only a trusted proxy can set the forwarding headers", async (t) => {
   const claimed = { "x-forwarded-for": "192.0.2.1, 192.0.2.2", "x-forwarded-proto": "https", "x-forwarded-port": "443" };
   const headers = { ...Object.fromEntries(names.map((name) => [name, "forged"])), ...claimed };
   t.deepEqual(JSON.parse(await rig.get("a.test/headers", { headers })), {
+    connection: "close",
     host: "a.test",
     "x-forwarded-for": LOOPBACK,
     "x-forwarded-host": "a.test",
