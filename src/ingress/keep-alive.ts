@@ -236,7 +236,10 @@ export class KeepAliveServers {
     const target = address ?? NO_ADDRESS;
     const colon = target.lastIndexOf(":");
     const ip = target.slice(0, colon).replaceAll(/[[\]]/g, "");
-    return { line: `set server ${keepAliveServer(this.#lane, index)} addr ${ip} port ${target.slice(colon + 1)}`, success: /changed|no need to change/ };
+    return {
+      line: `set server ${keepAliveServer(this.#lane, index)} addr ${ip} port ${target.slice(colon + 1)}`,
+      success: /changed|no need to change/,
+    };
   }
 
   #entriesOf(slot: string, { poolKey }: PlannedBackend, turns: readonly string[], wanted: number): Map<string, string> {

@@ -94,7 +94,10 @@ export class Worker {
     const rows = await this.#control.stats({ of: "backends", columns: TRAFFIC_COLUMNS });
     const changed = new Set(rows.filter(({ proxy, stot }) => this.#idleAt.get(proxy) !== stot).map(({ proxy }) => proxy));
     for (const lane of this.#lanes) {
-      await this.#readKeepAlive([lane], [...lane.instances()].filter((path) => changed.has(backendOf(lane.serverOf(path)!))));
+      await this.#readKeepAlive(
+        [lane],
+        [...lane.instances()].filter((path) => changed.has(backendOf(lane.serverOf(path)!))),
+      );
     }
     this.#idleAt = new Map(rows.filter(({ scur }) => scur === 0).map(({ proxy, stot }) => [proxy, stot]));
     return rows.map((row) => this.#keepAliveTraffic.addTo(row));

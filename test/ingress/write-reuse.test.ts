@@ -56,7 +56,8 @@ function planOf(count) {
   return planFor(table, newLayout(table, new Set(), []));
 }
 
-const unapproved = (servers, plan, rate, key = "slot-0+") => Array.from(servers.unapproved(plan, new Map([[key, rate]])), ([slot, name]) => ({ slot, name }));
+const unapproved = (servers, plan, rate, key = "slot-0+") =>
+  Array.from(servers.unapproved(plan, new Map([[key, rate]])), ([slot, name]) => ({ slot, name }));
 
 test("a pool needs approval only if the writes of each instance are frequent, and servers exist for all", (t) => {
   const servers = KeepAliveServers.forWrites();

@@ -1,4 +1,7 @@
-/** Throughput and latency through the cluster network and the ingress, as ratios to a direct connection between two hosts. */
+/**
+ * Throughput and latency through the cluster network and the ingress, as ratios to a direct connection between two hosts, and the requests
+ * that a power cut fails. With `--quick`, it only compares the ingress with other proxies.
+ */
 import type { ServiceDetails } from "../../../src/frameworks/services/api/native.ts";
 import { AppCluster } from "../../../test/support/app-cluster/cluster.ts";
 import { eventually } from "../../../test/support/eventually.ts";
@@ -9,6 +12,7 @@ import { PartialFindings } from "../partial-findings.ts";
 import { percentile } from "../samples.ts";
 import { compareProxies } from "./compare-proxies.ts";
 import { PEM_FILE, PLAIN_HOST, startOtherProxies, TLS_HOST } from "./other-proxies.ts";
+import { measurePowerCuts } from "./power-cuts.ts";
 import { installWrk, type Load, type Result, RUN_SECONDS, runWrk } from "./wrk.ts";
 
 const ROUNDS = 3;
@@ -39,7 +43,7 @@ interface Path {
   readonly command: string;
 }
 
-export const traffic: Benchmark = async ({ progress, rounds = ROUNDS }) => {
+export const traffic: Benchmark = async ({ progress, isQuick = false, rounds = ROUNDS }) => {
   const missing = AppCluster.missing ?? missingProgram("wrk", "nginx", "traefik", "openssl");
   if (missing) return { report: {}, lines: [{ name: "traffic", value: `skipped: needs ${missing}` }], conditions: [] };
   const findings = new PartialFindings("traffic", progress);
@@ -49,14 +53,15 @@ export const traffic: Benchmark = async ({ progress, rounds = ROUNDS }) => {
     "traffic: the share of other programs includes the hosts' daemons and servers",
   ];
   return findings.collect(conditions, async () => {
+    if (!isQuick) await measurePowerCuts(rounds, findings);
     progress("setting up two hosts");
     await using cluster = await AppCluster.start({ hosts: 2, masters: 1, without: ["cron"] });
     const client = cluster.hosts[0]!;
     await installWrk(client);
     await prepareTls(client);
     const { paths, upstream } = await deploy(cluster);
-    for (const path of paths) await eventually(`a warm-up ${path.name}`, () => runWrk(client, path.command, SMALL));
-    for (const workload of WORKLOADS) {
+    for (const path of isQuick ? [] : paths) await eventually(`a warm-up ${path.name}`, () => runWrk(client, path.command, SMALL));
+    for (const workload of isQuick ? [] : WORKLOADS) {
       const samples = paths.map((): number[] => []);
       for (let round = 0; round < rounds; round += 1) {
         for (const [index, path] of paths.entries()) samples[index]!.push((await runWrk(client, path.command, workload))[workload.figure]);
