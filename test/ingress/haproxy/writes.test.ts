@@ -68,7 +68,8 @@ for (const close of ["destroy", "resetAndDestroy"]) {
     const results = [];
     while (web.requests.filter(({ isReused }) => isReused).length < 3) {
       await rig.seemBusy();
-      results.push(await rig.get("a.test", POST));
+      // HAProxy 3.0 and newer close the client's connection instead of responding with 502.
+      results.push(await rig.get("a.test", POST).catch(({ code }) => (code === "ECONNRESET" ? 502 : code)));
     }
     t.deepEqual(
       results,
