@@ -15,3 +15,12 @@ test("a query ends when its old worker exits, although the master does not respo
   await once(master, "listening");
   t.deepEqual(await new Control(directory).stats({ of: "servers", columns: [], oldWorker: worker.pid }), []);
 });
+
+test("large statistics are complete at their empty line, although the master keeps the connection open", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "mesarch-control-"));
+  t.teardown(() => rmSync(directory, { recursive: true }));
+  const response = `# pxname,svname,\n${"slot-0,server,\n".repeat(20_000)}\n`;
+  await using master = createServer((socket) => socket.once("data", () => socket.write(response))).listen(join(directory, MASTER_SOCKET));
+  await once(master, "listening");
+  t.is((await new Control(directory).stats({ of: "servers", columns: [] })).length, 20_000);
+});

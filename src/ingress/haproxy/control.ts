@@ -19,6 +19,10 @@ const CURRENT_WORKER = "@1";
 const NO_WORKER = "Can't find the target PID";
 export const COMMAND_TIMEOUT_MS = 30_000;
 export const MAX_SOCKET_PATH_BYTES = 103;
+/** Statistics begin with this, and end with an empty line. */
+const STATS_HEADER = "# pxname,";
+/** After complete statistics, the master has this long to close the connection. */
+const CLOSE_WAIT_MS = 500;
 const EXIT_CHECK_MS = 20;
 const TURN_MS = 5;
 const STAT_TYPES = { frontends: 1, backends: 2, servers: 4 } as const;
@@ -140,7 +144,7 @@ export class Control {
     const line = `show stat ${backend} ${STAT_TYPES[of]} -1`;
     const response = await (oldWorker === undefined ? this.#send(`${CURRENT_WORKER} ${line}`) : this.#sendToOld(oldWorker, line));
     const [header = "", ...lines] = response.split("\n");
-    if (!header.startsWith("# pxname,")) return [];
+    if (!header.startsWith(STATS_HEADER)) return [];
     const indexes = columns.map((column) => header.split(",").indexOf(column));
     const rows: StatRow<Column>[] = [];
     await inTurns(systemClock, TURN_MS, lines, (each) => {
@@ -171,9 +175,12 @@ export class Control {
     const socket = connect({ path: directory === undefined ? path : `/proc/self/fd/${directory.fd}/${MASTER_SOCKET}`, signal: deadline.signal });
     socket.write(`${request}\nquit\n`);
     let response = "";
+    using timers = new DisposableStack();
     for await (const chunk of socket.setEncoding("utf8")) {
       response += chunk as string;
       if (response.startsWith(NO_WORKER)) break;
+      // A response of about the size of the socket's buffer can make the master miss `quit` (HAProxy issue 3070).
+      if (response.endsWith("\n\n") && response.startsWith(STATS_HEADER)) timers.use(setTimeout(() => socket.push(null), CLOSE_WAIT_MS));
     }
     return response.trim();
   }
