@@ -10,7 +10,7 @@ import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { inTurns } from "../../util/async/in-turns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Command } from "./commands.ts";
-import { FLAGS_FILE, KEEP_ALIVE_MAP } from "./names.ts";
+import { FLAGS_FILE, KEEP_ALIVE_MAP, TURNS_TABLE } from "./names.ts";
 
 export const MASTER_SOCKET = "master.sock";
 
@@ -19,6 +19,10 @@ const CURRENT_WORKER = "@1";
 const NO_WORKER = "Can't find the target PID";
 export const COMMAND_TIMEOUT_MS = 30_000;
 export const MAX_SOCKET_PATH_BYTES = 103;
+/** Statistics begin with this, and end with an empty line. */
+const STATS_HEADER = "# pxname,";
+/** After complete statistics, the master has this long to close the connection. */
+const CLOSE_WAIT_MS = 500;
 const EXIT_CHECK_MS = 20;
 const TURN_MS = 5;
 const STAT_TYPES = { frontends: 1, backends: 2, servers: 4 } as const;
@@ -77,6 +81,21 @@ export class Control {
     return /value="([^"]+)"/.exec(await this.#sendToOld(worker, `get map ${KEEP_ALIVE_MAP} ${server}`))?.[1];
   }
 
+  /** Begins an empty version of a map, and returns its number. */
+  async prepareMap(file: string): Promise<string> {
+    const response = await this.#send(`${CURRENT_WORKER} prepare map ${file}`);
+    const version = /^New version created: (\d+)$/.exec(response)?.[1];
+    if (version === undefined) throw new MesarchError("refused", `HAProxy refused a new version of ${file}: ${response.slice(0, 300)}`);
+    return version;
+  }
+
+  /** Returns the requests a second of each lane of a slot that has at least `minRate`, by its key in the table of turns. */
+  async requestRates(minRate: number): Promise<Map<string, number>> {
+    const response = await this.#send(`${CURRENT_WORKER} show table ${TURNS_TABLE} data.http_req_rate ge ${minRate}`);
+    // Example of a line: 0x55d0: key=slot-2+ use=3 exp=0 http_req_cnt=9120 http_req_rate(1000)=412
+    return new Map(response.matchAll(/ key=(\S+) .* http_req_rate\(\d+\)=(\d+)/g).map(([, key, rate]) => [key!, Number(rate)]));
+  }
+
   /** Returns undefined for a worker of an earlier release. */
   async readiness(): Promise<string | undefined> {
     return /^\S+ readiness (.+)$/m.exec(await this.#send(`${CURRENT_WORKER} show map ${FLAGS_FILE}`))?.[1];
@@ -125,7 +144,7 @@ export class Control {
     const line = `show stat ${backend} ${STAT_TYPES[of]} -1`;
     const response = await (oldWorker === undefined ? this.#send(`${CURRENT_WORKER} ${line}`) : this.#sendToOld(oldWorker, line));
     const [header = "", ...lines] = response.split("\n");
-    if (!header.startsWith("# pxname,")) return [];
+    if (!header.startsWith(STATS_HEADER)) return [];
     const indexes = columns.map((column) => header.split(",").indexOf(column));
     const rows: StatRow<Column>[] = [];
     await inTurns(systemClock, TURN_MS, lines, (each) => {
@@ -156,9 +175,12 @@ export class Control {
     const socket = connect({ path: directory === undefined ? path : `/proc/self/fd/${directory.fd}/${MASTER_SOCKET}`, signal: deadline.signal });
     socket.write(`${request}\nquit\n`);
     let response = "";
+    using timers = new DisposableStack();
     for await (const chunk of socket.setEncoding("utf8")) {
       response += chunk as string;
       if (response.startsWith(NO_WORKER)) break;
+      // A response of about the size of the socket's buffer can make the master miss `quit` (HAProxy issue 3070).
+      if (response.endsWith("\n\n") && response.startsWith(STATS_HEADER)) timers.use(setTimeout(() => socket.push(null), CLOSE_WAIT_MS));
     }
     return response.trim();
   }

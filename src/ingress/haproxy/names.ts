@@ -4,9 +4,12 @@ import type { MAPS } from "../plan.ts";
 export const CONFIG_DIRECTORY = "haproxy-config";
 export const CONFIG_FILE = `${CONFIG_DIRECTORY}/haproxy.cfg`;
 export const CERTIFICATE_LIST = `${CONFIG_DIRECTORY}/certificates.list`;
+export const ACCESS_MAP = `${CONFIG_DIRECTORY}/access.map`;
 export const FRONTEND_PREFIX = "port-";
 export const KEEP_ALIVE_PREFIX = "keepalive-";
 export const KEEP_ALIVE_MAP = `${CONFIG_DIRECTORY}/keepalive.map`;
+/** The stick table that counts the requests of each slot, in each lane. */
+export const TURNS_TABLE = "turns";
 export const SUCCESSOR = "successor";
 /** The backend for the connections of the HTTPS port that are not passed through. */
 export const TERMINATION = "termination";
