@@ -4,7 +4,8 @@
  *     npm run bench -- [--only crash,launches] [--rounds N] [--quick] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]
  *
  * `--agents` sets the cluster sizes of `growth` and `reregister`, and the size of `scale` and `priorities`.
- * `--quick` shortens `host-loss` to one round, and half a minute with busy cores. It shortens `copies` to one pair of 2 s.
+ * `--quick` shortens `host-loss` to one round, and half a minute with busy cores. It shortens `copies` to one pair of 2 s,
+ * and `traffic` to the comparison of proxies.
  * `--against` measures the masters and agents of another, built checkout in turn with these, and prints ratios.
  * `--etcd-defaults` starts etcd without `--max-txn-ops`. With `--against`, both sides get the same etcd flags.
  * `MESARCH_BENCH_MASTER_ARGS`: options for Node, such as `--cpu-prof`, to look into a master.

@@ -47,7 +47,7 @@ export const CONNECTION_SITES: ConnectionSites = {
     "src/cli/dev/etcd-member.ts": 1,
     "src/cli/dev/port-forwarder.ts": 1,
     "src/cli/host/daemons.ts": 1,
-    "src/ingress/daemon.ts": 1,
+    "src/ingress/daemon.ts": 2,
     "src/sdk/delegation/api-client.ts": 2,
     "src/sdk/delegation/api-server.ts": 1,
     "src/sdk/transport/channels.ts": 1,

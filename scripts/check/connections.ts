@@ -30,7 +30,7 @@ const CONNECTING: Readonly<Record<string, readonly string[] | "all">> = {
   "src/wire/channel.ts": ["openClient", "probe"],
   "src/agent/health-checks/connection.ts": ["connectFromHost"],
   "src/agent/images/exchange.ts": ["Exchange"],
-  "src/ingress/probe.ts": ["probe"],
+  "src/ingress/probe.ts": ["probe", "keepsConnections"],
   "src/frameworks/services/features/notifications/channels/send-http.ts": "all",
 };
 const GLOBALS: ReadonlySet<string> = new Set(["fetch", "WebSocket", "EventSource"]);

@@ -264,10 +264,9 @@ export class Ingress {
     const { log } = this.#options;
     const { kept } = this.status();
     if (kept !== undefined && before === undefined) {
-      log.warn(
-        "the services framework has lost routes or certificates, which stay in effect; apply them again, or run mesarch service accept-restore",
-        { ...kept },
-      );
+      log.warn("the services framework has lost routes or certificates, which stay in effect; apply them again, or run mesarch snapshot accept", {
+        ...kept,
+      });
     }
     if (kept === undefined && before !== undefined) log.info("the ingress no longer keeps routes or certificates from before the restore");
   }

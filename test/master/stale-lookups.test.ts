@@ -17,7 +17,8 @@ async function published(t) {
   await masters.run(50);
   publish(client, "http://first:1");
   await masters.run(50);
-  const find = (allowStale) => leader.master.operators.call({ allowStale, call: { $case: "findFramework", value: { name: "f1" } } }, { principal: "" });
+  const find = (allowStale) =>
+    leader.master.operators.call({ allowStale, call: { $case: "findFramework", value: { name: "f1" } } }, { principal: "" });
   return { masters, leader, client, find };
 }
 

@@ -16,7 +16,7 @@ import { findNomad, type HostLoss, loseNomadHost } from "./nomad-hosts.ts";
 
 const FULL = { rounds: 3, busyMinutes: 10 };
 const QUICK = { rounds: 1, busyMinutes: 0.5 };
-const REPLACED_GOAL_SECONDS = 20;
+const REPLACED_GOAL_SECONDS = 10;
 const CLIENT_INTERVAL_MS = 100;
 const INGRESS_INTERVAL_MS = 20;
 const ROUTE = "web.test";

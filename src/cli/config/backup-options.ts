@@ -1,7 +1,7 @@
 /** The options of a master's scheduled backups. */
 import { duration, integer, type Option, path, type RawValue, type Read, text, type Values } from "./declare.ts";
 
-const group = "Backups";
+const group = "Backups of the cluster's state";
 const MIN_INTERVAL_MS = 1_000;
 
 /** The command may contain credentials, so it is never shown. */

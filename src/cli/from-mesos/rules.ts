@@ -189,7 +189,10 @@ const agentRules: Rules = {
      gc_non_executor_container_sandboxes max_completed_executors_per_framework revocable_cpu_low_priority`,
     "this cannot be configured",
   ),
-  ...unsupported("perf_events perf_interval perf_duration cgroups_cpu_enable_pids_and_tids_count network_cni_metrics", "see docs/reference/metrics.md"),
+  ...unsupported(
+    "perf_events perf_interval perf_duration cgroups_cpu_enable_pids_and_tids_count network_cni_metrics",
+    "see docs/reference/metrics.md",
+  ),
 };
 
 const RULES: Readonly<Record<Daemon, Rules>> = { master: masterRules, agent: agentRules };
