@@ -60,6 +60,8 @@ interface UpdateState {
   /** Hashes of a service and the reference that it named last. */
   readonly services: readonly (readonly [service: string, reference: string])[];
   readonly mountPoints: readonly string[];
+  /** The highest `overwriteAtMs` so far. It is stored only once its update is complete, so an interrupted one still overwrites. */
+  readonly overwriteAtMs?: number | undefined;
 }
 
 interface Comparison {
@@ -73,12 +75,14 @@ export class DirectoryUpdate {
   readonly #request: UpdateRequest;
   readonly #name: string;
   readonly #stored: UpdateState;
+  readonly #overwrites: boolean;
 
-  private constructor(directory: FilledDirectory, request: UpdateRequest, stored: UpdateState) {
+  private constructor(directory: FilledDirectory, request: UpdateRequest, stored: UpdateState, overwrites: boolean) {
     this.#directory = directory;
     this.#request = request;
     this.#name = nameOf(directory.path);
     this.#stored = stored;
+    this.#overwrites = overwrites;
   }
 
   static async open(directory: FilledDirectory, request: UpdateRequest): Promise<DirectoryUpdate> {
@@ -87,11 +91,15 @@ export class DirectoryUpdate {
       if (isState(line)) stored = line;
       return false;
     });
-    return new DirectoryUpdate(directory, request, stored);
+    // A restored backup has an earlier state, but its marker is a new file. `--overwrite` does not apply to a directory that came after it.
+    const createdAtMs = (await entryOf(directory.state, nameOf(directory.path)))?.birthtimeMs ?? Infinity;
+    const isUnused = (request.overwriteAtMs ?? 0) > Math.max(stored.overwriteAtMs ?? 0, createdAtMs);
+    return new DirectoryUpdate(directory, request, stored, isUnused && isOverwriting(request.reference));
   }
 
   /** A service that only restarts with an earlier image must not undo the update by another one. */
   get isNeeded(): boolean {
+    if (this.#overwrites) return true;
     const [service, reference] = this.#service;
     return this.#stored.reference !== this.#request.reference && !this.#stored.services.some(([a, b]) => a === service && b === reference);
   }
@@ -135,7 +143,7 @@ export class DirectoryUpdate {
     const { versions, isWritten, hasList } = await this.#compare(next, mountPoints);
     const edits: string[] = [];
     await inSteps(namesOf(versions), (name) => void (isEdited(versions, name, soleOwner === undefined) && edits.push(name)));
-    const overwrites = isOverwriting(this.#request.reference);
+    const overwrites = this.#overwrites;
     if (edits.length > 0 && isWritten && !overwrites) return this.#record(undefined, edits, !hasList);
     await markPrivateFiles(state, path, next);
     // A user may have copied a task's data back into the image. It must keep counting as written, or a later image could delete it.
@@ -220,6 +228,7 @@ export class DirectoryUpdate {
       leftOut,
       services: [...new Map([...services, this.#service])].slice(-MAX_REMEMBERED),
       mountPoints: [...new Set([...mountPoints, ...own])].slice(-MAX_REMEMBERED),
+      overwriteAtMs: Math.max(this.#stored.overwriteAtMs ?? 0, this.#request.overwriteAtMs ?? 0),
     };
   }
 
@@ -266,9 +275,10 @@ async function inSteps<T>(items: Iterable<T>, visit: (item: T) => void): Promise
 }
 
 function isState(line: unknown): line is UpdateState {
-  const { services, mountPoints, leftOut } = (line ?? {}) as Partial<UpdateState>;
+  const { services, mountPoints, leftOut, overwriteAtMs = 0 } = (line ?? {}) as Partial<UpdateState>;
   const areTexts = (list: unknown, most: number): boolean =>
     Array.isArray(list) && list.length <= most && list.every((text) => typeof text === "string" && text.length <= MAX_MOUNT_POINT_LENGTH);
+  if (!Number.isSafeInteger(overwriteAtMs)) return false;
   const isReport = leftOut === undefined || (areTexts(leftOut?.names, REPORTED.names) && Number.isInteger(leftOut.count));
   return isReport && areTexts(mountPoints, MAX_REMEMBERED) && Array.isArray(services) && services.every((pair) => areTexts(pair, 2));
 }

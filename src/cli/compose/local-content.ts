@@ -25,6 +25,8 @@ export interface Fill {
   readonly access?: Access | undefined;
   /** Set if the directory follows the image. These paths in it do not. */
   readonly except?: readonly string[] | undefined;
+  /** See `FillUpdates`. */
+  readonly overwriteAtMs?: number | undefined;
 }
 
 export interface LocalContent extends StoredVolume {
@@ -122,7 +124,10 @@ function fillOf(use: VolumeUse, entries: readonly TreeEntry[], store: StoreConte
     .filter((each) => (store.listed.get(each.key)?.size ?? Number(!isDeployed)) > 0)
     .map((each) => each.key.slice(key.length + 1));
   const access = { ...accessOf(entries[0]!), ...(kind === "file" && { mode: "755" }) };
-  return { from, access, except: [...new Set([...hidden, ...separate])].sort() };
+  // The last value may come from a machine whose clock is ahead.
+  const lastMs = store.deployed?.overwriteAtMs;
+  const overwriteAtMs = overwrites ? Math.max(Date.now(), (lastMs ?? 0) + 1) : lastMs;
+  return { from, access, except: [...new Set([...hidden, ...separate])].sort(), overwriteAtMs };
 }
 
 /** Only a directory can be filled, so the directory of a writable file is mounted too. */

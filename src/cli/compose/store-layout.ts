@@ -110,7 +110,7 @@ function deployedFill({ deployed: all }: Project, { deployed }: Store, path: str
     const updates = values(FILL_UPDATES_ANNOTATION)
       .map(parseFillUpdates)
       .find((each) => each?.target === containerPath);
-    return { from: fillFrom, access, except: updates?.except };
+    return { from: fillFrom, access, except: updates?.except, overwriteAtMs: updates?.overwriteAtMs };
   }
   return undefined;
 }

@@ -75,7 +75,7 @@ function addStoredVolume(draft: Draft, use: VolumeUse, { path, isShared, fill }:
   const filled = filledTarget(use);
   if (fill?.access !== undefined) draft.addParameter(field, "annotation", mountAccessAnnotation({ ...fill.access, path: filled }));
   if (fill?.except !== undefined) {
-    const updates: FillUpdates = { target: filled, service: draft.id, except: fill.except };
+    const updates: FillUpdates = { target: filled, service: draft.id, except: fill.except, overwriteAtMs: fill.overwriteAtMs };
     draft.addParameter(field, "annotation", `${FILL_UPDATES_ANNOTATION}=${JSON.stringify(updates)}`);
   }
   if (kind === "file") {

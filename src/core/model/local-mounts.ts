@@ -19,7 +19,7 @@ export const MOUNT_ACCESS_ANNOTATION = "mesarch.mount_access";
 /** The value is a `FillUpdates` as JSON. The filled directory follows changes of its image (24.9). */
 export const FILL_UPDATES_ANNOTATION = "mesarch.fill_updates";
 
-/** Ends the tag of an image whose changes are applied although a container has written to the directory. */
+/** Ends the tag of an image whose changes are applied although a container has written to the directory. It needs `overwriteAtMs`. */
 export const OVERWRITE_SUFFIX = "-overwrite";
 
 /** A directory with more entries is filled, but not updated. */
@@ -31,6 +31,11 @@ export interface FillUpdates {
   readonly service: string;
   /** Relative paths of directories inside it that are updated separately. */
   readonly except: readonly string[];
+  /**
+   * When a user last gave `--overwrite`, by that user's clock. The agent honours each value once. Later definitions repeat it, so that an
+   * `apply` without changes replaces no instance.
+   */
+  readonly overwriteAtMs?: number | undefined;
 }
 
 /** The changes of an image that its directory did not get. */
@@ -77,9 +82,9 @@ function normalized(path: string): string {
 
 export function parseFillUpdates(value: string): FillUpdates | undefined {
   try {
-    const { target, service, except = [] } = JSON.parse(value) as Record<string, unknown>;
+    const { target, service, except = [], overwriteAtMs } = JSON.parse(value) as Record<string, unknown>;
     const isValid = Array.isArray(except) && [target, service, ...(except as unknown[])].every((text) => typeof text === "string");
-    return isValid ? ({ target, service, except } as FillUpdates) : undefined;
+    return isValid ? ({ target, service, except, ...(Number.isSafeInteger(overwriteAtMs) && { overwriteAtMs }) } as FillUpdates) : undefined;
   } catch {
     return undefined;
   }

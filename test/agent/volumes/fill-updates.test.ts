@@ -18,9 +18,9 @@ function makeWorld(t) {
   const [volume, source] = ["volume", "image"].map((name) => join(directory, name));
   const shell = (cwd: string) => (script: string) => execFileSync("sh", ["-ec", `umask 022; ${script}`], { cwd, encoding: "utf8" }).trim();
   shell(directory)("mkdir -p volume outside image/sub; echo one > image/a; echo two > image/sub/b");
-  const fill = (tag: string, { onCheck = () => {}, service = "web", mountPoints = [], except = [], ...more } = {}) => {
+  const fill = (tag: string, { onCheck = () => {}, service = "web", mountPoints = [], except = [], overwriteAtMs = Date.now(), ...more } = {}) => {
     const signal = Object.assign(new AbortController().signal, { throwIfAborted: onCheck });
-    const updates = { reference: `files:${tag}@sha256:0`, service, mountPoints, except };
+    const updates = { reference: `files:${tag}@sha256:0`, service, mountPoints, except, ...(tag.endsWith("-overwrite") && { overwriteAtMs }) };
     const image = async () => [{ type: "none", source, options: ["bind"] }];
     return new VolumeFiller().fill({
       volume,
@@ -76,6 +76,32 @@ test.skipIf(Root.missing)("a directory to which a task has written stays as it i
   }
   t.is(await fill("2-overwrite"), undefined);
   t.is(sh(FILES), "a:ONE a.mesarch-kept:own c:new sub/b:own upload:own");
+});
+
+test.skipIf(Root.missing)("--overwrite outlasts a crash, but applies to neither a rollback nor a restored backup (24.9)", async (t) => {
+  const { sh, edit, fill } = makeWorld(t);
+  await fill("1");
+  sh("echo own > d/a; cp -a . ../backup");
+  edit("echo ONE > a");
+  const given = { overwriteAtMs: Date.now() };
+  const crash = () => void sh("! ls .mesarch-fill/*.updating/list 2>&1");
+  await t.throwsAsync(fill("2-overwrite", { ...given, onCheck: crash }));
+  t.is(await fill("2-overwrite", given), undefined);
+  t.is(sh(FILES), "a:ONE a.mesarch-kept:own sub/b:two");
+
+  sh("rm d/a.*");
+  edit("echo three > a");
+  await fill("3");
+  sh("echo own > d/a");
+  edit("echo ONE > a");
+  t.like(await fill("2-overwrite", given), { names: ["a"] });
+  t.is(sh(FILES), "a:own sub/b:two");
+
+  sh("rm -r d .mesarch-fill; cp -a ../backup/. .");
+  t.like(await fill("2-overwrite", given), { names: ["a"] });
+  t.is(sh(FILES), "a:own sub/b:two");
+  t.is(await fill("2-overwrite"), undefined);
+  t.is(sh(FILES), "a:ONE a.mesarch-kept:own sub/b:two");
 });
 
 test.skipIf(Root.missing)("a task's data that was copied into one image is not removed by the next (24.9)", async (t) => {

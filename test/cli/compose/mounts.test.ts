@@ -1,6 +1,7 @@
 /** Nested mounts, the owners and modes of local files, and edits to writable local paths. */
 import test from "ava";
 import { localEditLines } from "../../../src/cli/services/local-edits.ts";
+import { parseFillUpdates } from "../../../src/core/model/local-mounts.ts";
 import { parametersOf, translate } from "./project.ts";
 
 const FILES = { "src/main.js": "main", "src/node_modules/own.js": "own" };
@@ -93,6 +94,17 @@ test("a deployed directory that is large or unreadable is not uploaded again", (
   t.deepEqual([unreadable.apps.web, unreadable.localImages.size], [deployed[0], 0]);
   t.regex(unreadable.notes.join(), /edits to \.\/src are not sent: src\/main.js cannot be read/);
   t.throws(() => apply(keys, { overwrite: ["./other"] }), { message: /--overwrite \.\/other names no writable local path/ });
+});
+
+test("each --overwrite gets a later time, which an apply without it keeps", (t) => {
+  const keys = "volumes: [./src:/app]";
+  const after = (app, overwrite?) => apply(keys, { deployed: [app], overwrite }).apps.web;
+  const timeOf = (app) => parseFillUpdates(annotationsOf(app, "fill_updates")[0]).overwriteAtMs;
+  const startedAt = Date.now();
+  const first = after(apply(keys).apps.web, ["./src"]);
+  t.true(timeOf(first) >= startedAt);
+  t.deepEqual(after(first), first);
+  t.true(timeOf(after(first, ["./src"])) > timeOf(first));
 });
 
 test("apply ends with the edits that were left out and their command, or says what needs an upgrade", (t) => {
