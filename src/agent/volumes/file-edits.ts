@@ -3,6 +3,7 @@
  *
  * No file is deleted or overwritten in place. It is renamed into a directory of displaced files, and its successor is linked to the free
  * name, which fails if a task has taken it. A displaced file that differs from its recorded version has data of a task, and is moved back.
+ * A file that the image no longer has may be the only copy, so it also gets a permanent link outside the directory.
  */
 import { chmod, chown, type FileHandle, lchown, link, rename, rmdir, unlink } from "node:fs/promises";
 import { posix } from "node:path";
@@ -31,6 +32,8 @@ export interface EditContext extends Versions {
   readonly draft: FileHandle;
   /** An empty directory. */
   readonly displaced: FileHandle;
+  /** Opens the permanent place for the removed files of a directory, and creates it if necessary. */
+  readonly openRemoved: (directory: string) => Promise<FileHandle>;
   /** Removing one of these directories would unmount a volume of a running task. */
   readonly mountPoints: ReadonlySet<string>;
   /** If set, all files belong to this user, and those of other users are not changed. */
@@ -96,7 +99,8 @@ export async function returnDisplaced(displaced: FileHandle, target: FileHandle,
   }
 }
 
-async function remove({ target, displaced, base, next, mountPoints, overwrites }: EditContext, name: string): Promise<boolean> {
+async function remove(context: EditContext, name: string): Promise<boolean> {
+  const { target, displaced, base, next, mountPoints, overwrites, openRemoved } = context;
   await using parent = await openParent(target, name);
   const own = posix.basename(name);
   const stats = await entryOf(parent, own);
@@ -107,11 +111,22 @@ async function remove({ target, displaced, base, next, mountPoints, overwrites }
     const isRemoved = await rmdir(pathIn(parent, own)).then(() => true, unlessConflict);
     return isRemoved === true || !next.has(name) || next.get(name)!.content === DIRECTORY;
   }
+  if (needsKeeping(context, name)) {
+    await using removed = await openRemoved(posix.dirname(name));
+    await link(pathIn(parent, own), pathIn(removed, own));
+  }
   const stored = nameOf([name]);
   await rename(pathIn(parent, own), pathIn(displaced, stored));
   if (overwrites || (await describeFile(displaced, stored))?.content === base.get(name)?.content) return true;
   await moveIfFree(displaced, stored, parent, own);
   return false;
+}
+
+/** A file that a task has written is moved back instead. Git removes its own files whenever it packs them. */
+function needsKeeping({ base, next, current }: Versions, name: string): boolean {
+  const [before, after] = [base.get(name), next.get(name)];
+  if (before === undefined || before.content !== current.get(name)?.content || name.startsWith(".git/")) return false;
+  return after === undefined || after.content === DIRECTORY;
 }
 
 async function create({ target, draft, next }: EditContext, name: string): Promise<boolean> {

@@ -5,6 +5,8 @@
  *     <name>.state       the image that each service named last, and the outcome of the last update
  *     <name>.updating    the files that an update is displacing; see file-edits.ts
  *     <name>.displaced   the same, once the update is complete. They are deleted by the next one
+ *
+ * The files that updates have removed stay in `removed/<time>/<path in the volume>`, until a user deletes them.
  */
 import { type FileHandle, opendir, rename } from "node:fs/promises";
 import { posix } from "node:path";
@@ -151,8 +153,11 @@ export class DirectoryUpdate {
     if (hasList && !overwrites) await inSteps(next.keys(), (name) => void (hasArrivedFirst(versions, name) && copiedBack.push(name)));
     if (edits.length === 0) return this.#record(await revert(versions, copiedBack));
     const { uid, gid } = await state.stat();
-    await using displaced = await walkPath(pathIn(state), [`${this.#name}.updating`], { createFor: { uid, gid, groups: [] } });
-    const leftOut = await applyEdits({ ...versions, target, draft, displaced, mountPoints, soleOwner, overwrites, signal }, edits);
+    const createFor = { uid, gid, groups: [] };
+    await using displaced = await walkPath(pathIn(state), [`${this.#name}.updating`], { createFor });
+    const removed = ["removed", new Date().toISOString().replaceAll(":", ""), ...path];
+    const openRemoved = (inner: string): Promise<FileHandle> => walkPath(pathIn(state), [...removed, ...inner.split("/")], { createFor });
+    const leftOut = await applyEdits({ ...versions, target, draft, displaced, openRemoved, mountPoints, soleOwner, overwrites, signal }, edits);
     await this.#retireDisplaced();
     await returnDisplaced(displaced, target, false, signal);
     await runProgram("/bin/sh", ["-c", "sync -f /proc/self/fd/3/."], { timeoutMs: BULK_TIMEOUT_MS, descriptor: state.fd });

@@ -10,6 +10,7 @@ import { AttachedFiles } from "../../../src/api/host/attached-files.ts";
 import { Root } from "../../support/prerequisites.ts";
 
 const FILES = "cd d; find . -type f | sort | xargs -r grep -H . | sed -E 's/kept-[0-9]+/kept/; s/^..//' | xargs";
+const REMOVED = "cd .mesarch-fill/removed; grep -r . | cut -d/ -f2- | sort | xargs";
 
 /** `sh` runs in the volume, and `edit` in the image. `onCheck` is called wherever the agent can be interrupted. */
 function makeWorld(t) {
@@ -113,6 +114,17 @@ test.skipIf(Root.missing)("a task's data that was copied into one image is not r
   edit("echo one > a; rm upload");
   await fill("3");
   t.is(sh(FILES), "a:own sub/b:TWO upload:own");
+});
+
+test.skipIf(Root.missing)("the files that an update removes are kept beside the directory, also after later updates (24.9)", async (t) => {
+  const { sh, edit, fill } = makeWorld(t);
+  edit("mkdir .git; echo x > .git/object; echo three > c");
+  await fill("1");
+  edit("rm -r sub c .git; mkdir c");
+  t.is(await fill("2"), undefined);
+  edit("echo ONE > a");
+  t.is(await fill("3"), undefined);
+  t.deepEqual([sh(FILES), sh(REMOVED)], ["a:ONE", "d/c:three d/sub/b:two"]);
 });
 
 test.skipIf(Root.missing)("a restart with an earlier image undoes no update, but a rollback does (24.9)", async (t) => {
