@@ -3,7 +3,7 @@
  *
  * No file is deleted or overwritten in place. It is renamed into a directory of displaced files, and its successor is linked to the free
  * name, which fails if a task has taken it. A displaced file that differs from its recorded version has data of a task, and is moved back.
- * A file that the image no longer has may be the only copy, so it also gets a permanent link outside the directory.
+ * A file that the image no longer has, or that did not come from an image, may be the only copy. It also gets a permanent link elsewhere.
  */
 import { chmod, chown, type FileHandle, lchown, link, rename, rmdir, unlink } from "node:fs/promises";
 import { posix } from "node:path";
@@ -126,7 +126,7 @@ async function remove(context: EditContext, name: string): Promise<boolean> {
 function needsKeeping({ base, next, current }: Versions, name: string): boolean {
   const [before, after] = [base.get(name), next.get(name)];
   if (before === undefined || before.content !== current.get(name)?.content || name.startsWith(".git/")) return false;
-  return after === undefined || after.content === DIRECTORY;
+  return after === undefined || after.content === DIRECTORY || before.earlier !== undefined;
 }
 
 async function create({ target, draft, next }: EditContext, name: string): Promise<boolean> {

@@ -29,6 +29,8 @@ export interface ListedFile {
   readonly mode: number;
   readonly uid: number;
   readonly gid: number;
+  /** Set if the directory had this content before an image brought it. It is the content in the image before that, or "" for none. */
+  readonly earlier?: string | undefined;
 }
 
 /** By relative path, with each directory before its entries. The top is ".". */
@@ -89,10 +91,10 @@ export async function readList(directory: FileHandle, name: string): Promise<Fil
   const isComplete = await readLines(directory, name, (line) => {
     const [path, file] = Array.isArray(line) ? (line as [unknown, ListedFile | undefined]) : [];
     if (typeof path !== "string" || typeof file?.content !== "string" || path.includes("\0")) return false;
-    const { content, mode, uid, gid } = file;
+    const { content, mode, uid, gid, earlier } = file;
     const components = path.split("/");
     if (components.includes("..") || components.length > MAX_DEPTH + 1) return false;
-    return list.set(path, { content, mode, uid, gid }).size <= MAX_UPDATED_ENTRIES;
+    return list.set(path, { content, mode, uid, gid, ...(typeof earlier === "string" && { earlier }) }).size <= MAX_UPDATED_ENTRIES;
   });
   return isComplete ? list : undefined;
 }

@@ -148,10 +148,8 @@ export class DirectoryUpdate {
     const overwrites = this.#overwrites;
     if (edits.length > 0 && isWritten && !overwrites) return this.#record(undefined, edits, !hasList);
     await markPrivateFiles(state, path, next);
-    // A user may have copied a task's data back into the image. It must keep counting as written, or a later image could delete it.
-    const copiedBack: string[] = [];
-    if (hasList && !overwrites) await inSteps(next.keys(), (name) => void (hasArrivedFirst(versions, name) && copiedBack.push(name)));
-    if (edits.length === 0) return this.#record(await revert(versions, copiedBack));
+    if (hasList && !overwrites) await inSteps(next.keys(), (name) => markIfArrivedFirst(versions, name));
+    if (edits.length === 0) return this.#record(next);
     const { uid, gid } = await state.stat();
     const createFor = { uid, gid, groups: [] };
     await using displaced = await walkPath(pathIn(state), [`${this.#name}.updating`], { createFor });
@@ -162,7 +160,7 @@ export class DirectoryUpdate {
     await returnDisplaced(displaced, target, false, signal);
     await runProgram("/bin/sh", ["-c", "sync -f /proc/self/fd/3/."], { timeoutMs: BULK_TIMEOUT_MS, descriptor: state.fd });
     // The edits that were left out stay edits.
-    return this.#record(await revert(versions, [...leftOut, ...copiedBack]), leftOut);
+    return this.#record(await revert(versions, leftOut), leftOut);
   }
 
   /** An entry that has the next version already holds back no update: it may be from an interrupted one, or that of an outer directory. */
@@ -180,7 +178,8 @@ export class DirectoryUpdate {
     const current = await listFiles(target, { signal, includes });
     const base: FileList = new Map();
     await inSteps(recorded ?? current, ([name, file]) => {
-      if (!this.#isSeparate(name)) base.set(name, recorded === undefined ? assumedBase(file, next.get(name)!, mountPoints.has(name)) : file);
+      if (this.#isSeparate(name)) return;
+      base.set(name, recorded === undefined ? assumedBase(file, next.get(name)!, mountPoints.has(name)) : recordedBase(file, next.get(name)));
     });
     const versions = { base, next, current };
     await inSteps(namesOf(versions), (name) => {
@@ -253,10 +252,21 @@ function assumedBase(found: ListedFile, next: ListedFile, isMountPoint: boolean)
   return { ...next, mode: found.mode, content: isKnown ? found.content : "" };
 }
 
-/** Whether the directory had this version of a file before any image brought it. */
-function hasArrivedFirst({ base, next, current }: Versions, name: string): boolean {
-  const { content } = next.get(name)!;
-  return content !== DIRECTORY && current.get(name)?.content === content && base.get(name)?.content !== content;
+/**
+ * A file that the directory had before the image did was either sent with `service cp`, or is a task's data that a user has copied back.
+ * An image may edit it. But an image that lacks it or has its earlier content may come from an older checkout, so it then counts as written.
+ */
+function recordedBase(recorded: ListedFile, next: ListedFile | undefined): ListedFile {
+  const { earlier, ...file } = recorded;
+  return earlier !== undefined && (next === undefined || next.content === earlier) ? { ...file, content: earlier } : recorded;
+}
+
+/** Sets `earlier` in `next` if the directory had this version of a file before any image brought it. */
+function markIfArrivedFirst({ base, next, current }: Versions, name: string): void {
+  const [before, after] = [base.get(name), next.get(name)!];
+  if (after.content === DIRECTORY || current.get(name)?.content !== after.content) return;
+  const earlier = before?.content === after.content ? before.earlier : (before?.content ?? "");
+  if (earlier !== undefined) next.set(name, { ...after, earlier });
 }
 
 /** Gives these names their entries of `base` in `next`, and returns that. */

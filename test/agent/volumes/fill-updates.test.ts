@@ -116,6 +116,19 @@ test.skipIf(Root.missing)("a task's data that was copied into one image is not r
   t.is(sh(FILES), "a:own sub/b:TWO upload:own");
 });
 
+test.skipIf(Root.missing)("a file that was sent before an image brought it can be edited, and its sent version is kept (24.9)", async (t) => {
+  const { sh, edit, fill } = makeWorld(t);
+  await fill("1");
+  sh("echo sent > d/a; echo sent > d/new");
+  edit("echo sent > a; echo sent > new");
+  t.is(await fill("2"), undefined);
+  edit("echo edited > a");
+  t.is(await fill("3"), undefined);
+  edit("echo edited > new; echo again > a");
+  t.is(await fill("4"), undefined);
+  t.deepEqual([sh(FILES), sh(REMOVED)], ["a:again new:edited sub/b:two", "d/a:sent d/new:sent"]);
+});
+
 test.skipIf(Root.missing)("the files that an update removes are kept beside the directory, also after later updates (24.9)", async (t) => {
   const { sh, edit, fill } = makeWorld(t);
   edit("mkdir .git; echo x > .git/object; echo three > c");
