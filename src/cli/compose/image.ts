@@ -17,6 +17,7 @@ type PullPolicy = "always" | "missing" | "never" | "build";
 
 export function readImage(draft: Draft): { image: string | undefined; forcePullImage: true | undefined } {
   const policy = draft.keys.read("pull_policy", readPullPolicy);
+  draft.keys.withoutEffect("pull_refresh_after", "Remove it. To look for a newer image at each apply and restart, use pull_policy: always.");
   const name = draft.keys.read("image", (field) => readImageName(draft, field));
   const image = draft.keys.get("image") === undefined ? readBuiltImage(draft) : name;
   if (name !== undefined) readAlternative(draft, name, policy);
@@ -104,6 +105,6 @@ function readImageName({ name: service, project }: Draft, field: Field): string 
 
 function readPullPolicy(field: Field): PullPolicy {
   if (field.string().startsWith("every_")) return "always";
-  const policy = field.oneOf(["always", "daily", "weekly", "missing", "if_not_present", "never", "build"]);
-  return policy === "if_not_present" ? "missing" : policy === "daily" || policy === "weekly" ? "always" : policy;
+  const policy = field.oneOf(["always", "daily", "weekly", "refresh", "missing", "if_not_present", "never", "build"]);
+  return policy === "if_not_present" ? "missing" : policy === "daily" || policy === "weekly" || policy === "refresh" ? "always" : policy;
 }

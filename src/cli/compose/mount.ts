@@ -23,6 +23,7 @@ export interface Mount {
 }
 
 const OPTION = /^(?:r[ow]|[zZ]|nocopy|cached|delegated|consistent|r?(?:private|slave|shared))$/;
+const IMAGE_MOUNT_REMEDY = "Add those files to the service's image with COPY --from in its Dockerfile, or mount a local directory.";
 
 export function readMount(field: Field, report: Report): Mount {
   if (field.node.kind === "object") return report.object(field, readLongSyntax);
@@ -43,7 +44,10 @@ export function readMount(field: Field, report: Report): Mount {
 }
 
 function readLongSyntax(keys: Keys): Mount {
-  const type = keys.require("type").oneOf(["volume", "bind", "tmpfs"]);
+  const typeField = keys.require("type");
+  if (typeField.string() === "image") typeField.refuse("a mount of an image is not supported", IMAGE_MOUNT_REMEDY);
+  const type = typeField.oneOf(["volume", "bind", "tmpfs"]);
+  keys.unsupported("image", IMAGE_MOUNT_REMEDY);
   const options: string[] = [];
   keys.ignore("consistency");
   keys.object("bind", (bind) => {

@@ -38,6 +38,12 @@ test("a later file adds to a build in the short form", (t) => {
   t.like(localImages.get("uploads.mesarch/web").build, { context: resolve("app"), options: ["--target=prod"] });
 });
 
+test("the pull policy refresh always pulls, and pull_refresh_after gets a warning", (t) => {
+  const { apps, warnings } = translate("services: { web: { image: a, pull_policy: refresh, pull_refresh_after: 12h } }");
+  t.true(apps.web.container.docker.forcePullImage);
+  t.regex(warnings.join(), /pull_refresh_after: has no effect.*pull_policy: always/);
+});
+
 test("a build beside an image is optional unless the pull policy asks for it, and its problems then refuse nothing", (t) => {
   const project = (more) => `services: { web: { image: "shop:1", ${more} } }`;
   t.like(translate(project("build: .")).localImages.get("shop:1"), { kind: "build", isOptional: true });

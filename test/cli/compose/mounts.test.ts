@@ -107,6 +107,13 @@ test("each --overwrite gets a later time, which an apply without it keeps", (t) 
   t.true(timeOf(after(first, ["./src"])) > timeOf(first));
 });
 
+test("a mount of an image is refused with a remedy", (t) => {
+  for (const type of ["image", "volume"]) {
+    const keys = `volumes: [{ type: ${type}, source: data, target: /data, image: { subpath: a } }]`;
+    t.throws(() => apply(keys), { message: /is not supported\. Add those files .* COPY --from/ });
+  }
+});
+
 test("apply ends with the edits that were left out and their command, or says what needs an upgrade", (t) => {
   const keys = "volumes: [./src:/app]";
   const { group, writablePaths, apps } = apply(keys, { deployed: [apply(keys).apps.web] });
