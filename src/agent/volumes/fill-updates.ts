@@ -5,6 +5,8 @@
  *     <name>.state       the image that each service named last, and the outcome of the last update
  *     <name>.updating    the files that an update is displacing; see file-edits.ts
  *     <name>.displaced   the same, once the update is complete. They are deleted by the next one
+ *
+ * The files that updates have removed stay in `removed/<time>/<path in the volume>`, until a user deletes them.
  */
 import { type FileHandle, opendir, rename } from "node:fs/promises";
 import { posix } from "node:path";
@@ -60,6 +62,8 @@ interface UpdateState {
   /** Hashes of a service and the reference that it named last. */
   readonly services: readonly (readonly [service: string, reference: string])[];
   readonly mountPoints: readonly string[];
+  /** The highest `overwriteAtMs` so far. It is stored only once its update is complete, so an interrupted one still overwrites. */
+  readonly overwriteAtMs?: number | undefined;
 }
 
 interface Comparison {
@@ -73,12 +77,14 @@ export class DirectoryUpdate {
   readonly #request: UpdateRequest;
   readonly #name: string;
   readonly #stored: UpdateState;
+  readonly #overwrites: boolean;
 
-  private constructor(directory: FilledDirectory, request: UpdateRequest, stored: UpdateState) {
+  private constructor(directory: FilledDirectory, request: UpdateRequest, stored: UpdateState, overwrites: boolean) {
     this.#directory = directory;
     this.#request = request;
     this.#name = nameOf(directory.path);
     this.#stored = stored;
+    this.#overwrites = overwrites;
   }
 
   static async open(directory: FilledDirectory, request: UpdateRequest): Promise<DirectoryUpdate> {
@@ -87,11 +93,15 @@ export class DirectoryUpdate {
       if (isState(line)) stored = line;
       return false;
     });
-    return new DirectoryUpdate(directory, request, stored);
+    // A restored backup has an earlier state, but its marker is a new file. `--overwrite` does not apply to a directory that came after it.
+    const createdAtMs = (await entryOf(directory.state, nameOf(directory.path)))?.birthtimeMs ?? Infinity;
+    const isUnused = (request.overwriteAtMs ?? 0) > Math.max(stored.overwriteAtMs ?? 0, createdAtMs);
+    return new DirectoryUpdate(directory, request, stored, isUnused && isOverwriting(request.reference));
   }
 
   /** A service that only restarts with an earlier image must not undo the update by another one. */
   get isNeeded(): boolean {
+    if (this.#overwrites) return true;
     const [service, reference] = this.#service;
     return this.#stored.reference !== this.#request.reference && !this.#stored.services.some(([a, b]) => a === service && b === reference);
   }
@@ -135,21 +145,22 @@ export class DirectoryUpdate {
     const { versions, isWritten, hasList } = await this.#compare(next, mountPoints);
     const edits: string[] = [];
     await inSteps(namesOf(versions), (name) => void (isEdited(versions, name, soleOwner === undefined) && edits.push(name)));
-    const overwrites = isOverwriting(this.#request.reference);
+    const overwrites = this.#overwrites;
     if (edits.length > 0 && isWritten && !overwrites) return this.#record(undefined, edits, !hasList);
     await markPrivateFiles(state, path, next);
-    // A user may have copied a task's data back into the image. It must keep counting as written, or a later image could delete it.
-    const copiedBack: string[] = [];
-    if (hasList && !overwrites) await inSteps(next.keys(), (name) => void (hasArrivedFirst(versions, name) && copiedBack.push(name)));
-    if (edits.length === 0) return this.#record(await revert(versions, copiedBack));
+    if (hasList && !overwrites) await inSteps(next.keys(), (name) => markIfArrivedFirst(versions, name));
+    if (edits.length === 0) return this.#record(next);
     const { uid, gid } = await state.stat();
-    await using displaced = await walkPath(pathIn(state), [`${this.#name}.updating`], { createFor: { uid, gid, groups: [] } });
-    const leftOut = await applyEdits({ ...versions, target, draft, displaced, mountPoints, soleOwner, overwrites, signal }, edits);
+    const createFor = { uid, gid, groups: [] };
+    await using displaced = await walkPath(pathIn(state), [`${this.#name}.updating`], { createFor });
+    const removed = ["removed", new Date().toISOString().replaceAll(":", ""), ...path];
+    const openRemoved = (inner: string): Promise<FileHandle> => walkPath(pathIn(state), [...removed, ...inner.split("/")], { createFor });
+    const leftOut = await applyEdits({ ...versions, target, draft, displaced, openRemoved, mountPoints, soleOwner, overwrites, signal }, edits);
     await this.#retireDisplaced();
     await returnDisplaced(displaced, target, false, signal);
     await runProgram("/bin/sh", ["-c", "sync -f /proc/self/fd/3/."], { timeoutMs: BULK_TIMEOUT_MS, descriptor: state.fd });
     // The edits that were left out stay edits.
-    return this.#record(await revert(versions, [...leftOut, ...copiedBack]), leftOut);
+    return this.#record(await revert(versions, leftOut), leftOut);
   }
 
   /** An entry that has the next version already holds back no update: it may be from an interrupted one, or that of an outer directory. */
@@ -167,7 +178,8 @@ export class DirectoryUpdate {
     const current = await listFiles(target, { signal, includes });
     const base: FileList = new Map();
     await inSteps(recorded ?? current, ([name, file]) => {
-      if (!this.#isSeparate(name)) base.set(name, recorded === undefined ? assumedBase(file, next.get(name)!, mountPoints.has(name)) : file);
+      if (this.#isSeparate(name)) return;
+      base.set(name, recorded === undefined ? assumedBase(file, next.get(name)!, mountPoints.has(name)) : recordedBase(file, next.get(name)));
     });
     const versions = { base, next, current };
     await inSteps(namesOf(versions), (name) => {
@@ -220,6 +232,7 @@ export class DirectoryUpdate {
       leftOut,
       services: [...new Map([...services, this.#service])].slice(-MAX_REMEMBERED),
       mountPoints: [...new Set([...mountPoints, ...own])].slice(-MAX_REMEMBERED),
+      overwriteAtMs: Math.max(this.#stored.overwriteAtMs ?? 0, this.#request.overwriteAtMs ?? 0),
     };
   }
 
@@ -239,10 +252,21 @@ function assumedBase(found: ListedFile, next: ListedFile, isMountPoint: boolean)
   return { ...next, mode: found.mode, content: isKnown ? found.content : "" };
 }
 
-/** Whether the directory had this version of a file before any image brought it. */
-function hasArrivedFirst({ base, next, current }: Versions, name: string): boolean {
-  const { content } = next.get(name)!;
-  return content !== DIRECTORY && current.get(name)?.content === content && base.get(name)?.content !== content;
+/**
+ * A file that the directory had before the image did was either sent with `service cp`, or is a task's data that a user has copied back.
+ * An image may edit it. But an image that lacks it or has its earlier content may come from an older checkout, so it then counts as written.
+ */
+function recordedBase(recorded: ListedFile, next: ListedFile | undefined): ListedFile {
+  const { earlier, ...file } = recorded;
+  return earlier !== undefined && (next === undefined || next.content === earlier) ? { ...file, content: earlier } : recorded;
+}
+
+/** Sets `earlier` in `next` if the directory had this version of a file before any image brought it. */
+function markIfArrivedFirst({ base, next, current }: Versions, name: string): void {
+  const [before, after] = [base.get(name), next.get(name)!];
+  if (after.content === DIRECTORY || current.get(name)?.content !== after.content) return;
+  const earlier = before?.content === after.content ? before.earlier : (before?.content ?? "");
+  if (earlier !== undefined) next.set(name, { ...after, earlier });
 }
 
 /** Gives these names their entries of `base` in `next`, and returns that. */
@@ -266,9 +290,10 @@ async function inSteps<T>(items: Iterable<T>, visit: (item: T) => void): Promise
 }
 
 function isState(line: unknown): line is UpdateState {
-  const { services, mountPoints, leftOut } = (line ?? {}) as Partial<UpdateState>;
+  const { services, mountPoints, leftOut, overwriteAtMs = 0 } = (line ?? {}) as Partial<UpdateState>;
   const areTexts = (list: unknown, most: number): boolean =>
     Array.isArray(list) && list.length <= most && list.every((text) => typeof text === "string" && text.length <= MAX_MOUNT_POINT_LENGTH);
+  if (!Number.isSafeInteger(overwriteAtMs)) return false;
   const isReport = leftOut === undefined || (areTexts(leftOut?.names, REPORTED.names) && Number.isInteger(leftOut.count));
   return isReport && areTexts(mountPoints, MAX_REMEMBERED) && Array.isArray(services) && services.every((pair) => areTexts(pair, 2));
 }

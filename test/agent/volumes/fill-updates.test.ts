@@ -10,6 +10,7 @@ import { AttachedFiles } from "../../../src/api/host/attached-files.ts";
 import { Root } from "../../support/prerequisites.ts";
 
 const FILES = "cd d; find . -type f | sort | xargs -r grep -H . | sed -E 's/kept-[0-9]+/kept/; s/^..//' | xargs";
+const REMOVED = "cd .mesarch-fill/removed; grep -r . | cut -d/ -f2- | sort | xargs";
 
 /** `sh` runs in the volume, and `edit` in the image. `onCheck` is called wherever the agent can be interrupted. */
 function makeWorld(t) {
@@ -18,9 +19,9 @@ function makeWorld(t) {
   const [volume, source] = ["volume", "image"].map((name) => join(directory, name));
   const shell = (cwd: string) => (script: string) => execFileSync("sh", ["-ec", `umask 022; ${script}`], { cwd, encoding: "utf8" }).trim();
   shell(directory)("mkdir -p volume outside image/sub; echo one > image/a; echo two > image/sub/b");
-  const fill = (tag: string, { onCheck = () => {}, service = "web", mountPoints = [], except = [], ...more } = {}) => {
+  const fill = (tag: string, { onCheck = () => {}, service = "web", mountPoints = [], except = [], overwriteAtMs = Date.now(), ...more } = {}) => {
     const signal = Object.assign(new AbortController().signal, { throwIfAborted: onCheck });
-    const updates = { reference: `files:${tag}@sha256:0`, service, mountPoints, except };
+    const updates = { reference: `files:${tag}@sha256:0`, service, mountPoints, except, ...(tag.endsWith("-overwrite") && { overwriteAtMs }) };
     const image = async () => [{ type: "none", source, options: ["bind"] }];
     return new VolumeFiller().fill({
       volume,
@@ -78,6 +79,32 @@ test.skipIf(Root.missing)("a directory to which a task has written stays as it i
   t.is(sh(FILES), "a:ONE a.mesarch-kept:own c:new sub/b:own upload:own");
 });
 
+test.skipIf(Root.missing)("--overwrite outlasts a crash, but applies to neither a rollback nor a restored backup (24.9)", async (t) => {
+  const { sh, edit, fill } = makeWorld(t);
+  await fill("1");
+  sh("echo own > d/a; cp -a . ../backup");
+  edit("echo ONE > a");
+  const given = { overwriteAtMs: Date.now() };
+  const crash = () => void sh("! ls .mesarch-fill/*.updating/list 2>&1");
+  await t.throwsAsync(fill("2-overwrite", { ...given, onCheck: crash }));
+  t.is(await fill("2-overwrite", given), undefined);
+  t.is(sh(FILES), "a:ONE a.mesarch-kept:own sub/b:two");
+
+  sh("rm d/a.*");
+  edit("echo three > a");
+  await fill("3");
+  sh("echo own > d/a");
+  edit("echo ONE > a");
+  t.like(await fill("2-overwrite", given), { names: ["a"] });
+  t.is(sh(FILES), "a:own sub/b:two");
+
+  sh("rm -r d .mesarch-fill; cp -a ../backup/. .");
+  t.like(await fill("2-overwrite", given), { names: ["a"] });
+  t.is(sh(FILES), "a:own sub/b:two");
+  t.is(await fill("2-overwrite"), undefined);
+  t.is(sh(FILES), "a:ONE a.mesarch-kept:own sub/b:two");
+});
+
 test.skipIf(Root.missing)("a task's data that was copied into one image is not removed by the next (24.9)", async (t) => {
   const { sh, edit, fill } = makeWorld(t);
   await fill("1");
@@ -87,6 +114,30 @@ test.skipIf(Root.missing)("a task's data that was copied into one image is not r
   edit("echo one > a; rm upload");
   await fill("3");
   t.is(sh(FILES), "a:own sub/b:TWO upload:own");
+});
+
+test.skipIf(Root.missing)("a file that was sent before an image brought it can be edited, and its sent version is kept (24.9)", async (t) => {
+  const { sh, edit, fill } = makeWorld(t);
+  await fill("1");
+  sh("echo sent > d/a; echo sent > d/new");
+  edit("echo sent > a; echo sent > new");
+  t.is(await fill("2"), undefined);
+  edit("echo edited > a");
+  t.is(await fill("3"), undefined);
+  edit("echo edited > new; echo again > a");
+  t.is(await fill("4"), undefined);
+  t.deepEqual([sh(FILES), sh(REMOVED)], ["a:again new:edited sub/b:two", "d/a:sent d/new:sent"]);
+});
+
+test.skipIf(Root.missing)("the files that an update removes are kept beside the directory, also after later updates (24.9)", async (t) => {
+  const { sh, edit, fill } = makeWorld(t);
+  edit("mkdir .git; echo x > .git/object; echo three > c");
+  await fill("1");
+  edit("rm -r sub c .git; mkdir c");
+  t.is(await fill("2"), undefined);
+  edit("echo ONE > a");
+  t.is(await fill("3"), undefined);
+  t.deepEqual([sh(FILES), sh(REMOVED)], ["a:ONE", "d/c:three d/sub/b:two"]);
 });
 
 test.skipIf(Root.missing)("a restart with an earlier image undoes no update, but a rollback does (24.9)", async (t) => {
