@@ -14,7 +14,10 @@ const KEEP_ALIVE_TIMEOUT_MS = 5_000;
 /** HAProxy closes an idle connection sooner than this. */
 const IDLE_MS = 500;
 export const KEEP_ALIVE_PATH = "/.well-known/mesarch-keep-alive";
-/** A server that leaves this body unread takes it for an invalid request, and closes the connection. */
+/**
+ * A server that leaves this body unread takes it for another request, and responds to it or closes the connection. Such a server must get
+ * no write on a reused connection, because the write's body could be a request that no route's protection has seen (request smuggling).
+ */
 const BODY = "probe\r\n\r\n";
 
 const open = ({ host, port }: HostPort): Socket => connect({ host, port });
@@ -36,23 +39,24 @@ export async function probe(address: HostPort): Promise<ProbeResult> {
   }
 }
 
-/** Returns true if the instance gives the same status to a request and to its repetition on the same connection, after a pause. */
+/** Returns true if the instance gives one response to a request, and the same status to its repetition on that connection after a pause. */
 export async function keepsConnections(address: HostPort, site = hostPort(address.host, address.port)): Promise<boolean> {
   const closed = new AbortController();
   using deadline = withDeadline(closed.signal, KEEP_ALIVE_TIMEOUT_MS);
   const { signal } = deadline;
   const socket = open(address);
   for (const event of ["error", "close"]) socket.on(event, () => closed.abort());
+  let responses = 0;
+  socket.on("data", (chunk: Buffer) => (responses += chunk.toString("latin1").match(/HTTP\/1\.\d \d{3}/g)?.length ?? 0));
   async function status(): Promise<string | undefined> {
     socket.write(`GET ${KEEP_ALIVE_PATH} HTTP/1.1\r\nhost: ${site}\r\nuser-agent: mesarch-ingress\r\ncontent-length: ${BODY.length}\r\n\r\n${BODY}`);
     const [chunk] = (await once(socket, "data", { signal })) as [Buffer];
-    // The socket keeps flowing, which discards the rest of the response.
     return /^HTTP\/1\.1 (\d{3})/.exec(chunk.toString("latin1", 0, 12))?.[1];
   }
   try {
     const first = await status();
     await delay(IDLE_MS, undefined, { signal });
-    return first !== undefined && first !== "400" && (await status()) === first;
+    return first !== undefined && first !== "400" && responses === 1 && (await status()) === first;
   } catch {
     return false;
   } finally {

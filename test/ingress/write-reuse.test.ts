@@ -38,6 +38,14 @@ for (const [behaviour, respond] of Object.entries(UNFIT)) {
   });
 }
 
+test("a server that responds to an unread body, and keeps the connection, fails the probe", async (t) => {
+  // It takes each empty line for the end of a request.
+  const server = net.createServer((socket) =>
+    socket.on("error", () => {}).on("data", (chunk) => socket.write(OK.repeat(String(chunk).split("\r\n\r\n").length - 1))),
+  );
+  t.false(await keepsConnections(await listen(t, server)));
+});
+
 test("only the instances that pass the probe are approved, and the others are probed again after a while", async (t) => {
   const candidates = new Set([{ name: "fit" }, { name: "unfit" }]);
   const probed = [];
