@@ -37,7 +37,8 @@ export function featureRules(responseTimeoutMs: number): string {
     ".endif",
     ...spellingRules(),
     `${respond(503, "this route is closed")} if { var(txn.allow) -m str ${CLOSED} }`,
-    ...addressRules("http-request", "var(txn.client),ipmask(32,128)", respond(403, "your address may not use this route")),
+    // The ingress has set this header. `txn.client` may be a string, and `ipmask` would turn some IPv6 addresses into IPv4.
+    ...addressRules("http-request", "req.hdr_ip(x-real-ip)", respond(403, "your address may not use this route")),
     ...passwordRules(),
     ...redirectRules(),
     `${respond(503, "this route is closed")} if { var(txn.backend) -m str ${CLOSED} }`,

@@ -41,6 +41,8 @@ function clientRules(): string[] {
     `${hop(1)} if trusted`,
     ...Array.from({ length: MAX_PROXIES - 1 }, (_, index) => `${hop(index + 2)} if trusted_hop`),
     "http-request set-var(txn.client) var(txn.hop),ipmask(32,128)",
+    // Newer versions of `ipmask` turn these into IPv4 addresses, such as ::1 into 0.0.0.1, and 2002:a00:1:: into 10.0.0.1.
+    "http-request set-var(txn.client) var(txn.hop),lower if { var(txn.hop) -m ip ::/96 2002::/16 }",
   ];
 }
 

@@ -120,6 +120,14 @@ testBothWays(
   { trustedProxies: [LOOPBACK] },
 );
 
+test.serial("an IPv6 address that embeds an IPv4 address is not taken for it, unless it is a mapped address", async (t) => {
+  const rig = await openRig(t, { trustedProxies: [LOOPBACK] });
+  await rig.apply({ web: routed({ "v4.test": { allow: ["0.0.0.0/0"] }, "v6.test": { allow: ["::/0"] } }, await rig.instance("web")) });
+  const from = (address) => Promise.all(["v4.test", "v6.test"].map((host) => rig.get(host, { headers: { "x-forwarded-for": address } })));
+  for (const address of ["::1", "::10.70.0.1", "2002:a46:1::"]) t.deepEqual(await from(address), [403, "web"], address);
+  t.deepEqual(await from("::ffff:10.70.0.1"), ["web", 403]);
+});
+
 test.serial("no request passes or fails wrongly while lists of addresses change, and unused lists leave the worker", async (t) => {
   const rig = await openRig(t);
   const web = await rig.instance("web");
