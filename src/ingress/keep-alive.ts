@@ -35,8 +35,10 @@ interface PoolState {
 }
 
 /** The addresses of the instances that should have a keep-alive server, by name. */
-function instancesOf({ servers, reusesConnections = true }: PlannedBackend): Map<string, string> {
-  return new Map(reusesConnections ? servers.entries().filter(([name]) => !isLastResort(name)) : []);
+function instancesOf({ servers, reusesConnections = true, isProtected }: PlannedBackend, lane: Lane = READS): Map<string, string> {
+  // If a server leaves a body unread, a client can hide a request for a protected path in it, and read the response on a reused connection.
+  const mayReuse = reusesConnections && !(lane === WRITES && isProtected === true);
+  return new Map(mayReuse ? servers.entries().filter(([name]) => !isLastResort(name)) : []);
 }
 
 function httpPools({ backends }: Plan): [string, PlannedBackend][] {
@@ -143,7 +145,8 @@ export class KeepAliveServers {
     for (const [slot, planned] of httpPools(plan)) {
       const before = this.#pools.get(slot)?.planned;
       if (before === undefined && this.#lane === WRITES) continue;
-      const isSame = before?.servers === planned.servers && before.reusesConnections === planned.reusesConnections;
+      const isSame =
+        before?.servers === planned.servers && before.reusesConnections === planned.reusesConnections && before.isProtected === planned.isProtected;
       if (!isSame || this.#waiting.has(slot)) for (const command of this.#changePool(slot, plan)) commands.push(command);
     }
     for (const slot of this.#pools.keys()) {
@@ -158,7 +161,7 @@ export class KeepAliveServers {
     for (const [key, rate] of rates) {
       const slot = key.slice(0, key.length - suffix.length);
       const planned = key.endsWith(suffix) ? plan.backends.get(slot) : undefined;
-      const instances = planned === undefined ? new Map<string, string>() : instancesOf(planned);
+      const instances = planned === undefined ? new Map<string, string>() : instancesOf(planned, this.#lane);
       if (rate < BUSY_RATE * instances.size || instances.size > this.addresses.length) continue;
       for (const [name, address] of instances) if (!this.#approved.has(`${slot}/${name}`)) yield [slot, name, address];
     }
@@ -192,7 +195,7 @@ export class KeepAliveServers {
     const planned = plan.backends.get(slot);
     const owner = plan.maps.owners.get(slot) ?? "";
     const before = this.#pools.get(slot);
-    const instances = planned === undefined ? new Map<string, string>() : instancesOf(planned);
+    const instances = planned === undefined ? new Map<string, string>() : instancesOf(planned, this.#lane);
     const wanted = instances.size;
     if (this.#lane === WRITES) for (const name of instances.keys()) if (!this.#approved.has(`${slot}/${name}`)) instances.delete(name);
     const unassigned = [...instances.keys()].filter((name) => !this.#assigned.has(`${slot}/${name}`));

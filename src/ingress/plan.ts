@@ -54,6 +54,8 @@ export interface PlannedBackend {
   readonly poolKey?: string;
   /** Default: true. If false, all requests go to the slot's own servers. */
   readonly reusesConnections?: boolean;
+  /** One of its routes allows only some addresses or users. */
+  readonly isProtected?: boolean;
   /** The host of one of its routes that is no wildcard. */
   readonly site?: string | undefined;
 }
@@ -140,7 +142,8 @@ export function planFor(
       const isH2c = pool.httpRoutes.some(({ h2c }) => h2c);
       const isSticky = pool.httpRoutes.some(({ sticky }) => sticky);
       const site = pool.httpRoutes.find(({ host, redirect }) => !host.startsWith("*") && redirect === undefined)?.host;
-      backends.set(slotBackend(slot), { ...backend, isH2c, poolKey: key, reusesConnections: !isH2c && !isSticky, site });
+      const reuse = { reusesConnections: !isH2c && !isSticky, isProtected: pool.httpRoutes.some(isProtected), site };
+      backends.set(slotBackend(slot), { ...backend, isH2c, poolKey: key, ...reuse });
       if (isSticky) for (const each of pool.backends) instances.set(`${slotBackend(slot)}/${each.id}`, serverName(each));
       place(pool.httpRoutes, slotBackend(slot));
     }

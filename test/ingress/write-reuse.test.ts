@@ -57,9 +57,9 @@ test("only the instances that pass the probe are approved, and the others are pr
   t.deepEqual(probed, ["fit", "unfit", "unfit"]);
 });
 
-function planOf(count) {
+function planOf(count, route = {}) {
   const backends = Array.from({ length: count }, (_, id) => ({ id: String(id), address: "192.0.2.1", port: 80 }));
-  const pools = [{ name: "default", httpRoutes: [{ host: "a.test", path: "/", tls: false }], tcpPorts: [], backends }];
+  const pools = [{ name: "default", httpRoutes: [{ host: "a.test", path: "/", tls: false, ...route }], tcpPorts: [], backends }];
   const table = { services: new Map([["web", { pools }]]), certificates: new Map(), challenges: new Map() };
   return planFor(table, newLayout(table, new Set(), []));
 }
@@ -85,4 +85,15 @@ test("a pool's writes reuse connections only while all its instances are approve
     servers.approve(plan, unapproved(servers, plan, Infinity));
     t.true(reuses());
   }
+});
+
+test("the writes of a pool with a protected route do not reuse connections, even if its instances were approved before", (t) => {
+  const servers = KeepAliveServers.forWrites();
+  const [open, closed] = [planOf(1), planOf(1, { allow: ["10.0.0.0/8"] })];
+  t.deepEqual(unapproved(servers, closed, Infinity), []);
+  servers.approve(open, unapproved(servers, open, Infinity));
+  t.true(new Map(servers.mapEntries()).has("slot-0+"));
+  closed.backends.get("slot-0").servers = open.backends.get("slot-0").servers;
+  servers.update(closed);
+  t.false(new Map(servers.mapEntries()).has("slot-0+"));
 });
