@@ -23,6 +23,7 @@ const NEED_TOOLS: Readonly<Record<string, readonly string[]>> = {
     "examples/",
     "ingress/haproxy/",
     "master/etcd/snapshot",
+    "released/",
   ],
   browser: ["ui/browser/"],
   clients: ["drivers/", "e2e/example-frameworks", "e2e/on-one-cluster"],
@@ -38,7 +39,6 @@ const SLOW_OR_SPECIAL = [
   "cost/regular-expressions",
   "hostile/volume",
   "package/",
-  "released/",
   "testing/",
   "util/net/host-trust",
 ];

@@ -1,13 +1,19 @@
 /**
  * What users have from a released version still works, unchanged. There is a folder for each: the data directory of its
  * `mesarch dev`, a program that uses every export of its SDK, and command lines. From e87e5cc9 on, the archive also has a snapshot.
+ *
+ * The archive of 9c060cda also has the folder `uploaded-images` of a second cluster of that release, to which `service apply` had
+ * uploaded an image with two layers. volume-backups.test.ts opens that release's restic repository.
  */
+import { hash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
+import { IMAGE_BLOBS_PATH } from "../../src/core/model/uploaded-images.ts";
 import { STATE_ROWS_FORMAT } from "../../src/core/registry/formats.ts";
 import { ApiClient, OperatorClient } from "../../src/sdk/index.ts";
+import { Btrfs } from "../support/btrfs.ts";
 import { runCliInProcess, runCliWithEnv } from "../support/cli-in-process.ts";
 import { eventually } from "../support/eventually.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
@@ -32,6 +38,10 @@ interface Expected {
   readonly causes: readonly string[];
   /** The results of commands and of the services' routes. Releases without the built-in frameworks have none. */
   readonly held?: Readonly<Record<string, unknown>>;
+  /** The rows of `service images`, if the archive has uploaded images. */
+  readonly images?: readonly Row[];
+  /** Whether the archive has volumes in Btrfs images. */
+  readonly hasBtrfs?: boolean;
 }
 
 const folders = readdirSync(import.meta.dirname, { withFileTypes: true }).filter((entry) => entry.isDirectory());
@@ -45,15 +55,16 @@ test.after.always("the end of the last cluster", () => current?.[Symbol.asyncDis
 
 for (const { name } of folders) {
   const file = (path: string): string => join(import.meta.dirname, name, path);
-  const { held, ...expected } = JSON.parse(readFileSync(file("expected.json"), "utf8")) as Expected;
+  const { held, images, hasBtrfs, ...expected } = JSON.parse(readFileSync(file("expected.json"), "utf8")) as Expected;
   const open = async (): Promise<Reopened> => {
     await current?.[Symbol.asyncDispose]();
     return (current = await Reopened.open(file("state.tar.gz"), Object.keys(expected.tasks), held !== undefined));
   };
   let opening: Promise<Reopened> | undefined;
   const reopened = (): Promise<Reopened> => (opening ??= open());
+  const missing = hasBtrfs ? Btrfs.missing : undefined;
 
-  test.serial(`${name}: what is stored opens whole`, async (t) => {
+  test.serial.skipIf(missing)(`${name}: what is stored opens whole`, async (t) => {
     const cluster = await reopened();
     const [tasks, frameworks, agents, leaders, weights, output] = await Promise.all([
       listed(cluster.masters, "task list --all"),
@@ -74,8 +85,30 @@ for (const { name } of folders) {
     t.is(output, "out of 1\n");
   });
 
+  if (images !== undefined) {
+    test.serial.skipIf(missing)(`${name}: its uploaded image is listed, and is served whole`, async (t) => {
+      const { masters } = await reopened();
+      t.deepEqual(withoutAddedKeys(await eventually("the images", () => listed(masters, "service images")), images), images);
+      using operator = new OperatorClient({ masters });
+      const api = new ApiClient({ name: "services", operator, timeoutMs: WAIT_TIMEOUT_MS });
+      const { url } = await operator.findFramework("services");
+      for (const { owner, digest, size } of images) {
+        const read = async (blob: string): Promise<Buffer> => {
+          const path = `${IMAGE_BLOBS_PATH}/${blob}?${new URLSearchParams({ owner, offset: "0" })}`;
+          const bytes = Buffer.concat(await Array.fromAsync(api.read(url, { path, signal: AbortSignal.timeout(WAIT_TIMEOUT_MS) })));
+          t.is(`sha256:${hash("sha256", bytes)}`, blob);
+          return bytes;
+        };
+        const manifest = await read(digest);
+        const { config, layers } = JSON.parse(manifest.toString());
+        const blobs = await Promise.all([config, ...layers].map((blob) => read(blob.digest)));
+        t.is(Buffer.concat([manifest, ...blobs]).length, size);
+      }
+    });
+  }
+
   if (held !== undefined) {
-    test.serial.skipIf(Root.missing)(
+    test.serial.skipIf(Root.missing ?? missing)(
       `${name}: its services run again, and its routes, grants, jobs, volumes, quota and maintenance windows are unchanged`,
       async (t) => {
         const { masters } = await reopened();
@@ -95,7 +128,7 @@ for (const { name } of folders) {
       },
     );
 
-    test.serial(`${name}: its snapshot is restored into an empty etcd`, async (t) => {
+    test.serial.skipIf(missing)(`${name}: its snapshot is restored into an empty etcd`, async (t) => {
       const snapshot = join((await reopened()).directory, "snapshot");
       await using etcd = await EtcdCluster.start({ members: 1, startTimeoutMs: WAIT_TIMEOUT_MS });
       const { code, err } = await runCliInProcess([], "snapshot", "restore", snapshot, `--etcd-endpoints=${etcd.endpoints.join()}`, "--yes");
@@ -116,7 +149,7 @@ for (const { name } of folders) {
     });
   }
 
-  test.serial.skipIf(Root.missing)(`${name}: its program runs, and its framework hears what it had not acknowledged`, async (t) => {
+  test.serial.skipIf(Root.missing ?? missing)(`${name}: its program runs, and its framework hears what it had not acknowledged`, async (t) => {
     const cluster = await reopened();
     for (const [id, isActive] of Object.entries(expected.agents)) if (!isActive) await said(t, cluster, "agent", "activate", id);
     const { code, out, err } = await cluster.program(file("program.ts"), expected.kept);
@@ -124,7 +157,7 @@ for (const { name } of folders) {
     t.regex(out, /the program works/);
   });
 
-  test.serial.skipIf(Root.missing)(`${name}: its command lines end as they did`, async (t) => {
+  test.serial.skipIf(Root.missing ?? missing)(`${name}: its command lines end as they did`, async (t) => {
     const cluster = await reopened();
     const placeholders = { "{M}": cluster.masters, "{D}": join(cluster.directory, "scratch"), "{E}": cluster.etcd, "{G}": file("") };
     const env = { MESARCH_MASTERS: cluster.masters, XDG_CONFIG_HOME: join(cluster.directory, "config") };

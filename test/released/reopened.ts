@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { freeBasePort, freePorts } from "../../src/cli/dev/free-ports.ts";
+import { unmountBelow } from "../../src/cli/dev/unmount-below.ts";
 import { isTerminal, OperatorClient } from "../../src/sdk/index.ts";
 import type { CliResult } from "../support/cli-in-process.ts";
 import { eventually } from "../support/eventually.ts";
@@ -79,6 +80,8 @@ export class Reopened implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.#programs].map((each) => each.end("SIGKILL")));
     await this.#dev.end("SIGINT");
+    // An agent leaves the images of copied volumes mounted.
+    unmountBelow(this.directory);
     await rm(this.directory, { recursive: true, force: true });
     process.off("exit", this.#onExit);
   }
