@@ -5,9 +5,12 @@
  * The archive of 9c060cda also has the folder `uploaded-images` of a second cluster of that release, to which `service apply` had
  * uploaded an image with two layers. volume-backups.test.ts opens that release's restic repository.
  */
+import { execFile } from "node:child_process";
 import { hash } from "node:crypto";
-import { readdirSync, readFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import test, { type ExecutionContext } from "ava";
 import { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
 import { IMAGE_BLOBS_PATH } from "../../src/core/model/uploaded-images.ts";
@@ -47,17 +50,24 @@ interface Expected {
 const folders = readdirSync(import.meta.dirname, { withFileTypes: true }).filter((entry) => entry.isDirectory());
 /** The cluster of the release whose tests are running. */
 let current: Reopened | undefined;
+let closing: Promise<void> | undefined;
+
+function closeCurrent(): Promise<void> | undefined {
+  if (current !== undefined) closing = current[Symbol.asyncDispose]();
+  current = undefined;
+  return closing;
+}
 
 test.afterEach.always(async (t) => {
-  if (!t.passed) console.error(`--- ${t.title}\n${await current?.story()}`);
+  if (!t.passed && current !== undefined) console.error(`--- ${t.title}\n${await current.story()}`);
 });
-test.after.always("the end of the last cluster", () => current?.[Symbol.asyncDispose]());
+test.after.always("the end of the last cluster", closeCurrent);
 
 for (const { name } of folders) {
   const file = (path: string): string => join(import.meta.dirname, name, path);
   const { held, images, hasBtrfs, ...expected } = JSON.parse(readFileSync(file("expected.json"), "utf8")) as Expected;
   const open = async (): Promise<Reopened> => {
-    await current?.[Symbol.asyncDispose]();
+    await closeCurrent();
     return (current = await Reopened.open(file("state.tar.gz"), Object.keys(expected.tasks), held !== undefined));
   };
   let opening: Promise<Reopened> | undefined;
@@ -128,9 +138,14 @@ for (const { name } of folders) {
       },
     );
 
-    test.serial.skipIf(missing)(`${name}: its snapshot is restored into an empty etcd`, async (t) => {
-      const snapshot = join((await reopened()).directory, "snapshot");
-      await using etcd = await EtcdCluster.start({ members: 1, startTimeoutMs: WAIT_TIMEOUT_MS });
+    // These tests mostly wait. So they run side by side after the serial ones, when no other cluster uses the processor.
+    test(`${name}: its snapshot is restored into an empty etcd`, async (t) => {
+      await closeCurrent();
+      const directory = mkdtempSync(join(tmpdir(), "mesarch-released-"));
+      t.teardown(() => rmSync(directory, { recursive: true }));
+      await promisify(execFile)("tar", ["-xzf", file("state.tar.gz"), "-C", directory, "snapshot"]);
+      const snapshot = join(directory, "snapshot");
+      await using etcd = await EtcdCluster.start({ members: 1, heartbeatMs: 100, startTimeoutMs: WAIT_TIMEOUT_MS });
       const { code, err } = await runCliInProcess([], "snapshot", "restore", snapshot, `--etcd-endpoints=${etcd.endpoints.join()}`, "--yes");
       t.is(code, 0, err);
       await using restored = await ProcessCluster.start({ etcd, masters: 1, agents: 0 });
@@ -161,14 +176,20 @@ for (const { name } of folders) {
     const cluster = await reopened();
     const placeholders = { "{M}": cluster.masters, "{D}": join(cluster.directory, "scratch"), "{E}": cluster.etcd, "{G}": file("") };
     const env = { MESARCH_MASTERS: cluster.masters, XDG_CONFIG_HOME: join(cluster.directory, "config") };
-    for (const line of readFileSync(file("commands.txt"), "utf8").split("\n")) {
-      if (line === "" || line.startsWith("#")) continue;
-      const [wanted, ...args] = words(line).map((word) => word.replace(/\{[A-Z]\}/g, (each) => placeholders[each]));
-      // These need a cluster that has recovered from the previous change of the leader.
-      if (["status", "leader", "drill"].includes(args[0]!)) await cluster.whole();
-      const { code, err } = await runCliWithEnv(env, ...args);
-      t.is(code, Number(wanted), `mesarch ${args.join(" ")}\n${err}`);
-    }
+    const run = async (paragraph: string): Promise<void> => {
+      for (const line of paragraph.split("\n")) {
+        if (line === "" || line.startsWith("#")) continue;
+        const [wanted, ...args] = words(line).map((word) => word.replace(/\{[A-Z]\}/g, (each) => placeholders[each]));
+        // These need a cluster that has recovered from the previous change of the leader.
+        if (["status", "leader", "drill"].includes(args[0]!)) await cluster.whole();
+        const { code, err } = await runCliWithEnv(env, ...args);
+        t.is(code, Number(wanted), `mesarch ${args.join(" ")}\n${err}`);
+      }
+    };
+    // All paragraphs but the last are independent.
+    const paragraphs = readFileSync(file("commands.txt"), "utf8").split("\n\n");
+    await Promise.all(paragraphs.slice(0, -1).map(run));
+    await run(paragraphs.at(-1)!);
   });
 
   // Later releases create their registries in the format with state rows.

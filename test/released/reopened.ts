@@ -14,8 +14,9 @@ import { MesarchProcess } from "../support/mesarch-process.ts";
 const MASTERS = 2;
 const AGENTS = 2;
 const LOG_LINES = 30;
-/** Lets a program import "mesarch". */
-const WITH_SDK = ["--disable-warning=ExperimentalWarning", `--import=${join(import.meta.dirname, "../support/use-sources.ts")}`];
+/** Without this flag, a program's import of "mesarch" resolves to the build, whose daemons start faster. */
+const USE_SOURCES = `--import=${join(import.meta.dirname, "../support/use-sources.ts")}`;
+const WITH_SDK = ["--disable-warning=ExperimentalWarning", ...(process.env["MESARCH_E2E_DIST"] === "1" ? [] : [USE_SOURCES])];
 
 export class Reopened implements AsyncDisposable {
   /** As people write them. */
