@@ -72,9 +72,11 @@ for (const { name } of folders) {
   };
   let opening: Promise<Reopened> | undefined;
   const reopened = (): Promise<Reopened> => (opening ??= open());
-  const missing = hasBtrfs ? Btrfs.missing : undefined;
+  // The prerequisites for opening the cluster, and for running its tasks.
+  const Volumes = { missing: hasBtrfs ? Btrfs.missing : undefined };
+  const Tasks = { missing: Root.missing ?? Volumes.missing };
 
-  test.serial.skipIf(missing)(`${name}: what is stored opens whole`, async (t) => {
+  test.serial.skipIf(Volumes.missing)(`${name}: what is stored opens whole`, async (t) => {
     const cluster = await reopened();
     const [tasks, frameworks, agents, leaders, weights, output] = await Promise.all([
       listed(cluster.masters, "task list --all"),
@@ -96,7 +98,7 @@ for (const { name } of folders) {
   });
 
   if (images !== undefined) {
-    test.serial.skipIf(missing)(`${name}: its uploaded image is listed, and is served whole`, async (t) => {
+    test.serial.skipIf(Volumes.missing)(`${name}: its uploaded image is listed, and is served whole`, async (t) => {
       const { masters } = await reopened();
       t.deepEqual(withoutAddedKeys(await eventually("the images", () => listed(masters, "service images")), images), images);
       using operator = new OperatorClient({ masters });
@@ -118,7 +120,7 @@ for (const { name } of folders) {
   }
 
   if (held !== undefined) {
-    test.serial.skipIf(Root.missing ?? missing)(
+    test.serial.skipIf(Tasks.missing)(
       `${name}: its services run again, and its routes, grants, jobs, volumes, quota and maintenance windows are unchanged`,
       async (t) => {
         const { masters } = await reopened();
@@ -131,6 +133,11 @@ for (const { name } of folders) {
           const found = query.startsWith("/") ? (await api.call({ path: query })).body : await listed(masters, query);
           t.deepEqual(withoutAddedKeys(found, wanted), wanted, query);
         }
+        for (const { id } of (held["definitions"] ?? []).filter(({ durability }) => durability?.copies > 0))
+          await eventually(`a current copy of ${id}`, async () => {
+            const [{ copies }] = (await api.call({ path: `/mesarch/v1/copies${id}` })).body;
+            return copies[0].state === "current";
+          });
         const stored = (held["definitions"] ?? []).flatMap(({ routes = [] }) => routes);
         const urls = (await listed(masters, "service routes")).map(({ url }) => url);
         t.is(urls.length, stored.length);
@@ -164,7 +171,7 @@ for (const { name } of folders) {
     });
   }
 
-  test.serial.skipIf(Root.missing ?? missing)(`${name}: its program runs, and its framework hears what it had not acknowledged`, async (t) => {
+  test.serial.skipIf(Tasks.missing)(`${name}: its program runs, and its framework hears what it had not acknowledged`, async (t) => {
     const cluster = await reopened();
     for (const [id, isActive] of Object.entries(expected.agents)) if (!isActive) await said(t, cluster, "agent", "activate", id);
     const { code, out, err } = await cluster.program(file("program.ts"), expected.kept);
@@ -172,7 +179,7 @@ for (const { name } of folders) {
     t.regex(out, /the program works/);
   });
 
-  test.serial.skipIf(Root.missing ?? missing)(`${name}: its command lines end as they did`, async (t) => {
+  test.serial.skipIf(Tasks.missing)(`${name}: its command lines end as they did`, async (t) => {
     const cluster = await reopened();
     const placeholders = { "{M}": cluster.masters, "{D}": join(cluster.directory, "scratch"), "{E}": cluster.etcd, "{G}": file("") };
     const env = { MESARCH_MASTERS: cluster.masters, XDG_CONFIG_HOME: join(cluster.directory, "config") };
