@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { freeBasePort, freePorts } from "../../src/cli/dev/free-ports.ts";
+import { unmountBelow } from "../../src/cli/dev/unmount-below.ts";
 import { isTerminal, OperatorClient } from "../../src/sdk/index.ts";
 import type { CliResult } from "../support/cli-in-process.ts";
 import { eventually } from "../support/eventually.ts";
@@ -13,8 +14,9 @@ import { MesarchProcess } from "../support/mesarch-process.ts";
 const MASTERS = 2;
 const AGENTS = 2;
 const LOG_LINES = 30;
-/** Lets a program import "mesarch". */
-const WITH_SDK = ["--disable-warning=ExperimentalWarning", `--import=${join(import.meta.dirname, "../support/use-sources.ts")}`];
+/** Without this flag, a program's import of "mesarch" resolves to the build, whose daemons start faster. */
+const USE_SOURCES = `--import=${join(import.meta.dirname, "../support/use-sources.ts")}`;
+const WITH_SDK = ["--disable-warning=ExperimentalWarning", ...(process.env["MESARCH_E2E_DIST"] === "1" ? [] : [USE_SOURCES])];
 
 export class Reopened implements AsyncDisposable {
   /** As people write them. */
@@ -79,6 +81,8 @@ export class Reopened implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.#programs].map((each) => each.end("SIGKILL")));
     await this.#dev.end("SIGINT");
+    // An agent leaves the images of copied volumes mounted.
+    unmountBelow(this.directory);
     await rm(this.directory, { recursive: true, force: true });
     process.off("exit", this.#onExit);
   }
