@@ -22,6 +22,7 @@ export const UNOBSERVED_KEYS: Readonly<Record<string, readonly string[]>> = {
     "secrets.*.labels",
   ],
   "mesarch accepts only the default value": ["cgroup_parent", "cpu_rt_period", "cpu_rt_runtime", "volume_driver"].map((key) => `services.*.${key}`),
+  "mesarch warns that it has no effect, and a project of the comparison cannot wait for it": ["services.*.pull_refresh_after"],
   "Docker Compose does not accept it": ["secrets.*.content"],
   "podman has no timer for it without systemd": ["services.*.healthcheck.start_interval"],
   "it names something that each engine creates in its own way": [
