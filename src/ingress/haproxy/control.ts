@@ -93,7 +93,7 @@ export class Control {
   async requestRates(minRate: number): Promise<Map<string, number>> {
     const response = await this.#send(`${CURRENT_WORKER} show table ${TURNS_TABLE} data.http_req_rate ge ${minRate}`);
     // Example of a line: 0x55d0: key=slot-2+ use=3 exp=0 http_req_cnt=9120 http_req_rate(1000)=412
-    return new Map(response.matchAll(/ key=(\S+) .* http_req_rate\(\d+\)=(\d+)/g).map(([, key, rate]) => [key!, Number(rate)]));
+    return new Map(response.matchAll(/^\S+ key=(\S+) .* http_req_rate\(\d+\)=(\d+)/gm).map(([, key, rate]) => [key!, Number(rate)]));
   }
 
   /** Returns undefined for a worker of an earlier release. */
