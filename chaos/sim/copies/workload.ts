@@ -111,7 +111,8 @@ export class CopiesWorkload implements BuiltInWorkload {
     const { service, index, host, hostState, copies } = subject;
     const { queries } = services;
     const waits = queries.service(service)?.waiting.filter(({ indexes }) => indexes.includes(index)) ?? [];
-    if (waits.some(({ message }) => message.startsWith("etcd was restored"))) {
+    const messages = [...waits.map(({ message }) => message), ...copies.map(({ problem }) => problem ?? "")];
+    if (messages.some((message) => message.startsWith("etcd was restored"))) {
       if (time.now < healAt(plan) + REPORT_WAIT_MS) return undefined;
       // The user knows whether another host has begun to write to this data since.
       const volume = queries.volumes(service).find((each) => each.index === index)!;

@@ -97,12 +97,18 @@ export function recoveryStep({ serviceId, index, host, set }: Writer): string {
   return set.isGone === true ? command : `switch ${host} off, and ${command} --host-is-off`;
 }
 
+const doubtAbout = (host: string): string => `etcd was restored, and the instance may have left ${host} after the backup was made`;
+
+/** No copy is made or replaced until the writer is verified (21.7). A copy that was destroyed after the backup never reports. */
+function confirmationAdvice({ serviceId, index, host }: Writer): string {
+  return `${doubtAbout(host)}. If ${host} was its last host, run mesarch data accept ${serviceId} ${index}`;
+}
+
 function holdMessage(state: State, service: Service, writer: Writer): string {
   const { serviceId: id, index, host, set } = writer;
   if (!isVerified(state, writer)) {
-    const question = `etcd was restored, and the instance may have left ${host} after the backup was made`;
-    if (set.verifiedIn === UNCONFIRMED_SUCCESSOR) return `${question}. If ${host} was its last host, run mesarch data accept ${id} ${index}`;
-    return `${question}. It waits for the report of its copy. To start on ${host} without that, run mesarch data accept ${id} ${index}`;
+    if (set.verifiedIn === UNCONFIRMED_SUCCESSOR) return confirmationAdvice(writer);
+    return `${doubtAbout(host)}. It waits for the report of its copy. To start on ${host} without that, run mesarch data accept ${id} ${index}`;
   }
   if (isTransferring(writer)) return `it is being ${isMove(set.transfer!) ? "moved" : "recovered"}: ${transferView(set.transfer!).message}`;
   const advice = recoveryAdvice(service, writer) ?? "Its copy has not reported a snapshot";
@@ -140,6 +146,7 @@ function whyNoCopy(state: State, service: Service, volume: VolumeRecord): string
     return isRunning ? `the agent on ${host} is too old for copies. Upgrade it, and run mesarch service restart ${serviceId}` : undefined;
   }
   if (isWriterAway(state, volume)) return `${host} is out of contact`;
+  if (isWriter(volume) && !isVerified(state, volume)) return confirmationAdvice(volume);
   const { waiting, creationFailure } = state.copies.watches.get(volume.token) ?? {};
   const reason = briefReason(state.tracker, waiting?.taskId ?? "");
   if (reason === undefined || state.now < waiting!.since + SEARCH_MS) return creationFailure;
@@ -150,6 +157,7 @@ function whyNoCopy(state: State, service: Service, volume: VolumeRecord): string
 
 function whyBehind(state: State, writer: Writer, copy: CopyRecord): string | undefined {
   if (isWriterAway(state, writer)) return `${writer.host} is ${writer.set.isGone === true ? "gone" : "out of contact"}`;
+  if (!isVerified(state, writer)) return confirmationAdvice(writer);
   if (isCopyAway(state, copy)) return `${copy.host} is out of contact; the copy is replaced after ten minutes`;
   if (copy.task === undefined && state.roster.stateOf(copy.agentId) !== "active")
     return `${copy.host} is drained; the copy is replaced after ten minutes`;

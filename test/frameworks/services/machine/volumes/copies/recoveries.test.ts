@@ -358,6 +358,19 @@ test("after a restore of etcd, an unchanged index continues once its copy has re
   }
 });
 
+test("21.7: a running instance whose copy cannot report after a restore of etcd says how to get a new copy", (t) => {
+  const cluster = CopyCluster.running({}, 3);
+  const restore = cluster.backUp();
+  cluster.powerOff(cluster.copyHost);
+  restore();
+  cluster.run(15 * MINUTE);
+  t.deepEqual(readyOn(cluster), ["agent0"]);
+  t.regex(cluster.view().copies[0]!.problem!, /^etcd was restored.*mesarch data accept \/web 0$/);
+  t.deepEqual(cluster.act(accept, 0), [0]);
+  cluster.run(15 * MINUTE);
+  t.like(cluster.view().copies, [{ host: "agent2", state: "current" }]);
+});
+
 test("a replaced volume is not started while its successor's instance may be running", (t) => {
   const start = (): [CopyCluster, string] => {
     const cluster = recovered();
