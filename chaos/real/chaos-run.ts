@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Wants } from "./actors/player.ts";
 import { LAUNCH_MODES } from "./actors/launch-modes.ts";
 import { IMPATIENT, pacesOf } from "./expectations.ts";
-import { findFakeTime } from "./host/tools.ts";
+import { find, findFakeTime, MissingTool, type Tool } from "./host/tools.ts";
 import { monotonicMs } from "./monotonic.ts";
 import { allFaults, obstacle } from "./nemesis/catalogue.ts";
 import type { FaultKind } from "./nemesis/fault.ts";
@@ -37,12 +37,16 @@ const WANTS: { readonly [W in Workload]: Wants } = {
     reconcileEveryMs: 5_000,
     forgetsAck: 0,
     volumes: 0.7,
+    destroysBusyVolume: true,
     maintenance: true,
   },
 };
 
 /** The host's own containerd is not to be broken, and what is swapped out is still taken. */
 const WITH_IMAGES = ["--containerd=own", "--cgroups-limit-swap"];
+
+/** Without these programs, every container fails to start and is retried as a new task, so the run would test none. */
+const NEEDED_TOOLS: { readonly [W in Workload]?: readonly Tool[] } = { containers: ["runc"], images: ["runc", "containerd"] };
 
 /** The faults of a run. Throws an Error for one that this machine cannot do. */
 function faultsOf({ nemesis }: ChaosOrder, abilities: Stage["abilities"]): FaultKind[] {
@@ -59,6 +63,7 @@ function faultsOf({ nemesis }: ChaosOrder, abilities: Stage["abilities"]): Fault
 /** Resolves with the exit code. */
 export async function chaosRun(order: ChaosOrder, performance: Performance): Promise<number> {
   const { stage, signal } = performance;
+  for (const tool of NEEDED_TOOLS[order.workload] ?? []) if (find(tool) === undefined) throw new MissingTool(tool);
   const kinds = faultsOf(order, stage.abilities);
   /** What was asked for by name, and had its turn. */
   const demanded = new Set<string>();

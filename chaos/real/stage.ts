@@ -12,6 +12,7 @@ import { type ClusterSize, nodesOf } from "./cluster/cluster.ts";
 import { makeNamespaces, namespaces, type NamespacePlan, OBSERVER } from "./cluster/namespaces.ts";
 import { loopback, type Network } from "./cluster/network.ts";
 import { type Ability, PREVIOUS, probe } from "./host/abilities.ts";
+import { pathWithUnpackedTools } from "./host/tools.ts";
 import { prepareReport } from "./history-files.ts";
 import { commandOf, type RunOrder } from "./orders.ts";
 
@@ -68,7 +69,8 @@ async function set(order: RunOrder, report: string, belongings: Belongings): Pro
 function perform(main: string, { namespaces: plan }: Stage, belongings: Belongings, args: readonly string[]): Promise<number> {
   const enter = plan === undefined ? [] : namespaces(plan).enter(OBSERVER);
   const [program, ...rest] = [...enter, process.execPath, "--disable-warning=ExperimentalWarning", main, ...args] as [string, ...string[]];
-  const child = spawn(program, rest, { stdio: "inherit", env: { ...process.env, [STAGE_VARIABLE]: belongings.directory } });
+  const env = { ...process.env, PATH: pathWithUnpackedTools(), [STAGE_VARIABLE]: belongings.directory };
+  const child = spawn(program, rest, { stdio: "inherit", env });
   // It heals and ends; a terminal's interrupt reaches it anyway.
   const pass = (signal: NodeJS.Signals): void => void child.kill(signal);
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;

@@ -3,6 +3,7 @@ import { execFile, spawn } from "node:child_process";
 import { accessSync, constants } from "node:fs";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
+import { SYSTEM_PATH } from "../../../src/util/programs/environment.ts";
 
 const packages = {
   bash: "bash",
@@ -22,12 +23,17 @@ const packages = {
   tar: "tar",
   etcd: "etcd-server",
   etcdctl: "etcd-client",
+  runc: "runc",
+  containerd: "containerd",
 } as const;
 
 export type Tool = keyof typeof packages;
 
 /** The system's own first, which the path of a plain account leaves out: npm's packages have programs of the same names. */
 const DIRECTORIES = ["/usr/sbin", "/usr/bin", "/sbin", "/bin", "/usr/local/sbin", ...(process.env["PATH"] ?? "").split(delimiter)];
+
+/** The directories into which scripts/install/test-tools.sh unpacks runc and containerd. */
+const UNPACKED = ["usr/bin", "usr/sbin"].map((directory) => join(import.meta.dirname, "../../../.tools", directory));
 
 const LIBFAKETIME = ["/usr/lib/x86_64-linux-gnu", "/usr/lib/aarch64-linux-gnu", "/usr/lib", "/usr/local/lib"].map((directory) => join(directory, "faketime/libfaketime.so.1"));
 
@@ -36,6 +42,11 @@ const PATIENCE_MS = 20_000;
 
 export function packageOf(tool: Tool): string {
   return packages[tool];
+}
+
+/** Returns the PATH of a run and its daemons. Installed programs take precedence over unpacked ones. */
+export function pathWithUnpackedTools(): string {
+  return [process.env["PATH"] || SYSTEM_PATH, ...UNPACKED].join(delimiter);
 }
 
 export function find(tool: Tool): string | undefined {
