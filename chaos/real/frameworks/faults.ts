@@ -3,27 +3,32 @@ import { setTimeout as delay } from "node:timers/promises";
 import { until } from "../nemesis/comebacks.ts";
 import { type FaultKind, NobodyToStrike, type Struck, type World } from "../nemesis/fault.ts";
 import type { Instance, Instances } from "./instances.ts";
+import { untilTaskStops } from "./services-workload.ts";
 
 export const FRAMEWORK_NAMES = ["services", "cron"] as const;
 export type FrameworkName = (typeof FRAMEWORK_NAMES)[number];
 
 const VERBS = ["kill", "stop", "freeze", "kill-all", "kill-writing"] as const;
-export const FRAMEWORK_FAULT_NAMES: readonly string[] = FRAMEWORK_NAMES.flatMap((name) => VERBS.map((verb) => `${verb}-${name}`));
+const KILL_STOPPING = "kill-stopping-services";
+export const FRAMEWORK_FAULT_NAMES: readonly string[] = [...FRAMEWORK_NAMES.flatMap((name) => VERBS.map((verb) => `${verb}-${name}`)), KILL_STOPPING];
 
 const SHORT = [1_000, 4_000] as const;
 /** Longer than a standby waits before it takes over. */
 const PAST_TAKEOVER = [6_000, 10_000] as const;
 /** Long enough for several changes to queue up behind the write in flight. */
 const BACKLOG_MS = 2_000;
+/** Long enough to store a stop, and well below the 2.5 s after which the framework kills the task. */
+const STORE_MS = 500;
 
 /** `instancesOf` is called only when a fault strikes. */
 export function frameworkFaults(instancesOf: (name: FrameworkName) => Instances): FaultKind[] {
-  return FRAMEWORK_NAMES.flatMap((name) => {
-    const active = (): Instance => {
-      const instance = instancesOf(name).active;
-      if (instance === undefined) throw new NobodyToStrike(`active instance of ${name}`);
-      return instance;
-    };
+  const activeOf = (name: FrameworkName): Instance => {
+    const instance = instancesOf(name).active;
+    if (instance === undefined) throw new NobodyToStrike(`active instance of ${name}`);
+    return instance;
+  };
+  const common = FRAMEWORK_NAMES.flatMap((name): FaultKind[] => {
+    const active = (): Instance => activeOf(name);
     const fault = (verb: (typeof VERBS)[number], about: string, lastsMs: FaultKind["lastsMs"], strike: FaultKind["strike"]): FaultKind => ({
       name: `${verb}-${name}`,
       about: `${about} of the ${name} framework`,
@@ -43,6 +48,20 @@ export function frameworkFaults(instancesOf: (name: FrameworkName) => Instances)
       },
     ];
   });
+  const killStopping: FaultKind = {
+    name: KILL_STOPPING,
+    about: "KILL, while an update stops a task, to the active instance of the services framework",
+    needs: [],
+    lastsMs: SHORT,
+    answersAfter: "strike",
+    alone: true,
+    async strike() {
+      if (!(await untilTaskStops(() => instancesOf("services").active?.url))) throw new NobodyToStrike("instance of services that stops a task");
+      await delay(STORE_MS);
+      return end([activeOf("services")], "SIGKILL");
+    },
+  };
+  return [...common, killStopping];
 }
 
 async function end(instances: readonly Instance[], signal: "SIGKILL" | "SIGTERM"): Promise<Struck> {

@@ -36,7 +36,7 @@ export const frameworkBugs: readonly PlantedBug[] = [
     find: "if (stopReason !== undefined) instance.killAt =",
     replace: "if (false) instance.killAt =",
     breaks: ["I43"],
-    run: run("kill-services,stop-services"),
+    run: run("kill-stopping-services"),
   },
   {
     name: "services: a change is confirmed before it is stored, even by an instance that was replaced",

@@ -29,6 +29,10 @@ const HEALTH_CHECK = {
 const DEPLOYMENT_MS = 120_000;
 /** Tasks that the framework has no record of are killed after the deployment, and then fall silent. */
 const AFTERMATH_MS = 5_000;
+/** The services whose tasks end only when they are killed. */
+const UPDATED_SERVICES = ["in-place", "surge"];
+const POLL_MS = 150;
+const POLL_TIMEOUT_MS = 1_000;
 
 export function servicesWorkload({ api, recorder, chance, witnesses }: WorkloadContext): FrameworkWorkload {
   const strategy = (minimumHealthCapacity: number, maximumOverCapacity: number): object => ({
@@ -105,4 +109,31 @@ export function servicesWorkload({ api, recorder, chance, witnesses }: WorkloadC
       }
     },
   };
+}
+
+/**
+ * Resolves with true as soon as a task that was ready in the previous poll is stopping, or with false after a timeout. The framework
+ * delays the kill of such a task. `activeUrl` returns undefined during a takeover.
+ */
+export function untilTaskStops(activeUrl: () => string | undefined): Promise<boolean> {
+  let ready = new Set<string>();
+  return until(async () => {
+    await delay(POLL_MS);
+    const url = activeUrl();
+    const instances = url === undefined ? [] : (await Promise.all(UPDATED_SERVICES.map((service) => readInstances(url, service)))).flat();
+    const hasStopped = instances.some(({ taskId, stopReason }) => stopReason !== undefined && ready.has(taskId));
+    ready = new Set(instances.flatMap(({ taskId, isReady, stopReason }) => (isReady && stopReason === undefined ? [taskId] : [])));
+    return hasStopped;
+  });
+}
+
+/** Returns no instances if the framework does not respond in time. */
+async function readInstances(url: string, service: string): Promise<ServiceDetails["instances"]> {
+  try {
+    const response = await fetch(`${url}/mesarch/v1/services/${service}`, { signal: AbortSignal.timeout(POLL_TIMEOUT_MS) });
+    const details = (await response.json()) as ServiceDetails;
+    return response.ok ? details.instances : [];
+  } catch {
+    return [];
+  }
 }
