@@ -30,7 +30,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   { ...resourceBugs.operationAppliedTwice, run: onVolumes("kill-leader", 60) },
   { ...resourceBugs.volumeDestroyedInUse, run: onVolumes("kill-leader", 40) },
-  { ...resourceBugs.limitForgotten, run: onVolumes("kill-leader", 60) },
+  { ...resourceBugs.limitForgotten, run: onVolumes("kill-leader", 30) },
   {
     ...resourceBugs.drainForgotten,
     // The framework of a real run always returns, and its subscription would resume the drain.

@@ -8,9 +8,10 @@ import { commandTask, fits, isTerminal, type Offer, type TaskInfo, TaskState, ta
 import { ContainerInfo, ContainerInfo_Type, Image_Type, type OperationStatus, Volume_Mode } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Recorder } from "../../history/recorder.ts";
 import type { Chance } from "../../sim/chance.ts";
-import { VolumeWorkload } from "../../sim/volume-workload.ts";
+import { type VolumeStep, VolumeWorkload } from "../../sim/volume-workload.ts";
 import { imageFiles, mountedPrograms } from "../cluster/images.ts";
 import { WITNESS_CPUS } from "../cluster/programs.ts";
+import { BUSY_BEATS, BusyVolume } from "./busy-volume.ts";
 import type { KnownTask } from "./recall.ts";
 import { type Framework, RecordedSession } from "./recorded-session.ts";
 import { prepareLaunch, EXECUTOR_RESOURCES, type LaunchMode } from "./launch-modes.ts";
@@ -36,6 +37,8 @@ export interface Wants {
   readonly stormEvery?: number;
   /** The share of jobs that operate on reservations and volumes instead. The framework then needs a role. */
   readonly volumes?: number;
+  /** It also tries to destroy a shared volume that a task is using. The framework then needs a role. */
+  readonly destroysBusyVolume?: true;
   /** An operator sets quota, drains agents and takes machines down. */
   readonly maintenance?: true;
 }
@@ -81,6 +84,7 @@ export class Player {
   readonly #tasks: Map<string, KnownTask>;
   readonly #offers = new Map<string, { readonly offer: Offer; readonly since: number }>();
   readonly #volumes: VolumeWorkload;
+  readonly #busyVolume: BusyVolume | undefined;
   #session: RecordedSession | undefined;
   /** The last one, for now. */
   #unacknowledged: TaskStatus | undefined;
@@ -90,12 +94,16 @@ export class Player {
   #working = true;
   /** A recovery lasts until the next launch (I28), so a new leader gets a job even if the framework has enough of them. */
   #needsProbeJob = false;
+  /** Single jobs rarely add up to the quota limit on a slow machine, so one offer of a new leader is filled with jobs (I42). */
+  #needsBurst = false;
   #over = false;
 
   constructor(options: PlayerOptions) {
     this.#options = options;
     this.#tasks = new Map(options.known.map((task) => [task.id, task]));
-    this.#volumes = new VolumeWorkload(options.framework.roles?.[0] ?? "*", options.prefix, options.chance, true);
+    const role = options.framework.roles?.[0] ?? "*";
+    this.#volumes = new VolumeWorkload(role, options.prefix, options.chance, true);
+    this.#busyVolume = options.wants.destroysBusyVolume === true ? new BusyVolume(role, options.prefix) : undefined;
   }
 
   get id(): string {
@@ -141,7 +149,7 @@ export class Player {
         if (open.length > 0) this.#session.reconcile(open);
         for await (const event of this.#session.events()) {
           if (event.type === "offers") for (const offer of event.offers) this.#offers.set(offer.id?.value ?? "", { offer, since: performance.now() });
-          if (event.type === "leaderChanged") this.#needsProbeJob = this.#options.wants.jobs > 0;
+          if (event.type === "leaderChanged") this.#leaderChanged();
           if (event.type === "rescinded") for (const id of event.offerIds) this.#offers.delete(id);
           if (event.type === "update") this.#updated(event.status);
           if (event.type === "operationUpdate") this.#operationUpdated(event.status);
@@ -192,6 +200,12 @@ export class Player {
     return ms === undefined ? undefined : setInterval(() => this.#working && act(), ms);
   }
 
+  #leaderChanged(): void {
+    const { jobs, maintenance } = this.#options.wants;
+    this.#needsProbeJob = jobs > 0;
+    this.#needsBurst = maintenance === true;
+  }
+
   #tick(): void {
     const { wants, chance } = this.#options;
     if (this.#session?.subscribed !== true) return;
@@ -201,13 +215,25 @@ export class Player {
     let job = this.#working && (jobs < wants.jobs || this.#needsProbeJob);
     for (const [id, { offer, since }] of this.#offers) {
       const room = fits(offer, largest);
-      if (room > 0 && services > 0) {
+      const destroy = this.#working ? this.#busyVolume?.destroyOperation(offer, performance.now()) : undefined;
+      if (destroy !== undefined) {
+        this.#offers.delete(id);
+        this.#session.operate(offer, [destroy]);
+      } else if (room > 0 && services > 0) {
         const count = Math.min(room, services, BATCH);
         services -= count;
         this.#launch(offer, room, Array.from({ length: count }, () => this.#newTask(true, offer)));
+      } else if (room > 0 && this.#working && this.#needsBurst) {
+        this.#needsBurst = false;
+        job = false;
+        // The limit is below this sum, so a correct leader offers less room.
+        const count = Math.min(room, wants.services + wants.jobs);
+        this.#launch(offer, room, Array.from({ length: count }, () => this.#newTask(false, offer)));
       } else if (room > 0 && job) {
         job = false;
-        if (!(chance.happens(wants.volumes ?? 0) && this.#operate(offer))) this.#launch(offer, room, [this.#newTask(false, offer)]);
+        const busyStep = this.#busyVolume?.launchStep(offer);
+        if (busyStep !== undefined) this.#busyVolume!.launched(this.#launchOnVolume(offer, busyStep, BUSY_BEATS), offer);
+        else if (!(chance.happens(wants.volumes ?? 0) && this.#operate(offer))) this.#launch(offer, room, [this.#newTask(false, offer)]);
       } else if (performance.now() - since > HOLD_MS) {
         this.#offers.delete(id);
         this.#session.decline(offer, chance.between(0.1, 0.5));
@@ -232,13 +258,18 @@ export class Player {
     const { operations, volume } = step;
     this.#offers.delete(offer.id?.value ?? "");
     if (volume === undefined) this.#session!.operate(offer, operations);
-    else {
-      const task = this.#newTask(false, offer);
-      task.resources.push(volume);
-      task.command!.environment!.variables.push({ name: "VOLUME", value: volume.disk!.volume!.containerPath });
-      this.#session!.launch(offer, [task], undefined, operations);
-    }
+    else this.#launchOnVolume(offer, { operations, volume });
     return true;
+  }
+
+  /** Returns the id of the task. */
+  #launchOnVolume(offer: Offer, { operations, volume }: Required<VolumeStep>, beats?: number): string {
+    this.#offers.delete(offer.id?.value ?? "");
+    const task = this.#newTask(false, offer, beats);
+    task.resources.push(volume);
+    task.command!.environment!.variables.push({ name: "VOLUME", value: volume.disk!.volume!.containerPath });
+    this.#session!.launch(offer, [task], undefined, operations);
+    return task.taskId!.value!;
   }
 
   #operationUpdated(status: OperationStatus): void {
@@ -294,6 +325,8 @@ export class Player {
     if (task !== undefined) {
       task.state = status.state ?? TaskState.TASK_STAGING;
       if (isTerminal(task.state) || task.state === TaskState.TASK_UNKNOWN) this.#tasks.delete(task.id);
+      if (task.state === TaskState.TASK_RUNNING) this.#busyVolume?.running(task.id, performance.now());
+      if (!this.#tasks.has(task.id)) this.#busyVolume?.ended(task.id);
     }
     if ((status.uuid?.length ?? 0) === 0) return;
     if (this.#options.chance.happens(this.#options.wants.forgetsAck)) this.#unacknowledged = status;
