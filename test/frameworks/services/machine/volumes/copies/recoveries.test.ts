@@ -358,7 +358,7 @@ test("after a restore of etcd, an unchanged index continues once its copy has re
   }
 });
 
-test("21.7: a running instance whose copy cannot report after a restore of etcd says how to get a new copy", (t) => {
+test("21.7: if a copy cannot report after a restore of etcd, the status of its running instance has the remedy", (t) => {
   const cluster = CopyCluster.running({}, 3);
   const restore = cluster.backUp();
   cluster.powerOff(cluster.copyHost);
