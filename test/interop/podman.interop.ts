@@ -24,7 +24,7 @@ const SETTLING_MS = 5_000;
 
 let cluster: AppCluster;
 let engines: readonly [Podman, Mesarch];
-/** Of each project that has run to its end. */
+/** There is an entry for each project that has run to its end. */
 const results: { readonly lines: readonly string[]; readonly output: string }[] = [];
 
 ava.before(async (t) => {

@@ -22,7 +22,7 @@ export interface Versions {
   /** The image that the directory got last. */
   readonly base: FileList;
   readonly next: FileList;
-  /** What the directory has at the paths of those two. */
+  /** The directory's files at the paths of those two lists. */
   readonly current: FileList;
 }
 

@@ -38,7 +38,7 @@ export interface StoreContent {
   readonly listed: ReadonlyMap<string, StoredVolume>;
   /** All mounts of the store. */
   readonly uses: readonly VolumeUse[];
-  /** What a deployed mount of this volume has. */
+  /** The settings of a deployed mount of this volume. */
   readonly deployed: Fill | undefined;
 }
 

@@ -20,7 +20,7 @@ export async function pollWhileActive<T>(
   return response;
 }
 
-/** An instance that is cut off refuses at once, so that the agent tries another one. */
+/** An instance that is cut off refuses immediately, so that the agent tries another one. */
 export function readAgentPoll<T>(active: Services | undefined, { method, body }: ApiRequest, maxBytes: number, read: (fields: Fields) => T): T {
   if (method !== "POST" || body.length > maxBytes) throw new MesarchError("invalid", `send a POST of at most ${maxBytes} bytes`);
   if (active === undefined || active.isCutOff) throw notActive();
