@@ -22,7 +22,9 @@ export class RemoteModule extends LocalProcess {
   /** `wrapper` is a command that takes Node's command line as its last arguments. */
   constructor(wrapper: readonly string[], url: string) {
     super();
-    const command = [...wrapper, process.execPath, "--disable-warning=ExperimentalWarning", "--import", RESOLVE_SOURCES, "--eval", SERVE, url];
+    // The guest of scripts/guest gets a bundle, and has no checkout.
+    const preload = url.endsWith(".mjs") ? [] : ["--import", RESOLVE_SOURCES];
+    const command = [...wrapper, process.execPath, "--disable-warning=ExperimentalWarning", ...preload, "--eval", SERVE, url];
     const { NODE_COMPILE_CACHE, PATH } = process.env;
     const child = this.spawn({ command, env: { NODE_COMPILE_CACHE, PATH }, channel: true });
     for (const output of [child.stdout!, child.stderr!]) output.on("data", (chunk: Buffer) => process.stderr.write(chunk));
