@@ -1,4 +1,5 @@
 /** Three secured hosts with journaled disks of their own, and a webhook that receives their notifications. They run no containers. */
+import { join } from "node:path";
 import type { Notification } from "../../../src/frameworks/services/features/notifications/channels/notification.ts";
 import type * as Client from "../../support/app-cluster/client.ts";
 import { CONFIGS } from "../../support/app-cluster/cluster.ts";
@@ -25,6 +26,9 @@ export class DiskCluster extends HostCluster {
     await using onFailure = new AsyncDisposableStack();
     const cluster = onFailure.use(new DiskCluster(await isolatedHosts(4, { diskMebibytes: DISK_MEBIBYTES })));
     await cluster.setUp({ ...CONFIGS, agent: AGENT }, ["cron", "ingress"], "--network-range none");
+    // A journaled disk is not mounted while its host is off, so the admin needs a copy of the identity.
+    cluster.outside.write("/root/identity.pem", await cluster.hosts[0]!.sh("cat /root/.config/mesarch/identity.pem"));
+    await cluster.admin.connect(cluster.addresses, cluster.hosts[0]!.disk, join(cluster.outside.disk, "root/identity.pem"));
     const { address } = cluster.outside;
     await cluster.hosts[0]!.sh(`mesarch network restrict --allow ${address}`);
     await cluster.hosts[0]!.sh(`mesarch notify add team --webhook ${await cluster.#webhook.start(address)}`);

@@ -16,9 +16,8 @@ let services: ApiClient;
 let disk: string;
 
 /** Uses the credentials on the disk of the host that ran `mesarch setup`. */
-export function connect(masters: readonly string[], firstDisk: string): void {
+export function connect(masters: readonly string[], firstDisk: string, identity = join(firstDisk, "root/.config/mesarch/identity.pem")): void {
   disk = firstDisk;
-  const identity = join(disk, "root/.config/mesarch/identity.pem");
   operator = new OperatorClient({ masters, identity, timeoutMs: TIMEOUT_MS });
   services = new ApiClient({ name: "services", operator, identity, timeoutMs: TIMEOUT_MS });
 }
