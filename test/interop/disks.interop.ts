@@ -50,11 +50,14 @@ async function fill(host: IsolatedHost, leftMebibytes = 0): Promise<void> {
 /** Root also takes every block that becomes free. Resolves when the disk is full. */
 async function keepFull(host: IsolatedHost): Promise<void> {
   await host.sh(`touch /run/filling
-    (while [ -e /run/filling ]; do cat /dev/zero >> ${FILLER} || sleep 0.2; done) < /dev/null > /dev/null 2>&1 &`);
+    flock /run/filling.lock sh -c 'while [ -e /run/filling ]; do cat /dev/zero >> ${FILLER} || sleep 0.2; done' < /dev/null > /dev/null 2>&1 &`);
   await eventually("a full disk", async () => (await availableMebibytes(host)) === 0);
 }
 
-const makeRoom = (host: IsolatedHost): Promise<string> => host.sh(`rm -f /run/filling; [ ! -e ${FILLER} ] || : > ${FILLER}`);
+/** Waits for the last write of `keepFull`, which would otherwise fill the disk again. */
+async function makeRoom(host: IsolatedHost): Promise<void> {
+  await host.sh(`rm -f /run/filling; flock /run/filling.lock true; [ ! -e ${FILLER} ] || : > ${FILLER}`);
+}
 
 scenario("the writer's disk fills: volumes and etcd keep working, and the team is told", async (t) => {
   const { writer, since } = t.context;
