@@ -6,6 +6,7 @@ import { workPaths } from "../checkpoint/paths.ts";
 import { ControlGroups } from "../containers/cgroups/control-groups.ts";
 import { isHostShuttingDown, stopRuns } from "../containers/systemd/shutdown.ts";
 import { TaskScope, type TaskScopeOptions } from "../containers/systemd/task-scope.ts";
+import { findWatcher } from "../networks/isolation/watcher.ts";
 import { findOwnDaemon } from "../util/own-daemon.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { CompiledAgentOptions } from "./agent-start-options.ts";
@@ -13,13 +14,15 @@ import type { CompiledAgentOptions } from "./agent-start-options.ts";
 /** Returns undefined if tasks get no control groups. Call it before anything that runs tasks joins `scope`, so that they stop after it. */
 export async function openControlGroups(options: CompiledAgentOptions, scope: Scope, clock: Clock, log: Logger): Promise<ControlGroups | undefined> {
   const { controlGroup, commonLimits, resources, gpus, timings } = options;
-  const { root: workDirectory, runs, launched, images, unbound } = workPaths(options.workDirectory);
+  const { root: workDirectory, runs, launched, images, unbound, networkRules } = workPaths(options.workDirectory);
   // An agent that offers more processors than its host has must not starve the host's services.
   const cpus = Math.min(resources.scalar("cpus") / 1000, availableParallelism());
   const memoryBytes = Math.round((resources.scalar("mem") / 1000) * 1024 * 1024);
   const tasks = { workDirectory, runs, launched, cpus, memoryBytes, defaultGraceMs: timings.killGraceMs };
   const unit = controlGroup !== undefined && TaskScope.isPossible ? await startScope(tasks, log) : undefined;
-  if (unit !== undefined) scope.run((signal) => unit.supervise(() => [images, unbound].flatMap((each) => findOwnDaemon(each) ?? []), clock, signal));
+  const findHelpers = async (): Promise<number[]> =>
+    [findOwnDaemon(images), findOwnDaemon(unbound), (await findWatcher(networkRules))?.pid].filter((pid) => pid !== undefined);
+  if (unit !== undefined) scope.run((signal) => unit.supervise(findHelpers, clock, signal));
   else {
     scope.defer(async () => {
       if (await isHostShuttingDown()) await stopRuns(tasks);

@@ -4,7 +4,7 @@
  *     mesarch.slice                      has the CPU weight and the protected memory of all tasks
  *     └── mesarch-tasks-<hash>.scope     transient and delegated; one per work directory
  *         ├── keeper                     keeper.sh
- *         ├── monitors                   the monitors, and the agent's own containerd
+ *         ├── monitors                   the monitors, and the agent's helpers: containerd, Unbound and the isolation's watcher
  *         └── mesarch/<run id>           see control-groups.ts
  *
  * The agent's own unit thus stays empty between restarts. Before version 254, systemd cannot even start a service whose group has
@@ -25,6 +25,7 @@ import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
 import { runProgram } from "../../../util/programs/run-program.ts";
 import type { DelegatedUnit } from "../cgroups/control-groups.ts";
 import { groupPath, members, weightOf } from "../cgroups/hierarchies.ts";
+import { childrenOf } from "../host/process-identity.ts";
 import { quote } from "../monitor/launch-script.ts";
 import { hasSystemd, type ShutdownOptions, stopRunsSource } from "./shutdown.ts";
 
@@ -90,10 +91,10 @@ export class TaskScope implements DelegatedUnit {
     }
   }
 
-  /** Until the signal fires, restarts a keeper that was killed, and adopts the processes that `findHelpers` returns. */
-  async supervise(findHelpers: () => readonly number[], clock: Clock, signal: AbortSignal): Promise<void> {
+  /** Until the signal fires, restarts a keeper that was killed, and adopts the processes that `findHelpers` returns, with their descendants. */
+  async supervise(findHelpers: () => Promise<readonly number[]>, clock: Clock, signal: AbortSignal): Promise<void> {
     const adoptHelper = async (): Promise<void> => {
-      for (const pid of findHelpers()) await this.adopt(pid);
+      for (const pid of await findHelpers()) await this.#adoptTree(pid);
     };
     try {
       for (;;) {
@@ -105,6 +106,12 @@ export class TaskScope implements DelegatedUnit {
     } finally {
       await adoptHelper();
     }
+  }
+
+  /** The parent moves first, so a child that it starts afterwards inherits the new group. */
+  async #adoptTree(pid: number): Promise<void> {
+    await this.adopt(pid);
+    for (const child of childrenOf(pid)) await this.#adoptTree(child);
   }
 
   async #start(): Promise<void> {

@@ -136,7 +136,7 @@ export class RulesWatcher {
 }
 
 /** Finds the process that has the directory's lock. It leads the watcher's process group. */
-async function findWatcher(directory: string): Promise<{ readonly pid: number; readonly command: readonly string[] } | undefined> {
+export async function findWatcher(directory: string): Promise<{ readonly pid: number; readonly command: readonly string[] } | undefined> {
   const locked = await stat(directory).catch(() => undefined);
   if (locked === undefined) return undefined;
   const locks = await readFile("/proc/locks", "utf8").catch(() => "");
