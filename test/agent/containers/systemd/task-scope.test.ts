@@ -23,7 +23,7 @@ test("with cgroup v1, monitors join no hierarchy that only a container runtime h
 test("a stopping agent moves each helper into the scope, and then its descendants", async (t) => {
   await using host = await ProcessHost.make();
   const helper = spawn("sh", ["-c", "sh -c 'sleep 600 & echo $$ $!; wait' & wait"], { detached: true });
-  t.teardown(() => process.kill(-helper.pid, "SIGKILL"));
+  t.teardown(() => process.kill(-helper.pid!, "SIGKILL"));
   const [line] = await once(helper.stdout, "data");
   const scope = new TaskScope({ workDirectory: host.directory }, join(host.directory, "cgroup"));
   const adopted = [];
