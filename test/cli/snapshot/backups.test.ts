@@ -172,7 +172,9 @@ test("the copy command keeps its quotes and variables, must use the file, and is
 });
 
 test("the copy command is not in the process list, nor in the environment of its programs", async (t) => {
-  const { root, after, status } = await setUp(t, 'password=hunter2; ps -ww -o args= -p $$ > seen; env >> seen; cp "$1" copy');
+  // A minimal Linux has no ps, and macOS has no /proc.
+  const printArguments = "{ cat /proc/$$/cmdline || ps -ww -o args= -p $$; }";
+  const { root, after, status } = await setUp(t, `password=hunter2; ${printArguments} > seen; env >> seen; cp "$1" copy`);
   await after(0);
   t.is(status().state, "ok");
   t.regex(readFileSync(join(root, "seen"), "utf8"), /backup-copy/);
