@@ -12,7 +12,7 @@ export function addressReuse(evidence: Evidence): readonly Verdict[] {
   const hostTables = [...Map.groupBy(evidence.of("stableTable"), ({ value }) => value.host).values()];
   for (const reuse of evidence.of("addressReused")) {
     const { task, address, earlierTask } = reuse.value;
-    if (serviceOf(task) === serviceOf(earlierTask) || wasRestoredSinceStart(evidence, reuse)) continue;
+    if (serviceOf(task) === serviceOf(earlierTask) || wasRestoredSinceStart(evidence, reuse) || isOnNewAgent(evidence, reuse)) continue;
     tally.tested();
     for (const tables of [ingressTables, ...hostTables]) {
       // A table that was on its way takes effect later.
@@ -26,6 +26,12 @@ export function addressReuse(evidence: Evidence): readonly Verdict[] {
 
 function serviceOf(task: string): string {
   return task.slice(0, task.lastIndexOf("."));
+}
+
+/** An agent that is marked gone loses its holds. Its host can return as a new agent, with the same ports and addresses (rule 28.5). */
+function isOnNewAgent(evidence: Evidence, { value }: Reuse): boolean {
+  const [earlier, current] = [value.earlierTask, value.task].map((task) => evidence.updates(task)[0]?.value.agent);
+  return earlier !== undefined && current !== undefined && earlier !== current;
 }
 
 /** A backup may lack a sender. */

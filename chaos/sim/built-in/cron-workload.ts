@@ -3,7 +3,7 @@ import { documentOf } from "../../../src/frameworks/common/documents/document.ts
 import { Cron, cronInfo } from "../../../src/frameworks/cron/cron.ts";
 import { readJob } from "../../../src/frameworks/cron/jobs/read-job.ts";
 import { healAt, type Plan } from "../plan.ts";
-import { WALL_START } from "../virtual-time.ts";
+import { type VirtualTime, WALL_START } from "../virtual-time.ts";
 import type { OperatorsWorld } from "../watchers.ts";
 import { Instances } from "./instances.ts";
 import type { CronCommandName } from "./plan.ts";
@@ -26,13 +26,16 @@ const STAGGER_MS = 3_000;
 
 export class CronWorkload implements BuiltInWorkload {
   readonly framework: Instances<Cron>;
+  readonly #time: VirtualTime;
   readonly #healAt: number;
   readonly #periodSeconds: number;
   /** Cron drops old entries when its store is full. */
   readonly #keepsHistory: boolean;
   #hasRunPipeline = false;
+  #parentRequestedAt: number | undefined;
 
   constructor(world: OperatorsWorld, plan: Plan) {
+    this.#time = world.time;
     this.#healAt = healAt(plan);
     this.#keepsHistory = plan.faults.every(({ name }) => name !== "frameworkStoreFull");
     this.#periodSeconds = Math.ceil(this.#healAt / DUE_TIMES / 1_000);
@@ -52,7 +55,7 @@ export class CronWorkload implements BuiltInWorkload {
   give(name: CronCommandName, target: number): void {
     // A kill cancels retries, which the checker expects after each failure.
     const killable = SCHEDULED_JOBS.filter((job) => job.name !== "fails");
-    this.framework.newest.request((cron) => (name === "runJob" ? cron.runNow("parent") : cron.kill(killable[target % killable.length]!.name)));
+    this.framework.newest.request((cron) => (name === "runJob" ? this.#runParent(cron) : cron.kill(killable[target % killable.length]!.name)));
   }
 
   poll(isHealed: boolean): void {
@@ -60,7 +63,7 @@ export class CronWorkload implements BuiltInWorkload {
     this.framework.newest.request(async (cron) => {
       const { last } = cron.view("child")!;
       this.#hasRunPipeline ||= last?.outcome === "succeeded" && last.dueAt > WALL_START + this.#healAt;
-      if (!this.#hasRunPipeline && PIPELINE.every(({ name }) => cron.view(name)!.runs.length === 0)) await cron.runNow("parent");
+      if (!this.#hasRunPipeline && PIPELINE.every(({ name }) => cron.view(name)!.runs.length === 0)) await this.#runParent(cron);
     });
   }
 
@@ -88,6 +91,14 @@ export class CronWorkload implements BuiltInWorkload {
         framework.observe("cronHistory", { job, dueTimes: this.#dueTimes(index), entries: await cron.history(job), policy });
       }
     });
+  }
+
+  /** The checker identifies a run by its due time, so only one is requested in a millisecond. A frozen instance gets its requests together. */
+  async #runParent(cron: Cron): Promise<void> {
+    const now = Math.floor(this.#time.now);
+    if (now === this.#parentRequestedAt) return;
+    this.#parentRequestedAt = now;
+    await cron.runNow("parent");
   }
 
   #dueTimes(jobIndex: number): number[] {
