@@ -188,7 +188,7 @@ function memberOf(instance: Instance): InstanceMember {
     isLaunched: lifecycle !== "waiting",
     // `reviewMove` decides when the new instance of a move counts.
     isReady: isDisplaced ? instance.isReady : instance.isAvailable && instance !== instance.service.move?.to,
-    mayRecover: !isDisplaced && instance.phase === "running" && (instance.wasReady || instance.service.record.proven.includes(runVersion)),
+    mayRecover: instance.phase === "running" && (instance.wasReady || instance.service.record.proven.includes(runVersion)),
     isOutOfContact: isOutOfContact(instance),
     isStopping: lifecycle === "stopping",
     isDisplaced,

@@ -152,7 +152,7 @@ class Planner<M extends Member> {
   /** Stops outdated instances that are not ready. Checks may fail for a common cause, so `missing` of them stay to recover. */
   #stopFailed(failed: readonly Slot<M>[], missing: number): void {
     const reachable = failed.filter(({ outdated }) => outdated?.isOutOfContact !== true);
-    const spared = new Set(reachable.filter(({ outdated }) => outdated?.mayRecover === true).slice(0, missing));
+    const spared = new Set(reachable.filter(({ outdated }) => outdated?.mayRecover === true && !outdated.isDisplaced).slice(0, missing));
     for (const slot of reachable) if (!this.#canMoveFirst(slot) && !spared.has(slot)) this.#stopOutdated(slot);
   }
 

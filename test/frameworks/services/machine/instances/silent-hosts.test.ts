@@ -391,3 +391,13 @@ test("replacements start at a bounded rate, which owners and then their services
     );
   }
 });
+
+test("an update keeps the only instance on a silent host that is being drained, because its replacement is not ready", (t) => {
+  const cluster = running(1, 1);
+  cluster.drain(cluster.agent("agent0"), "safe", SECOND);
+  cluster.cutOff("agent0");
+  t.deepEqual([cluster.instances().length, cluster.listed()], [2, agents(0)]);
+  cluster.command((state) => commands.restart(state, "/web", {}));
+  t.false(stopping(cluster).includes("agent0"));
+  t.deepEqual(cluster.listed(), agents(0));
+});
