@@ -51,6 +51,10 @@ for (const [seed, situation] of [
   [501195, "a release step exceeds its time limit while its agent is frozen"],
   [501315, "an agent with a full disk cannot report an orphan's address"],
   [530751, "an agent returns to a framework that took over while it was unreachable"],
+  [15216140, "the host of a gone agent returns with the addresses that it held"],
+  [15216351, "a frozen cron instance gets two requests for a run"],
+  [15216671, "an update begins while a silent host is being drained"],
+  [15217063, "etcd is down for so long that a new copy cannot report its snapshots"],
 ]) {
   test.serial(`a seed passes in which ${situation}`, async (t) => {
     t.deepEqual((await judge(planOfSeed(seed))).flaws, []);

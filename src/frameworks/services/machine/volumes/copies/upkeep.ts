@@ -61,7 +61,13 @@ function surplusOf(state: State, writer: Writer, viable: readonly CopyRecord[]):
     return copies.filter((copy) => copy !== best && !mayBeBetter(copy) && !hasReplaced(copy));
   }
   const [newest] = copies.filter(({ snapshots }) => snapshots.length > 0).sort(byNewest);
-  return copies.filter((copy) => copy !== newest && !viable.includes(copy) && !hasReplaced(copy));
+  const kept = newest ?? copies.find((copy) => mayHaveFetched(state, copy));
+  return copies.filter((copy) => copy !== kept && !viable.includes(copy) && !hasReplaced(copy));
+}
+
+/** A task keeps fetching while its agent or the masters are out of contact, so a copy can have snapshots that it has not reported. */
+function mayHaveFetched(state: State, { task, problem, agentId }: CopyRecord): boolean {
+  return task !== undefined && problem === undefined && state.now >= (state.copies.unsupported.get(agentId)?.until ?? 0);
 }
 
 /** Data that a recovery has replaced exists only on the host of that recovery. So such a copy stays, even while it is out of service. */

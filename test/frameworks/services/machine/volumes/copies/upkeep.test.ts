@@ -134,6 +134,24 @@ test("a copy is replaced when its host is gone, or has been away for ten minutes
   t.deepEqual([away.total.volumes(), reservedOn(away)], [[], {}]);
 });
 
+test("a new copy whose agent is cut off before it reports a snapshot stays until a better one exists", (t) => {
+  const cluster = new CopyCluster(2);
+  cluster.wait = { side: "source", cause: "share" };
+  cluster.define();
+  cluster.run(20 * SECOND);
+  const away = cluster.copyHost;
+  cluster.setReachable(away, false);
+  cluster.run(11 * MINUTE);
+  t.is(cluster.copyHost, away);
+  cluster.wait = undefined;
+  cluster.addAgent();
+  cluster.run(MINUTE);
+  t.deepEqual(
+    cluster.view().copies.map(({ host, state }) => [host, state]),
+    [["agent2", "current"]],
+  );
+});
+
 test("a safe drain of the copy's host finishes, and only pauses the copy", (t) => {
   const cluster = CopyCluster.running();
   const host = cluster.copyHost;
