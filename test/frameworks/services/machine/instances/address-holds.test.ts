@@ -203,6 +203,25 @@ test("a host's table of stable addresses holds its instances, also after its age
   }
 });
 
+test("after a takeover, the table of an agent that has not polled holds its instances for as long as the agent has any client", (t) => {
+  const site = new Site(2);
+  const on = (host: string): object => ({ networks: [{ name: "cluster" }], constraints: [["hostname", "IS", host]] });
+  site.senders = [];
+  site.apply({ id: "/shop/web", ...on("agent0") });
+  site.apply({ id: "/shop/first", stableAddresses: true, ...on("agent1") });
+  site.pass(12);
+  site.takeOver();
+  site.apply({ id: "/shop/second", stableAddresses: true, ...on("agent1") });
+  site.pass(5);
+  const ended = site.crashWeb();
+  site.command((state) => remove(state, "/shop/first", { force: true }));
+  site.pass(60);
+  t.deepEqual([site.liveTasks("/shop/first"), isHeld(ended)], [[], true]);
+  site.command((state) => remove(state, "/shop/second", { force: true }));
+  site.pass(20);
+  t.deepEqual([isHeld(ended), site.command((state) => state.of(StableState).unheard.byTaskId.size)], [false, 0]);
+});
+
 test("a held port is given out last, but restarts get a fixed port and the only port", (t) => {
   const portsAfter = (ports: string, fields: object): number[] => {
     const site = Site.running(fields, [{ resources: `cpus:8;mem:8192;ports:[${ports}]` }]);

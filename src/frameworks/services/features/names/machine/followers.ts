@@ -57,17 +57,17 @@ function expiredFollowers(state: State): Follower[] {
   const { settings } = state;
   const stable = state.of(StableState);
   const late = [...stable.followers.values().take(EXPIRIES_PER_REPORT)].filter(({ dueAt }) => dueAt + settings.drainMs <= contactTime(state));
-  const { kept = [], expired = [] } = Object.groupBy(late, (follower) => (hasClients(state, follower) ? "kept" : "expired"));
+  const { kept = [], expired = [] } = Object.groupBy(late, (follower) => (hasClients(state, follower.agentId) ? "kept" : "expired"));
   for (const follower of kept) if (stable.followers.delete(follower.id)) stable.followers.set(follower.id, follower);
   return expired;
 }
 
 /** Their tables stay in effect, however late the agent is. */
-function hasClients({ instances }: State, { agentId }: Follower): boolean {
+function hasClients({ instances }: State, agentId: string, exceptTaskId?: string): boolean {
   return instances.byAgent
     .get(agentId)
     .values()
-    .some(({ app }) => app.stableAddresses === true);
+    .some(({ app, record }) => app.stableAddresses === true && record.taskId !== exceptTaskId);
 }
 
 export function isBehind(state: State, follower: Follower, tables: Iterable<FollowedTable> = follower.tables.keys()): boolean {
@@ -103,17 +103,28 @@ export function expectFollower(state: State, instance: Instance): void {
 export function followClient(state: State, status: TaskStatus): void {
   const taskId = status.taskId?.value ?? "";
   const known = state.of(StableState).unheard.byTaskId.get(taskId);
-  if (known !== undefined && (isTerminal(status.state) || status.state === TaskState.TASK_UNKNOWN)) forgetClient(state, known);
-  if (known !== undefined || status.state !== TaskState.TASK_UNREACHABLE) return;
+  if (isTerminal(status.state) || status.state === TaskState.TASK_UNKNOWN) endClient(state, taskId, known?.agentId ?? status.agentId?.value ?? "");
+  if (status.state !== TaskState.TASK_UNREACHABLE) return;
+  if (known !== undefined) return void (known.hasEnded = false);
   const service = state.services.get(serviceIdOfTask(taskId));
   const app = state.instances.byTaskId.get(taskId)?.app ?? (service && currentVersion(service).app);
   const hasTable = app?.stableAddresses === true && app.networks[0]?.mode === "container" && parseCopyTaskId(taskId) === undefined;
   if (hasTable) addClient(state, taskId, status.agentId?.value ?? "", millisecondsOf(status.unreachableTime) ?? state.now);
 }
 
+/** The ended clients of an agent are forgotten when it has no other client, which could have taken over their table. */
+function endClient(state: State, taskId: string, agentId: string): void {
+  const { unheard } = state.of(StableState);
+  const client = unheard.byTaskId.get(taskId);
+  if (client !== undefined) client.hasEnded = true;
+  const clients = unheard.byAgent.get(agentId);
+  if (clients.size === 0 || hasClients(state, agentId, taskId)) return;
+  for (const each of [...clients]) if (each.hasEnded) forgetClient(state, each);
+}
+
 function addClient(state: State, taskId: string, agentId: string, servedAt: number): void {
   const { unheard, keysById } = state.of(StableState);
-  const client = { taskId, agentId, keys: keysById.get(serviceIdOfTask(taskId)) ?? [], servedAt };
+  const client = { taskId, agentId, keys: keysById.get(serviceIdOfTask(taskId)) ?? [], servedAt, hasEnded: false };
   unheard.byTaskId.set(taskId, client);
   unheard.byAgent.add(agentId, client);
   for (const key of client.keys) unheard.byKey.add(key, client);
@@ -133,10 +144,11 @@ export function mayBeInAgentTable(state: State, { taskId, owner, stagedAt }: Hol
   const wasServed = ({ servedAt }: Follower | UnheardClient): boolean => stagedAt <= servedAt;
   // An agent that has restarted without containers does not poll again.
   const counts = (follower: Follower): boolean =>
-    wasServed(follower) && (contactTime(state) < follower.dueAt + state.settings.drainMs || hasClients(state, follower));
+    wasServed(follower) && (contactTime(state) < follower.dueAt + state.settings.drainMs || hasClients(state, follower.agentId));
+  const mayHaveTable = (client: UnheardClient): boolean => wasServed(client) && (!client.hasEnded || hasClients(state, client.agentId));
   return [...new Set([tenantDomain(parentOf(serviceId), owner), ...(keysById.get(serviceId) ?? [])])].some((key) => {
     if (contactTime(state) < RETURN_MS && isTableInUse(state, key)) return true;
-    return unheard.byKey.get(key).values().some(wasServed) || hasOlderTable(state, key, since, counts);
+    return unheard.byKey.get(key).values().some(mayHaveTable) || hasOlderTable(state, key, since, counts);
   });
 }
 

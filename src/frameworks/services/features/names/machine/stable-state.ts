@@ -33,6 +33,8 @@ export interface UnheardClient {
   readonly keys: readonly string[];
   /** It has no table from after this time. */
   readonly servedAt: number;
+  /** Its table can outlast it, because a later container on its agent starts with that table. */
+  hasEnded: boolean;
 }
 
 export class StableState {

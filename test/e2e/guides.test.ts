@@ -1,0 +1,269 @@
+/**
+ * Runs the commands of the guides that need only one machine, on `mesarch dev`. Each test ends with the commands of its page that it has not
+ * run, so a new command in a page fails the test until it is run or listed.
+ */
+import test from "ava";
+import { eventually } from "../support/eventually.ts";
+import { missingProgram } from "../support/host-programs.ts";
+import { isolatedHosts, Isolation } from "../support/isolated-hosts.ts";
+import { Guide, PROGRAMS } from "./guide.ts";
+
+const Host = { missing: Isolation.missing ?? missingProgram("python3", "haproxy") };
+const SERVER = 'exec python3 -m http.server "$PORT"';
+const STAND_INS = {
+  server: SERVER,
+  serve: SERVER,
+  database: "exec sleep infinity",
+  work: "exec sleep infinity",
+  migrate: "echo migrated",
+  simulate: "echo simulated",
+  extract: "echo extracted",
+  "manage.py": 'echo "manage: $1"',
+  "report.sh": "echo the report",
+};
+/** Accepts every notification, and appends it to a file. */
+const RECEIVER = `
+  require("node:http").createServer((request, response) => {
+    request.on("data", (data) => require("node:fs").appendFileSync("/root/received", request.url + " " + data + "\\n"));
+    request.on("end", () => response.end());
+  }).listen(9000, "127.0.0.1");`;
+
+let host, end;
+const sh = (script: string): Promise<string> => host.sh(`. ./exports\n${script}`);
+const json = async (command: string) => JSON.parse(await sh(`mesarch ${command} -o json`));
+const saveService = (text: string): void => host.write("/root/web.yaml", `${text}\n`);
+const replace = (from: string | RegExp, to: string) => (text: string) => text.replace(from, to);
+
+test.before(async (t) => {
+  if (Host.missing) return;
+  t.timeout(300_000);
+  const started = await isolatedHosts(1);
+  [[host], end] = [started.hosts, started.end];
+  await host.provide("haproxy");
+  host.write("/root/exports", "export MESARCH_TEST_TIMEOUT_SCALE=10 MESARCH_TIMEOUT=2m\n");
+  for (const [name, script] of Object.entries(STAND_INS)) host.write(`${PROGRAMS}/${name}`, `#!/bin/sh\n${script}\n`);
+  host.write("/root/receiver.cjs", RECEIVER);
+  await sh(`chmod +x ${PROGRAMS}/*
+    node receiver.cjs > /dev/null 2>&1 &
+    TMPDIR=/var/tmp mesarch dev --etcd 1 --masters 2 --agents 3 > dev.log 2>&1 &`);
+  await eventually("the cluster", () => sh("grep Ctrl-C dev.log || { cat dev.log; false; }"));
+});
+
+test.after.always(() => end?.());
+
+/** `follow` returns the commands that it leaves out. The services that it has deployed are removed afterwards. */
+function guide(name: string, follow: (page: Guide, t) => Promise<string[] | undefined>): void {
+  test.serial.skipIf(Host.missing)(`the commands of docs/${name} work`, async (t) => {
+    t.timeout(600_000);
+    t.teardown(async () => {
+      for (const { id } of (await json("service list")).items) await sh(`mesarch service remove --yes ${id}`);
+    });
+    const page = new Guide(host, name);
+    const leftOut = await follow(page, t);
+    t.deepEqual(page.remaining, leftOut ?? []);
+  });
+}
+
+guide("apps/services.md", async (page) => {
+  page.save("web.yaml", "http.server", replace("python3", "python3 -u"));
+  await page.run("mesarch service apply web.yaml", /3\/3 ready/);
+  await page.run("mesarch service status web", /healthy/);
+  await page.run("mesarch service logs web", /Serving HTTP/);
+  page.save("web.yaml", "http.server", (text) => `${text}env: { TAG: "\${var.TAG}", TIER: "\${var.TIER}" }\n`);
+  host.write("/root/production.env", "TIER=production\nTAG=1.3\n");
+  await page.run("mesarch service apply web.yaml --var TAG=1.4 --env-file production.env", /3\/3 ready/);
+  await sh(`test "$(mesarch service exec web -- sh -c 'echo $TAG $TIER')" = "1.4 production"`);
+  await page.run("mesarch service rollback web", /3\/3 ready/);
+  await page.run("mesarch service scale ID NUMBER", /1\/1 ready/, { values: { ID: "web", NUMBER: "1" } });
+
+  const volume = "container: { volumes: [{ containerPath: data, persistent: { size: 64 } }] }";
+  page.save("shop.yaml", "dependencies: [db]", (text) => text.replaceAll("cmd:", "cpus: 0.1, cmd:").replace("id: db,", `id: db, ${volume},`));
+  await sh("mesarch service apply shop.yaml; mesarch service exec shop/db -- sh -c 'echo order > data/orders'");
+  await page.run("mesarch service run shop/web -- ./manage.py clearsessions", /manage: clearsessions/);
+  await sh("mesarch service remove --yes shop");
+  await page.run("mesarch data kept", /shop\/db/);
+  await page.run("mesarch service restore shop/db", /1\/1 ready/);
+  await sh("mesarch service exec shop/db -- grep order data/orders; mesarch service remove --yes shop/db");
+  await page.run("mesarch data purge shop/db", /destroyed/, { values: { purge: "purge --yes" } });
+  return ["mesarch service run -it shop/web -- bin/rails console"];
+});
+
+guide("apps/releases.md", async (page) => {
+  const version = (command: string) => replace(/container: .*/, `cmd: ${command}\ncpus: 0.1`);
+  page.save("web.yaml", "autoRollback", version("./server"));
+  await page.run("mesarch service apply", /manage: migrate[^]*1\/1 ready/, { values: { apply: "apply web.yaml" } });
+  page.save("web.yaml", "autoRollback", version("./serve"));
+  await sh("mesarch service apply web.yaml");
+  await page.run("mesarch service status shop/web", /healthy/);
+  await page.run("mesarch service events shop/web", /release step/);
+  await page.run("mesarch service rollback shop/web", /1\/1 ready/);
+  await sh("mesarch service remove --yes shop");
+  page.save("shop.yaml", "releaseStep: true", (text) => `${text}  - { id: db, cmd: ./database }\n`.replaceAll("cmd:", "cpus: 0.1, cmd:"));
+  await page.run("mesarch service apply", /migrated/, { values: { apply: "apply shop.yaml" } });
+});
+
+guide("apps/secrets.md", async (page) => {
+  host.write("/root/password.txt", "first\n");
+  await page.run("mesarch secret set db/password < password.txt", /db\/password/);
+  page.save("api.yaml", "id: api", (text) => `${text}cpus: 0.1\n`);
+  await page.run("mesarch service apply api.yaml", /1\/1 ready/);
+  await page.run(`mesarch service run api -- 'test -n "$DB_PASSWORD" && echo set'`, /^set$/m);
+  host.write("/root/password.txt", "second\n");
+  await page.run("mesarch secret set db/password < password.txt", /\/api/);
+  await page.run("mesarch secret list", /^db\/password .* \/api$/m);
+  await page.run("mesarch service restart shop", /1\/1 ready/, { values: { shop: "api" } });
+  await page.run("mesarch secret list", /^db\/password .* -$/m, { soon: true });
+});
+
+guide("apps/cron.md", async (page) => {
+  await page.run("mesarch cron add report --schedule '0 3 * * *' --time-zone Europe/Berlin -- /opt/shop/report.sh", /report/);
+  await page.run("mesarch cron list", /^report /m);
+  await page.run("mesarch cron run report --wait", /succeeded/);
+  await page.run("mesarch cron history report", /succeeded/);
+  await page.run("mesarch cron logs report", /the report/);
+  page.save("jobs.yaml", "name: extract", replace(/command: load --all\n.*/, "command: echo loaded"));
+  await page.run("mesarch cron apply FILE", /extract[^]*load/, { values: { FILE: "jobs.yaml" } });
+  await sh("mesarch cron run extract --wait");
+  await page.run("mesarch cron logs report", /loaded/, { values: { report: "load" }, soon: true });
+});
+
+guide("apps/autoscaling.md", async (page) => {
+  page.save("web.yaml", "cpuPercent", replace("cpus: 0.5", "cpus: 0.1"));
+  await sh("mesarch service apply web.yaml");
+  await page.run("mesarch service list", /2\/2 \(2-10\)/);
+  await page.run("mesarch service status", /autoscale: 2 to 10 instances; CPU .*\(target 70%\)/, { values: { status: "status web" } });
+});
+
+guide("apps/logs.md", async (page) => {
+  saveService("id: web\ncpus: 0.1\ncmd: echo listening; exec sleep infinity");
+  await sh("mesarch service apply web.yaml");
+  await page.run("mesarch service logs web", /listening/);
+  await page.run("mesarch service logs web --since 10m -t", /\dZ listening/);
+  return ["mesarch service logs web --tail 20 --follow"];
+});
+
+guide("apps/spread.md", async (page, t) => {
+  page.save("web.yaml", "instances: 3", (text) => `${text}cpus: 0.1\n`);
+  await sh("mesarch service apply web.yaml");
+  const status = await page.run("mesarch service status web", /3\/3/);
+  t.is(new Set(status.match(/127\.0\.0\.\d/g)).size, 3);
+});
+
+guide("apps/every-host.md", async (page) => {
+  page.save("exporter.yaml", "everyHost", replace(/prometheus-node-exporter.*/, "./server"));
+  await sh("mesarch service apply exporter.yaml");
+  await page.run("mesarch service status node-exporter", /3\/3/);
+  await page.run("mesarch service scale ID 0", /0\/0 ready/, { values: { ID: "node-exporter" } });
+  await page.run("mesarch service scale ID 1", /3\/3/, { values: { ID: "node-exporter" } });
+});
+
+guide("apps/priorities.md", async (page) => {
+  await page.run("mesarch run --priority batch -- ./simulate", /simulated/);
+  await page.run("mesarch role priority analytics batch", /analytics/);
+  await page.run("mesarch role list -o wide", /^analytics .* batch/m);
+  await page.run("mesarch role priority spark batch", /spark/);
+  await page.run("mesarch role priority ROLE inherit", /spark have the priority normal/, { values: { ROLE: "spark" } });
+  return [
+    "spark-submit --conf spark.mesos.role=spark --conf spark.executor.cores=2 …",
+    "mesarch service apply web.yaml",
+    "mesarch run --priority batch --revocable-cpus --cpus 2 -- ./simulate",
+  ];
+});
+
+guide("monitor/causes.md", async (page) => {
+  saveService("id: web\ncpus: 0.1\nmem: 64000000\ncmd: sleep infinity");
+  await page.run("mesarch service apply --dry-run web.yaml", /warning: \/web would wait: not enough memory[^]*\/web: create/);
+  saveService("id: shop/web\ncpus: 0.1\ncmd: echo no database >&2; exit 3");
+  await sh("mesarch service apply web.yaml || true");
+  await page.run("mesarch service status shop/web", /status 3/);
+  await page.run("mesarch service logs shop/web --stderr", /no database/);
+  await page.run("mesarch service events shop/web", /status 3/);
+});
+
+guide("monitor/health.md", async (page) => {
+  await page.run("mesarch status", /^Leader +m\d/m);
+  await page.run("mesarch status --workloads", /^Leader +m\d/m);
+  saveService("id: web\ncpus: 0.1\ncmd: exit 3");
+  await sh("mesarch service apply web.yaml || true");
+  await page.run("mesarch status --workloads", /\/web.*status 3/, { code: 5, soon: true });
+  await page.run("mesarch service events ID", /status 3/, { values: { ID: "web" } });
+  return ["mesarch events --workloads -f"];
+});
+
+guide("monitor/notifications.md", async (page, t) => {
+  host.write("/root/slack-url.txt", "http://127.0.0.1:9000/slack\n");
+  host.write("/root/webhook-url.txt", "http://127.0.0.1:9000/webhook\n");
+  host.write("/root/heartbeat-url.txt", "http://127.0.0.1:9000/heartbeat\n");
+  await page.run("mesarch notify add chat --slack @slack-url.txt", /chat/);
+  await page.run("mesarch notify add ops --webhook @webhook-url.txt", /ops/);
+  await page.run("mesarch notify add alive --heartbeat @heartbeat-url.txt", /alive/);
+  await page.run("mesarch notify test", /^chat .* delivered$/m);
+  t.regex(await sh("cat received"), /^\/slack \{"text":/m);
+  t.regex(await sh("cat received"), /^\/webhook \{"id":/m);
+  await page.run("mesarch notify list", /^ops .* delivered$/m);
+  const mail = "--mail oncall@example.com --smtp smtp://alerts@example.com@mail.example.com --password-file password.txt";
+  host.write("/root/password.txt", "first\n");
+  await page.run(`mesarch notify add oncall ${mail}`, /oncall/, { values: { "@mail.example.com": "@127.0.0.1:9000" } });
+  await sh("for name in oncall chat ops alive; do mesarch notify remove $name; done");
+});
+
+guide("monitor/usage.md", async (page) => {
+  saveService("id: shop/web\ncpus: 0.1\ncmd: sleep infinity");
+  await sh("mesarch service apply web.yaml");
+  await page.run("mesarch service usage shop/web", /^instances +1 /m, { soon: true });
+});
+
+guide("cluster/quota.md", async (page) => {
+  await page.run("mesarch quota set eng --guarantee 'cpus:8;mem:16GiB' --limit 'cpus:32;mem:64GiB'", /eng is updated/, {
+    values: { set: "set --force" },
+  });
+  await page.run("mesarch quota set eng/batch --limit 'cpus:16'", /eng\/batch is updated/);
+  await page.run("mesarch weight set eng 2", /has weight 2/);
+  await page.run("mesarch quota list", /^eng +cpus:8;mem:\S+ +cpus:32;/m);
+  await page.run("mesarch weight list", /^eng +2/m);
+  await page.run("mesarch role list", /^eng\/batch .* cpus:16$/m);
+  await sh("mesarch quota remove eng/batch; mesarch quota remove eng");
+  return ["mesarch agent --resources 'cpus:8;mem:32GiB' --revocable-resources 'cpus:4'", "mesarch framework offers batch"];
+});
+
+guide("cluster/maintenance.md", async (page) => {
+  const hosts = { values: { HOST: "127.0.0.1", host7: "127.0.0.1", host8: "127.0.0.2" } };
+  saveService("id: web\ninstances: 3\ncpus: 0.1\ncmd: sleep infinity");
+  await sh("mesarch service apply web.yaml");
+  await page.run("mesarch agent drain HOST --safe", /is drained/, hosts);
+  await page.run("mesarch agent activate HOST", /is offered again/, hosts);
+  await page.run("mesarch status", /^Leader +m\d/m);
+  await page.run("mesarch agent drain host7 --deadline 10min", /is drained/, hosts);
+  await page.run("mesarch maintenance add host7 host8 --start 2030-01-31T22:00Z --duration 2h", /has 2 machines/, hosts);
+  await page.run("mesarch maintenance list", /127.0.0.1[^]*127.0.0.2/);
+  await page.run("mesarch maintenance status", /127.0.0.2/);
+  await page.run("mesarch maintenance remove host8", /has 1 machine/, hosts);
+  await page.run("mesarch agent drain host7 --safe", /is drained/, hosts);
+  await page.run("mesarch maintenance down host7", /1 machine down/, hosts);
+  await page.run("mesarch maintenance up host7", /1 machine up/, hosts);
+  await page.run("mesarch agent activate host7", /is offered again/, hosts);
+  host.write("/root/schedule.json", '{ "windows": [] }');
+  await page.run("mesarch maintenance set schedule.json", /has 0 machines/);
+  return ["mesarch agent drain host8 --safe"];
+});
+
+guide("cluster/drills.md", async (page) => {
+  // The objectives are so long that the verdicts do not depend on this machine's speed.
+  await page.run("mesarch drill run --kind handover", /Verdict +held/, { values: { handover: "handover --objective 60000" } });
+  await page.run("mesarch drill run --kind crash --rounds 5 --objective 500", /Verdict +held/, { values: { "rounds 5": "rounds 1", 500: "60000" } });
+  await page.run("mesarch drill report", /crash/);
+});
+
+guide("monitor/traces.md", async (page) => {
+  await sh("mesarch leader step-down");
+  const [task] = /run-\w+/.exec(await sh("mesarch run --cpus 0.1 -- true 2>&1"));
+  await page.run("mesarch trace task ID", /launch/, { values: { ID: task } });
+  await page.run("mesarch leader history", /EPOCH/);
+  await page.run("mesarch trace failover EPOCH", /failover/, { values: { EPOCH: (await json("status")).status.epoch } });
+  return ["OTEL_EXPORTER_OTLP_ENDPOINT=http://collector.example:4318 mesarch master"];
+});
+
+guide("monitor/diagnostics.md", async (page) => {
+  await page.run("sudo mesarch doctor", /no backups are scheduled[^]*^0 failures/m, { values: { "sudo ": "" }, code: 5 });
+  await page.run("sudo mesarch debug bundle", /mesarch-debug-.*\.tar\.gz/, { values: { "sudo ": "" } });
+});
