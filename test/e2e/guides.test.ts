@@ -257,9 +257,9 @@ guide("cluster/drills.md", async (page) => {
 guide("monitor/traces.md", async (page) => {
   await sh("mesarch leader step-down");
   const [task] = /run-\w+/.exec(await sh("mesarch run --cpus 0.1 -- true 2>&1"));
-  await page.run("mesarch trace task ID", /launch/, { values: { ID: task } });
-  await page.run("mesarch leader history", /EPOCH/);
-  await page.run("mesarch trace failover EPOCH", /failover/, { values: { EPOCH: (await json("status")).status.epoch } });
+  await page.run("mesarch trace task ID", /mesarch.task.run .*TASK_FINISHED/, { values: { ID: task } });
+  const [epoch] = /(?<=epoch )\d+-\d+/.exec(await sh("mesarch status || true"));
+  await page.run("mesarch trace failover EPOCH", /mesarch.failover/, { values: { EPOCH: epoch } });
   return ["OTEL_EXPORTER_OTLP_ENDPOINT=http://collector.example:4318 mesarch master"];
 });
 
