@@ -67,13 +67,13 @@ function guide(name: string, follow: (page: Guide, t) => Promise<string[] | unde
 guide("apps/services.md", async (page) => {
   page.save("web.yaml", "http.server", replace("python3", "python3 -u"));
   await page.run("mesarch service apply web.yaml", /3\/3 ready/);
-  await page.run("mesarch service status web", /healthy/);
+  await page.run("mesarch service status web", /: healthy,/);
   await page.run("mesarch service logs web", /Serving HTTP/);
   page.save("web.yaml", "http.server", (text) => `${text}env: { TAG: "\${var.TAG}", TIER: "\${var.TIER}" }\n`);
   host.write("/root/production.env", "TIER=production\nTAG=1.3\n");
   await page.run("mesarch service apply web.yaml --var TAG=1.4 --env-file production.env", /3\/3 ready/);
   await sh(`test "$(mesarch service exec web -- sh -c 'echo $TAG $TIER')" = "1.4 production"`);
-  await page.run("mesarch service rollback web", /3\/3 ready/);
+  await page.run("mesarch service rollback web", /env.TAG: "1.4" -> \(none\)[^]*^\/web: 3\/3 ready$/m);
   await page.run("mesarch service scale ID NUMBER", /1\/1 ready/, { values: { ID: "web", NUMBER: "1" } });
 
   const volume = "container: { volumes: [{ containerPath: data, persistent: { size: 64 } }] }";
@@ -94,9 +94,9 @@ guide("apps/releases.md", async (page) => {
   await page.run("mesarch service apply", /manage: migrate[^]*1\/1 ready/, { values: { apply: "apply web.yaml" } });
   page.save("web.yaml", "autoRollback", version("./serve"));
   await sh("mesarch service apply web.yaml");
-  await page.run("mesarch service status shop/web", /healthy/);
+  await page.run("mesarch service status shop/web", /: healthy,/);
   await page.run("mesarch service events shop/web", /release step/);
-  await page.run("mesarch service rollback shop/web", /1\/1 ready/);
+  await page.run("mesarch service rollback shop/web", /serve" -> ".*server"[^]*^\/shop\/web: 1\/1 ready$/m);
   await sh("mesarch service remove --yes shop");
   page.save("shop.yaml", "releaseStep: true", (text) => `${text}  - { id: db, cmd: ./database }\n`.replaceAll("cmd:", "cpus: 0.1, cmd:"));
   await page.run("mesarch service apply", /migrated/, { values: { apply: "apply shop.yaml" } });
@@ -137,7 +137,7 @@ guide("apps/autoscaling.md", async (page) => {
 guide("apps/logs.md", async (page) => {
   saveService("id: web\ncpus: 0.1\ncmd: echo listening; exec sleep infinity");
   await sh("mesarch service apply web.yaml");
-  await page.run("mesarch service logs web", /listening/);
+  await page.run("mesarch service logs web", /listening/, { soon: true });
   await page.run("mesarch service logs web --since 10m -t", /\dZ listening/);
   return ["mesarch service logs web --tail 20 --follow"];
 });
@@ -176,13 +176,13 @@ guide("monitor/causes.md", async (page) => {
   saveService("id: shop/web\ncpus: 0.1\ncmd: echo no database >&2; exit 3");
   await sh("mesarch service apply web.yaml || true");
   await page.run("mesarch service status shop/web", /status 3/);
-  await page.run("mesarch service logs shop/web --stderr", /no database/);
+  await page.run("mesarch service logs shop/web --stderr", /no database/, { soon: true });
   await page.run("mesarch service events shop/web", /status 3/);
 });
 
 guide("monitor/health.md", async (page) => {
-  await page.run("mesarch status", /^Leader +m\d/m);
-  await page.run("mesarch status --workloads", /^Leader +m\d/m);
+  await page.run("mesarch status", /^Leader +m\d/m, { soon: true });
+  await page.run("mesarch status --workloads", /^Leader +m\d/m, { soon: true });
   saveService("id: web\ncpus: 0.1\ncmd: exit 3");
   await sh("mesarch service apply web.yaml || true");
   await page.run("mesarch status --workloads", /\/web.*status 3/, { code: 5, soon: true });
@@ -232,7 +232,7 @@ guide("cluster/maintenance.md", async (page) => {
   await sh("mesarch service apply web.yaml");
   await page.run("mesarch agent drain HOST --safe", /is drained/, hosts);
   await page.run("mesarch agent activate HOST", /is offered again/, hosts);
-  await page.run("mesarch status", /^Leader +m\d/m);
+  await page.run("mesarch status", /^Leader +m\d/m, { soon: true });
   await page.run("mesarch agent drain host7 --deadline 10min", /is drained/, hosts);
   await page.run("mesarch maintenance add host7 host8 --start 2030-01-31T22:00Z --duration 2h", /has 2 machines/, hosts);
   await page.run("mesarch maintenance list", /127.0.0.1[^]*127.0.0.2/);

@@ -209,6 +209,7 @@ test("after a takeover, the table of an agent that has not polled holds its inst
   site.senders = [];
   site.apply({ id: "/shop/web", ...on("agent0") });
   site.apply({ id: "/shop/first", stableAddresses: true, ...on("agent1") });
+  site.apply({ id: "/shop/on-host", stableAddresses: true, ...on("agent1"), networks: [{ mode: "host" }] });
   site.pass(12);
   site.takeOver();
   site.apply({ id: "/shop/second", stableAddresses: true, ...on("agent1") });

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import type { TablesRequest } from "../../../../../core/model/group-table.ts";
 import { isTerminal, MesarchError, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
 import { tenantDomain, tenantDomainIn } from "../../../../common/search-domain.ts";
+import type { App } from "../../../definitions/app.ts";
 import { parentOf } from "../../../definitions/ids.ts";
 import { MultiMap } from "../../../machine/indexes.ts";
 import type { Hold } from "../../../machine/instances/hold-state.ts";
@@ -67,7 +68,12 @@ function hasClients({ instances }: State, agentId: string, exceptTaskId?: string
   return instances.byAgent
     .get(agentId)
     .values()
-    .some(({ app, record }) => app.stableAddresses === true && record.taskId !== exceptTaskId);
+    .some(({ app, record }) => usesTable(app) && record.taskId !== exceptTaskId);
+}
+
+/** On the host's network, `stableAddresses` has no effect. */
+function usesTable({ stableAddresses, networks }: App): boolean {
+  return stableAddresses === true && networks[0]?.mode === "container";
 }
 
 export function isBehind(state: State, follower: Follower, tables: Iterable<FollowedTable> = follower.tables.keys()): boolean {
@@ -94,7 +100,7 @@ export function respondTo(state: State, follower: Follower): string {
 /** Call it for each stored instance. */
 export function expectFollower(state: State, instance: Instance): void {
   const stable = state.of(StableState);
-  if (instance.app.stableAddresses !== true || instance.app.networks[0]?.mode !== "container") return;
+  if (!usesTable(instance.app)) return;
   for (const key of stable.keysById.get(instance.record.serviceId) ?? []) stable.earlierClients.add(key, instance);
   addClient(state, instance.record.taskId, instance.record.launch!.agentId, state.now);
 }
@@ -108,7 +114,7 @@ export function followClient(state: State, status: TaskStatus): void {
   if (known !== undefined) return void (known.hasEnded = false);
   const service = state.services.get(serviceIdOfTask(taskId));
   const app = state.instances.byTaskId.get(taskId)?.app ?? (service && currentVersion(service).app);
-  const hasTable = app?.stableAddresses === true && app.networks[0]?.mode === "container" && parseCopyTaskId(taskId) === undefined;
+  const hasTable = app !== undefined && usesTable(app) && parseCopyTaskId(taskId) === undefined;
   if (hasTable) addClient(state, taskId, status.agentId?.value ?? "", millisecondsOf(status.unreachableTime) ?? state.now);
 }
 

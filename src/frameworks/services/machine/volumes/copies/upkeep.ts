@@ -61,13 +61,15 @@ function surplusOf(state: State, writer: Writer, viable: readonly CopyRecord[]):
     return copies.filter((copy) => copy !== best && !mayBeBetter(copy) && !hasReplaced(copy));
   }
   const [newest] = copies.filter(({ snapshots }) => snapshots.length > 0).sort(byNewest);
-  const kept = newest ?? copies.find((copy) => mayHaveFetched(state, copy));
-  return copies.filter((copy) => copy !== kept && !viable.includes(copy) && !hasReplaced(copy));
+  const unreported = copies.filter((copy) => mayHaveFetched(state, copy));
+  const likeliest = unreported.findLast((copy) => !isCopyAway(state, copy)) ?? unreported.at(-1);
+  return copies.filter((copy) => copy !== newest && copy !== likeliest && !viable.includes(copy) && !hasReplaced(copy));
 }
 
 /** A task keeps fetching while its agent or the masters are out of contact, so a copy can have snapshots that it has not reported. */
-function mayHaveFetched(state: State, { task, problem, agentId }: CopyRecord): boolean {
-  return task !== undefined && problem === undefined && state.now >= (state.copies.unsupported.get(agentId)?.until ?? 0);
+function mayHaveFetched(state: State, { snapshots, task, problem, agentId }: CopyRecord): boolean {
+  const isUnsupported = state.now < (state.copies.unsupported.get(agentId)?.until ?? 0);
+  return snapshots.length === 0 && task !== undefined && problem === undefined && !isUnsupported;
 }
 
 /** Data that a recovery has replaced exists only on the host of that recovery. So such a copy stays, even while it is out of service. */

@@ -152,6 +152,23 @@ test("a new copy whose agent is cut off before it reports a snapshot stays until
   );
 });
 
+for (const kind of ["with", "without"]) {
+  test(`the replacement of a lost copy ${kind} snapshots stays if its agent is cut off before it reports one`, (t) => {
+    const wait = { side: "source", cause: "share" };
+    const cluster = CopyCluster.running({}, 2, (each) => (each.wait = kind === "with" ? undefined : wait));
+    cluster.setReachable(cluster.copyHost, false);
+    cluster.wait = wait;
+    cluster.addAgent();
+    cluster.run(11 * MINUTE);
+    cluster.setReachable(cluster.agentOn("agent2"), false);
+    cluster.run(11 * MINUTE);
+    t.deepEqual(
+      cluster.view().copies.flatMap(({ host }) => host ?? []),
+      kind === "with" ? ["agent1", "agent2"] : ["agent2"],
+    );
+  });
+}
+
 test("a safe drain of the copy's host finishes, and only pauses the copy", (t) => {
   const cluster = CopyCluster.running();
   const host = cluster.copyHost;
