@@ -80,11 +80,20 @@ function deletions(evidence: Evidence, writers: Writers): Verdict {
     if ((lost === undefined && !wasLastCopy) || (change === "destroy" && isReleased(evidence, writers, event, copies))) continue;
     if (lost !== undefined && !mayDropReplaced(evidence, writers, event, lost.task)) {
       tally.violated(`${change} on volume ${volume} removed the last writes of ${lost.task}, without a request`, before, event);
-    } else if (wasLastCopy && !isUnwanted(evidence, writers, event)) {
+    } else if (wasLastCopy && !isUnwanted(evidence, writers, event) && !wasSuperseded(evidence, family, event)) {
       tally.violated(`${change} on volume ${volume} removed the last copy of its data, without a request`, before, event);
     }
   }
   return tally.verdict();
+}
+
+/** Another copy has fetched since this one last did. This one is then given up, but destroyed only when its host is offered again. */
+function wasSuperseded(evidence: Evidence, family: readonly string[], { seq, value }: Change): boolean {
+  const changes = evidence.of("setChanged").filter((change) => change.seq < seq && family.includes(change.value.volume));
+  const last = changes.findLast(
+    (change) => change.value.change === "receive" || (change.value.volume === value.volume && change.value.change === "send"),
+  );
+  return value.change === "destroy" && last !== undefined && last.value.volume !== value.volume;
 }
 
 /** A set that is being filled for a new service has the generation 0. */

@@ -62,6 +62,10 @@ for (const [seed, situation] of [
   });
 }
 
+test.serial("I72: a seed passes in which a replaced copy's host returns after the better copy has become the writer", async (t) => {
+  t.deepEqual((await judge(planOfSeed(15216224, "copies"))).flaws, []);
+});
+
 test.serial("a seed with services and cron gives the same history twice", async (t) => {
   const run = async () => (await judge(planOfSeed(SEEDS[0], "builtIn"))).digest;
   t.is(await run(), digests.get(SEEDS[0]) ?? (await run()));
