@@ -62,9 +62,14 @@ for (const [seed, situation] of [
   });
 }
 
-test.serial("I72: a seed passes in which a replaced copy's host returns after the better copy has become the writer", async (t) => {
-  t.deepEqual((await judge(planOfSeed(15216224, "copies"))).flaws, []);
-});
+for (const [seed, situation] of [
+  [15216224, "a replaced copy's host returns after the better copy has become the writer"],
+  [15216374, "an index switches back while an orphan writes to its later volume"],
+]) {
+  test.serial(`a seed with copies passes in which ${situation}`, async (t) => {
+    t.deepEqual((await judge(planOfSeed(seed, "copies"))).flaws, []);
+  });
+}
 
 test.serial("a seed with services and cron gives the same history twice", async (t) => {
   const run = async () => (await judge(planOfSeed(SEEDS[0], "builtIn"))).digest;

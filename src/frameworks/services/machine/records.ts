@@ -237,6 +237,8 @@ export interface OrphanRecord {
   readonly hasKeptRoute?: true | undefined;
   /** Its volume was recorded as lost, which must not be repeated after the owner has accepted that. */
   readonly isLossRecorded?: true | undefined;
+  /** Its index has switched back to an earlier volume of the same data, which is not written until the orphan has ended. */
+  readonly isAwaited?: true | undefined;
   /** The record only remembers its volume. A release up to 0.4.0 reconciles the task, and then deletes the record. */
   readonly hasEnded?: true | undefined;
 }

@@ -5,7 +5,7 @@ import { change } from "../changes/commit.ts";
 import { liveService, resetBackoff } from "./commands.ts";
 import { isWriter } from "../volumes/copies/copy-state.ts";
 import { awaySuccessorOf } from "../volumes/copies/kept-sets.ts";
-import { markVerified } from "../volumes/copies/restored-sets.ts";
+import { markVerified, stopWritingOrphans } from "../volumes/copies/restored-sets.ts";
 import { isLaunchHeld, isTransferring, isVerified, isWriterAway, launchedAt } from "../volumes/copies/sets.ts";
 import { forgetInstance, reviewInstance } from "../instances/instances.ts";
 import { keys } from "../records.ts";
@@ -84,6 +84,7 @@ export function switchVolumes(state: State, id: string, version: string, { force
     });
   }
   if (isSuccessor && isWriterAway(state, current)) for (const instance of launchedAt(service, current.index)) forgetInstance(state, instance);
+  if (isSuccessor) stopWritingOrphans(state, current);
   const newer = switchBack(state, service, earlier);
   recordEvent(state, service, { kind: "move", message: "switched back to an earlier volume", indexes: [setAside.index] });
   return newer && removalView(state, newer);

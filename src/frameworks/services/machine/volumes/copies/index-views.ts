@@ -11,7 +11,18 @@ import { SEARCH_MS } from "./copy-placement.ts";
 import { isWriter } from "./copy-state.ts";
 import { whyNotAutomatic } from "./leases.ts";
 import { type CopyRecord, type Reported, type Transfer, type TransferStage, UNCONFIRMED_SUCCESSOR, type Writer } from "./set-records.ts";
-import { byNewest, isCopyAway, isLaunchHeld, isTransferring, isVerified, isWriterAway, launchedAt, newestOf, targetOf } from "./sets.ts";
+import {
+  awaitedOrphan,
+  byNewest,
+  isCopyAway,
+  isLaunchHeld,
+  isTransferring,
+  isVerified,
+  isWriterAway,
+  launchedAt,
+  newestOf,
+  targetOf,
+} from "./sets.ts";
 import { slotWaitOf } from "./slot-waits.ts";
 import { oldAt, timeOf } from "./snapshot-times.ts";
 import { isMove } from "./transfer-log.ts";
@@ -110,6 +121,9 @@ function holdMessage(state: State, service: Service, writer: Writer): string {
     if (set.verifiedIn === UNCONFIRMED_SUCCESSOR) return confirmationAdvice(writer);
     return `${doubtAbout(host)}. It waits for the report of its copy. To start on ${host} without that, run mesarch data accept ${id} ${index}`;
   }
+  const awaitedOn = awaitedOrphan(state, writer)?.record.launch.host;
+  if (awaitedOn !== undefined)
+    return `its earlier instance on ${awaitedOn} must end first. If that host is lost, run mesarch agent gone ${awaitedOn}`;
   if (isTransferring(writer)) return `it is being ${isMove(set.transfer!) ? "moved" : "recovered"}: ${transferView(set.transfer!).message}`;
   const advice = recoveryAdvice(service, writer) ?? "Its copy has not reported a snapshot";
   return `${host} was declared gone. ${advice}. To start empty instead, run mesarch data wipe ${id} ${index}`;

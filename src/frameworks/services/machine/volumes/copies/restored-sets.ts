@@ -4,12 +4,13 @@ import { zoneOf } from "../../../../../sdk/index.ts";
 import { wantsCopy } from "../../../definitions/durability.ts";
 import { forgetInstance } from "../../instances/instances.ts";
 import { ownedOrphans } from "../../instances/orphan-traffic.ts";
+import { saveOrphan, stopOrphan } from "../../instances/orphans.ts";
 import { currentLineage, predatesRestore } from "../../instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import { keepReplaced, promote } from "./promotion.ts";
 import { type CopyRecord, type SetRecord, UNCONFIRMED_SUCCESSOR, type Writer } from "./set-records.ts";
 import { forgetCopy, updateSet } from "./set-updates.ts";
-import { copyOf, isTransferring, isVerified, isWriterAway, launchedAt, volumeOf } from "./sets.ts";
+import { copyOf, isTransferring, isVerified, isWriterAway, launchedAt, orphansOn, volumeOf } from "./sets.ts";
 import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
 
 interface Successor extends Pick<SetRecord, "generation" | "from" | "address"> {
@@ -44,6 +45,14 @@ export function markVerified(state: State, service: Service, writer: Writer): vo
   const changes = { verifiedIn: currentLineage(state), launch: isRunning ? launch : undefined, fetchedSerial: undefined };
   const verified = updateSet(state, writer, changes);
   if (isTransferring(verified)) endTransfer(state, verified, "failed", "etcd was restored");
+}
+
+/** Call it before the index switches back from this writer. If its host is away, the owner has stated that the host is off. */
+export function stopWritingOrphans(state: State, writer: Writer): void {
+  for (const orphan of orphansOn(state, writer)) {
+    if (!isWriterAway(state, writer)) saveOrphan(state, orphan, { isAwaited: true });
+    if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
+  }
 }
 
 /** Call it with each report of a copy, and with the report of a refused instance. */

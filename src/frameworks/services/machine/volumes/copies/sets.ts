@@ -3,6 +3,8 @@ import { compareSnapshots, type SetAddress, type SnapshotId, takenAtOf } from ".
 import { TaskState } from "../../../../../sdk/index.ts";
 import type { App } from "../../../definitions/app.ts";
 import type { Instance } from "../../instances/instance-state.ts";
+import type { DescribedOrphan } from "../../instances/orphan-state.ts";
+import { ownedOrphans } from "../../instances/orphan-traffic.ts";
 import { currentLineage } from "../../instances/task-ids.ts";
 import type { VolumeRecord } from "../../records.ts";
 import type { Service, State } from "../../state.ts";
@@ -57,8 +59,18 @@ export function isVerified(state: State, { set }: Writer): boolean {
 export function isLaunchHeld(state: State, { volumes }: Service, index: number): boolean {
   const writer = volumes.get(index);
   if (!isWriter(writer)) return false;
-  if (writer.set.isGone === true || !isVerified(state, writer)) return true;
+  if (writer.set.isGone === true || !isVerified(state, writer) || awaitedOrphan(state, writer) !== undefined) return true;
   return isTransferring(writer) && ["fencing", "stopping", "handover"].includes(writer.set.transfer!.stage);
+}
+
+/** After a restore of etcd, the instance that writes may have no record. */
+export function orphansOn(state: State, { serviceId, owner, token }: Writer): DescribedOrphan[] {
+  return ownedOrphans(state, serviceId, owner).filter(({ record }) => record.launch.volumeToken === token);
+}
+
+/** The orphan that still writes to the volume from which this index has switched back. */
+export function awaitedOrphan(state: State, { serviceId, owner, index }: Writer): DescribedOrphan | undefined {
+  return ownedOrphans(state, serviceId, owner).find(({ record }) => record.isAwaited === true && record.launch.index === index);
 }
 
 /** Orders the copy with the newest snapshot first. */

@@ -4,7 +4,6 @@ import { TaskState } from "../../../../../sdk/index.ts";
 import { briefReason } from "../../../../common/waiting/brief-reason.ts";
 import { staysEnded } from "../../instances/ended.ts";
 import { forgetInstance, stopInstance } from "../../instances/instances.ts";
-import { ownedOrphans } from "../../instances/orphan-traffic.ts";
 import { stopOrphan } from "../../instances/orphans.ts";
 import { countReady, DrainCapacity } from "../../placement/drain-capacity.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
@@ -15,7 +14,7 @@ import { isDrainCancelled, isDrainPatient } from "./drains.ts";
 import { isFenced, whyNotAutomatic } from "./leases.ts";
 import { handOver, replaceWriter, rewindInPlace } from "./promotion.ts";
 import type { CopyRecord, CopyTask, Transfer, TransferStage, Writer } from "./set-records.ts";
-import { isCopyAvailable, isCopyAway, isDue, isTransferring, isVerified, isWriterAway, launchedAt, targetOf } from "./sets.ts";
+import { isCopyAvailable, isCopyAway, isDue, isTransferring, isVerified, isWriterAway, launchedAt, orphansOn, targetOf } from "./sets.ts";
 import { slotWaitOf } from "./slot-waits.ts";
 import { dropWaiting } from "./task-slots.ts";
 import { endTransfer, isMove, setStage } from "./transfer-log.ts";
@@ -91,8 +90,7 @@ const STEPS: Readonly<Record<Exclude<TransferStage, "done" | "failed">, Step>> =
     for (const instance of launchedAt(service, writer.index)) {
       if (instance.record.stopReason === undefined) stopInstance(state, instance, reason === "drain" ? "drained" : "requested");
     }
-    // After a restore of etcd, the instance that writes may have no record.
-    const orphans = ownedOrphans(state, writer.serviceId, writer.owner).filter(({ record }) => record.launch.volumeToken === writer.token);
+    const orphans = orphansOn(state, writer);
     for (const orphan of orphans) if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
     const isOrphanWriting = orphans.some(({ status }) => reason !== "declared" || status.state !== TaskState.TASK_UNREACHABLE);
     const isWritten = isOrphanWriting || launchedAt(service, writer.index).length > 0;

@@ -371,6 +371,27 @@ test("21.7: if a copy cannot report after a restore of etcd, the status of its r
   t.like(cluster.view().copies, [{ host: "agent2", state: "current" }]);
 });
 
+test("I67: a switch back waits for a later instance whose record a restore of etcd has lost, also through a takeover", (t) => {
+  const cluster = recovered();
+  cluster.setReachable(cluster.agents[0]!, true);
+  cluster.run(MINUTE);
+  const restore = cluster.backUp();
+  cluster.crash(cluster.liveTasks("/web")[0]!);
+  cluster.run(20 * SECOND);
+  const [orphan] = cluster.liveTasks("/web");
+  restore();
+  cluster.runUntil(() => cluster.command((state) => isVerified(state, state.services.get("/web")!.volumes.get(0) as Writer)));
+  cluster.command((state) => switchVolumes(state, "/web", removals(cluster)[0]!, {}));
+  cluster.setReachable(orphan!.agent, false);
+  cluster.takeOver();
+  cluster.run(2 * MINUTE);
+  t.deepEqual(cluster.liveTasks("/web"), [orphan]);
+  t.regex(cluster.service().waiting[0]!.message, /its earlier instance on \S+ must end first/);
+  cluster.setReachable(orphan!.agent, true);
+  cluster.run(MINUTE);
+  t.deepEqual([readyOn(cluster), cluster.liveTasks("/web").length], [["agent0"], 1]);
+});
+
 test("a replaced volume is not started while its successor's instance may be running", (t) => {
   const start = (): [CopyCluster, string] => {
     const cluster = recovered();
