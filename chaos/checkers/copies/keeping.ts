@@ -44,6 +44,8 @@ function replacedData(evidence: Evidence, writers: Writers): Verdict {
         writers.familyOf(send.value.volume) !== writers.familyOf(volume)
       )
         continue;
+      // The replaced writer serves a copy of its own generation until one of them learns of the recovery.
+      if (send.value.state?.role === "writer" && send.value.volume !== volume && hasUninformedCopy(evidence, send)) continue;
       const isReplaced = lost.some((gap) => (data[gap.task] ?? -1) > (found[gap.task] ?? -1));
       if (isReplaced && !requests.some(({ t, value }) => t <= send.t && value.snapshot === snapshot)) {
         tally.violated(`snapshot ${snapshot} was sent, although ${task} had replaced its data`, start, send);
@@ -51,6 +53,12 @@ function replacedData(evidence: Evidence, writers: Writers): Verdict {
     }
   }
   return tally.verdict();
+}
+
+function hasUninformedCopy(evidence: Evidence, { seq, value: { state } }: Change): boolean {
+  const earlier = evidence.of("setChanged").filter((change) => change.seq < seq && change.value.state?.lineage === state!.lineage);
+  const latest = new Map(earlier.map(({ value }) => [value.volume, value]));
+  return latest.values().some((set) => set.change !== "destroy" && set.state!.role === "copy" && set.state!.generation === state!.generation);
 }
 
 /** Tested: deletions of snapshots, live files and sets. */

@@ -47,7 +47,7 @@ export function markVerified(state: State, service: Service, writer: Writer): vo
   if (isTransferring(verified)) endTransfer(state, verified, "failed", "etcd was restored");
 }
 
-/** Call it before the index switches back from this writer. If its host is away, the owner has stated that the host is off. */
+/** Call it before the index switches back from this writer. A host that is out of contact has been declared off, so it is not awaited. */
 export function stopWritingOrphans(state: State, writer: Writer): void {
   for (const orphan of orphansOn(state, writer)) {
     if (!isWriterAway(state, writer)) saveOrphan(state, orphan, { isAwaited: true });
