@@ -1,5 +1,6 @@
 /** I47 and I48: the services framework destroys only the volumes, and starts only the versions, that its users' changes allow. */
 import type { EventOf } from "../history/event.ts";
+import { coversVolume } from "./copies/requests.ts";
 import { Writers } from "./copies/writers.ts";
 import type { Evidence } from "./evidence.ts";
 import { Tally, type Verdict } from "./verdict.ts";
@@ -34,7 +35,9 @@ function volumes(evidence: Evidence, changes: readonly Change[]): Verdict {
     // Restoring a service withdraws its removal, even if a restore of etcd brings the removal back.
     const decidedAt = destroyedAt(evidence, volume, removal.t);
     const reclaimed = changes.findLast(({ value, storedAt }) => value.volumes.includes(volume) && storedAt < decidedAt);
-    const requests = evidence.of("volumesReleased").filter(({ seq, value }) => value.volumes.includes(volume) && seq > (reclaimed?.seq ?? -1));
+    const requests = evidence
+      .of("volumesReleased")
+      .filter((request) => coversVolume(evidence, request, volume) && request.seq > (reclaimed?.seq ?? -1));
     if (requests.some(({ t, value }) => t + value.retentionMs <= removal.t)) continue;
     tally.violated(
       `volume ${volume} was destroyed ${requests.length > 0 ? "before its retention had ended" : "without a request"}`,

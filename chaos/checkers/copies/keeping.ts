@@ -4,6 +4,7 @@ import type { Data } from "../../history/copy-events.ts";
 import type { EventOf } from "../../history/event.ts";
 import type { Evidence } from "../evidence.ts";
 import { Tally, type Verdict } from "../verdict.ts";
+import { coversVolume } from "./requests.ts";
 import { leftBy, Writers } from "./writers.ts";
 
 /** From the decision to delete a snapshot to its end, on a slow disk. */
@@ -126,7 +127,9 @@ function mayDropReplaced(evidence: Evidence, writers: Writers, event: Change, lo
 function isReleased(evidence: Evidence, writers: Writers, { t, value }: Change, copies: readonly string[]): boolean {
   const lastWriter = writers.all.findLast(({ start }) => start.t <= t && writers.familyOf(start.value.volume) === writers.familyOf(value.volume));
   const names = value.state?.role === "copy" ? [...copies, lastWriter?.start.value.volume] : [value.volume];
-  return evidence.of("volumesReleased").some((request) => request.t <= t && request.value.volumes.some((volume) => names.includes(volume)));
+  return evidence
+    .of("volumesReleased")
+    .some((request) => request.t <= t && names.some((name) => name !== undefined && coversVolume(evidence, request, name)));
 }
 
 /** Whether the service has had a definition without copies since the set was created. */

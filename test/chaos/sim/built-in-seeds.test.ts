@@ -66,6 +66,7 @@ for (const [seed, situation] of [
   [15216224, "a replaced copy's host returns after the better copy has become the writer"],
   [15216374, "an index switches back while an orphan writes to its later volume"],
   [16000081, "a replaced writer and its old copy return at the same time"],
+  [16000274, "a service is purged while a restored backup takes its writer for a copy"],
 ]) {
   test.serial(`a seed with copies passes in which ${situation}`, async (t) => {
     t.deepEqual((await judge(planOfSeed(seed, "copies"))).flaws, []);
