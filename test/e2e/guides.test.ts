@@ -1,5 +1,5 @@
 /**
- * Runs the commands of the guides that need only one machine, on `mesarch dev`. Each test ends with the commands of its page that it has not
+ * Runs the commands of guides that need only one machine, on `mesarch dev`. Each test ends with the commands of its page that it has not
  * run, so a new command in a page fails the test until it is run or listed.
  */
 import test from "ava";
