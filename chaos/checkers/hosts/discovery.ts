@@ -12,6 +12,7 @@ const LAG_MS = 200;
 export function discovery(evidence: Evidence): readonly Verdict[] {
   const tally = new Tally("I52");
   const timeline = new HostTimeline(evidence);
+  const takeovers = takeoverPeriods(evidence);
   for (const service of new Set(evidence.of("serviceDiscovery").map(({ value }) => value.service))) {
     const instances = instancesOf(evidence, service);
     const hasAlternative = Periods.any(instances.map(({ host, listed }) => listed.without(timeline.suspected(host))));
@@ -19,7 +20,7 @@ export function discovery(evidence: Evidence): readonly Verdict[] {
       const { task, host, listed, event } = instance;
       const suspected = timeline.suspected(host);
       const ready = readyPeriod(instance);
-      const dropped = suspected.and(hasAlternative).and(timeline.episodes).after(LAG_MS);
+      const dropped = suspected.and(hasAlternative).and(timeline.episodes).without(takeovers).after(LAG_MS);
       checkRule(tally, { during: dropped, mustNot: listed }, `${task} is listed, although ${host} is silent`, event);
       const responding = timeline.due(ready.without(suspected), LAG_MS);
       checkRule(tally, { during: responding, must: listed }, `${task} is not listed, although ${host} responds`, event);
@@ -28,6 +29,13 @@ export function discovery(evidence: Evidence): readonly Verdict[] {
     }
   }
   return [tally.verdict()];
+}
+
+/** A new term gets reports of hosts before it serves discovery. Its first sample is always recorded. */
+function takeoverPeriods(evidence: Evidence): Periods {
+  const samples = evidence.of("serviceDiscovery");
+  const terms = evidence.of("frameworkTerm").filter(({ value }) => value.framework === "services");
+  return Periods.any(terms.map(({ t, seq }) => Periods.between(t, samples.find((sample) => sample.seq > seq)?.t ?? t)));
 }
 
 /** An instance is ready from its first listing until the framework decides to stop it, or learns of its loss. */

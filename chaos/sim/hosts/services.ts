@@ -48,6 +48,8 @@ export class HostServices {
   readonly #workload: ServicesWorkload;
   /** The last value of each service, as JSON. */
   readonly #recorded = new Map<string, string>();
+  /** The term whose discovery was sampled last. */
+  #sampled: object | undefined;
   #stopSampling = (): void => {};
 
   constructor(cluster: SimCluster, workload: ServicesWorkload) {
@@ -91,10 +93,12 @@ export class HostServices {
     const { framework } = this.#workload;
     const { active } = framework.newest;
     if (active === undefined) return;
+    const isNewTerm = active !== this.#sampled;
+    this.#sampled = active;
     for (const { id: service } of HOST_SERVICES) {
       const tasks = active.queries.readyInstances(service)!.map(({ taskId }) => taskId);
       const json = JSON.stringify(tasks);
-      if (this.#recorded.get(service) !== json) framework.observe("serviceDiscovery", { service, tasks });
+      if (isNewTerm || this.#recorded.get(service) !== json) framework.observe("serviceDiscovery", { service, tasks });
       this.#recorded.set(service, json);
     }
   }

@@ -56,6 +56,7 @@ for (const [seed, situation] of [
   [15216671, "an update begins while a silent host is being drained"],
   [15217063, "etcd is down for so long that a new copy cannot report its snapshots"],
   [15217180, "a container starts with an old table, on an agent that has not yet found the new term"],
+  [16001117, "a new term learns of silent hosts before it serves discovery"],
 ]) {
   test.serial(`a seed passes in which ${situation}`, async (t) => {
     t.deepEqual((await judge(planOfSeed(seed))).flaws, []);
