@@ -17,7 +17,9 @@ import { eventually } from "../support/eventually.ts";
 import { missingProgram } from "../support/host-programs.ts";
 import { createRepository } from "./cheap-repository.ts";
 
-const test = ava.serial.skipIf(missingProgram("restic", "rclone", "busybox", "python3"));
+const Programs = { missing: missingProgram("restic", "rclone", "busybox", "python3") };
+const Snapshots = { missing: Programs.missing ?? Btrfs.missing };
+const test = ava.serial.skipIf(Programs.missing);
 const KEYS = { RESTIC_PASSWORD: "password", AWS_ACCESS_KEY_ID: "test-access-key", AWS_SECRET_ACCESS_KEY: "test-secret-key" };
 const pathOf = (program) => execFileSync("sh", ["-c", `command -v ${program}`], { encoding: "utf8" }).trim();
 
@@ -163,7 +165,7 @@ test("a file is backed up again although its times, size and inode are the same"
   t.deepEqual(contentsOf(live), contents);
 });
 
-test.skipIf(Btrfs.missing)("a restore of files that were written through mmap equals their snapshot", async (t) => {
+ava.serial.skipIf(Snapshots.missing)("a restore of files that were written through mmap equals their snapshot", async (t) => {
   const { directory, expect, data } = setUp(t);
   const [image, disk] = [join(directory, "image"), join(directory, "disk")];
   const sh = (script) => promisify(execFile)("sh", ["-ec", script]);
