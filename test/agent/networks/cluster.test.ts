@@ -3,6 +3,7 @@ import test from "ava";
 import { eventually } from "../../support/eventually.ts";
 import { missingProgram } from "../../support/host-programs.ts";
 import { RemoteModule } from "../../support/remote-module.ts";
+import { untilCarrier } from "./carrier.ts";
 import type * as Host from "./cluster-host.ts";
 import { nativeTable, PATH } from "./firewall-site.ts";
 import { IsolatedHost, PLUGINS } from "./isolated-host.ts";
@@ -28,6 +29,7 @@ async function twoHosts(t) {
     await host.sh(`ip address add ${address}/24 dev eth0; ip link set eth0 mtu 1460 up; ip link set lo up`);
     await host.open(address, PLUGINS);
   }
+  for (const host of [a, b]) await untilCarrier(host);
   return { a, b, untilPaths: (outcome: string) => eventually(outcome, async () => (await a.paths()) === outcome) };
 }
 

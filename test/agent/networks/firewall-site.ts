@@ -3,6 +3,7 @@ import type { ExecutionContext } from "ava";
 import type { NetworkRequest } from "../../../src/core/interfaces/networks.ts";
 import type * as Probes from "../../support/port-probes.ts";
 import { type Remote, RemoteModule } from "../../support/remote-module.ts";
+import { untilCarrier } from "./carrier.ts";
 import type * as Host from "./firewall-host.ts";
 import { env, PLUGINS } from "./isolated-host.ts";
 
@@ -56,6 +57,7 @@ export async function firewallSite(t: ExecutionContext): Promise<Site> {
       `ip address add ${ipv4}/24 dev ${device}; ip address add ${ipv6}/64 dev ${device} nodad; ip link set ${device} up`;
     await host.sh(`ip link add eth${index} type veth peer name eth0 netns ${await machine.pid()}; ${configure(`eth${index}`, near!)}`);
     await machine.sh(`${configure("eth0", far!)}; ip route add default via ${near!.ipv4}`);
+    await untilCarrier(host, `eth${index}`);
     return { machine, ...far!, host: near! };
   };
   const [left, right] = await Promise.all([connect(1), connect(2), host.start(PLUGINS)]);

@@ -3,6 +3,7 @@ import type { ExecutionContext } from "ava";
 import type { NetworkRequest } from "../../../src/core/interfaces/networks.ts";
 import { identityOf, type NetworkPolicy } from "../../../src/core/model/network-policy.ts";
 import { type Remote, RemoteModule } from "../../support/remote-module.ts";
+import { untilCarrier } from "./carrier.ts";
 import { PATH } from "./firewall-site.ts";
 import { PLUGINS } from "./isolated-host.ts";
 import type * as Agent from "./isolation-host.ts";
@@ -53,6 +54,7 @@ export async function isolationSite(t: ExecutionContext, { isIsolated = true, fi
     const address = `192.168.77.${index}`;
     const setting = "/proc/sys/net/bridge/bridge-nf-call-iptables";
     await agent.sh(`ip address add ${address}/24 dev eth0; ip link set eth0 up; [ ! -e ${setting} ] || echo ${Number(filtersBridges)} > ${setting}`);
+    await untilCarrier(agent);
     await agent.start(index, PLUGINS, DAEMON_UID);
     await agent.apply(isIsolated);
     const onHost = ["env", `PATH=${PATH}`, "nsenter", `--target=${await agent.pid()}`, "--net", "--mount"];

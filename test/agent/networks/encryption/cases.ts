@@ -3,6 +3,7 @@ import type { ExecutionContext } from "ava";
 import { eventually } from "../../../support/eventually.ts";
 import type { Remote } from "../../../support/remote-module.ts";
 import { WAIT_TIMEOUT_MS } from "../../../support/timeouts.ts";
+import { untilCarrier } from "../carrier.ts";
 import type * as HostModule from "./host.ts";
 import { MARKER } from "./host.ts";
 
@@ -30,6 +31,7 @@ export async function connect(a: Host, b: Host, plugins: string): Promise<void> 
     await host.open(address, plugins);
     await host.check();
   }
+  for (const host of [a, b]) await untilCarrier(host);
 }
 
 async function encrypt(a: Host, b: Host, routes = BOTH): Promise<void> {
