@@ -273,6 +273,18 @@ test("a hold does not keep a drain from finishing, and that of a copied volume's
   t.deepEqual([plain, writer].map(isHeld), [true, false]);
 });
 
+test("28.3: on a draining host, the hold of a copied volume's writer lasts for 30 s while an ingress is absent", (t) => {
+  const site = Site.running();
+  site.senders = [];
+  const writer = site.web;
+  site.drain(writer.agent, "deadline", HOUR);
+  site.report(writer, { state: TaskState.TASK_FAILED, labels: { labels: [{ key: COPY_LABEL, value: "{}" }] } });
+  site.pass(29);
+  t.true(isHeld(writer));
+  site.pass(10);
+  t.false(isHeld(writer));
+});
+
 test("28.5: at the limit of an agent, the owner that holds the most loses its newest holds", (t) => {
   const site = Site.running();
   site.apply(
