@@ -4,21 +4,25 @@ import type { Evidence } from "./evidence.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 
 type Reuse = EventOf<"addressReused">;
+type Table = EventOf<"ingressTable"> | EventOf<"stableTable">;
 
 /** Tested: ports and addresses that have passed to another service. */
 export function addressReuse(evidence: Evidence): readonly Verdict[] {
   const tally = new Tally("I81");
-  const ingressTables = evidence.of("ingressTable");
-  const hostTables = [...Map.groupBy(evidence.of("stableTable"), ({ value }) => value.host).values()];
+  const hostTables = Map.groupBy(evidence.of("stableTable"), ({ value }) => value.host).values();
+  const senders: readonly (readonly Table[])[] = [evidence.of("ingressTable"), ...hostTables];
   for (const reuse of evidence.of("addressReused")) {
     const { task, address, earlierTask } = reuse.value;
-    if (serviceOf(task) === serviceOf(earlierTask) || wasRestoredSinceStart(evidence, reuse) || isOnNewAgent(evidence, reuse)) continue;
+    if (serviceOf(task) === serviceOf(earlierTask)) continue;
     tally.tested();
-    for (const tables of [ingressTables, ...hostTables]) {
+    for (const tables of senders) {
       // A table that was on its way takes effect later.
       const current = tables.findLastIndex(({ seq }) => seq < reuse.seq);
       const table = tables.slice(Math.max(0, current)).find(({ value }) => Object.values(value.backends).flat().includes(earlierTask));
-      if (table !== undefined) tally.violated(`${task} got ${address} while a table led there for ${earlierTask}`, reuse, table);
+      if (table === undefined) continue;
+      if (isOnNewAgent(evidence, reuse)) tally.exempted("I81: the holds were lost with the work directory of a gone agent");
+      else if (isOfUnlistedIngress(evidence, reuse, table)) tally.exempted("I81: the restored list of ingresses lacks the ingress");
+      else tally.violated(`${task} got ${address} while a table led there for ${earlierTask}`, reuse, table);
     }
   }
   return [tally.verdict()];
@@ -28,16 +32,17 @@ function serviceOf(task: string): string {
   return task.slice(0, task.lastIndexOf("."));
 }
 
-/** An agent that is marked gone loses its holds. Its host can return as a new agent, with the same ports and addresses (rule 28.5). */
-function isOnNewAgent(evidence: Evidence, { value }: Reuse): boolean {
-  const [earlier, current] = [value.earlierTask, value.task].map((task) => evidence.updates(task)[0]?.value.agent);
-  return earlier !== undefined && current !== undefined && earlier !== current;
+/** The holds are in the agent's journal. The host of a gone agent can return without it, and with the same addresses (28.5). */
+function isOnNewAgent(evidence: Evidence, { seq, value }: Reuse): boolean {
+  const agent = evidence.registry.byTask.get(value.earlierTask)?.[0]?.agent;
+  return evidence.of("agentSetUp").some((setUp) => setUp.seq < seq && setUp.value.agent === agent);
 }
 
-/** A backup may lack a sender. */
-function wasRestoredSinceStart(evidence: Evidence, { t, value }: Reuse): boolean {
-  const startedAt = evidence.updates(value.earlierTask)[0]?.t ?? 0;
-  const terms = evidence.of("frameworkTerm").filter((term) => term.value.framework === "services");
-  const generationAt = (time: number): number | undefined => terms.findLast((term) => term.t <= time)?.value.generation;
-  return generationAt(startedAt) !== generationAt(t);
+/** The table is from before a restore, and the first term after that restore did not know that it had to wait for the ingress (28.5). */
+function isOfUnlistedIngress(evidence: Evidence, reuse: Reuse, table: Table): boolean {
+  if (table.op !== "ingressTable") return false;
+  const listings = evidence.of("ingressListed").filter(({ seq, value }) => seq < reuse.seq && value.generation > table.value.generation);
+  return Map.groupBy(listings, ({ value }) => value.generation)
+    .values()
+    .some(([first]) => !first!.value.isListed);
 }

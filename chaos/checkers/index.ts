@@ -196,5 +196,6 @@ function sum(a: Verdict, b: Verdict): Verdict {
     findings: [a, b].filter(({ outcome }) => outcome === "violated").flatMap(({ findings }) => findings).slice(0, MAX_FINDINGS),
     violations: a.violations + b.violations,
     tested: a.tested + b.tested,
+    exemptions: [...a.exemptions, ...b.exemptions],
   };
 }

@@ -1,6 +1,6 @@
 /** I47 and I48: the services framework destroys only the volumes, and starts only the versions, that its users' changes allow. */
 import type { EventOf } from "../history/event.ts";
-import { coversVolume } from "./copies/requests.ts";
+import { coversVolume, includesVolume } from "./copies/requests.ts";
 import { Writers } from "./copies/writers.ts";
 import type { Evidence } from "./evidence.ts";
 import { Tally, type Verdict } from "./verdict.ts";
@@ -38,12 +38,11 @@ function volumes(evidence: Evidence, changes: readonly Change[]): Verdict {
     const requests = evidence
       .of("volumesReleased")
       .filter((request) => coversVolume(evidence, request, volume) && request.seq > (reclaimed?.seq ?? -1));
-    if (requests.some(({ t, value }) => t + value.retentionMs <= removal.t)) continue;
-    tally.violated(
-      `volume ${volume} was destroyed ${requests.length > 0 ? "before its retention had ended" : "without a request"}`,
-      removal,
-      ...requests,
-    );
+    const due = requests.filter(({ t, value }) => t + value.retentionMs <= removal.t);
+    if (due.some((request) => includesVolume(evidence, request, volume))) continue;
+    const problem = requests.length > 0 ? "before its retention had ended" : "without a request";
+    if (due.length > 0) tally.exempted("I47: a request after a restore covers a writer that the backup has as a copy");
+    else tally.violated(`volume ${volume} was destroyed ${problem}`, removal, ...requests);
   }
   return tally.verdict();
 }

@@ -1,7 +1,8 @@
 /** I65: the data of a service is neither deleted nor replaced without its owner's request. I47 covers the volumes that were never set aside. */
-import type { EventOf } from "../history/event.ts";
+import type { EventOf, HistoryEvent } from "../history/event.ts";
 import { Writers } from "./copies/writers.ts";
 import type { Evidence } from "./evidence.ts";
+import { isEnd } from "./states-table.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 import { volumeOf } from "./volumes.ts";
 
@@ -11,11 +12,9 @@ type Served = EventOf<"volumeServed">;
 export function serviceData(evidence: Evidence): readonly Verdict[] {
   const tally = new Tally("I65");
   for (const kept of evidence.of("volumeKept")) checkKept(tally, evidence, kept);
-  // The volumes of one family have the same data, which I69 checks.
   const writers = new Writers(evidence);
   for (const uses of Map.groupBy(evidence.of("volumeServed"), ({ value }) => `${value.service} ${value.index}`).values()) {
-    const firstUses = Array.from(Map.groupBy(uses, ({ value }) => writers.familyOf(value.volume)).values(), ([first]) => first!);
-    for (const [position, next] of firstUses.slice(1).entries()) checkSuccession(tally, evidence, writers, firstUses[position]!, next);
+    for (const next of firstUses(writers, uses).slice(1)) checkSuccession(tally, evidence, writers, uses.slice(0, uses.indexOf(next)), next);
   }
   return [tally.verdict()];
 }
@@ -31,24 +30,62 @@ function checkKept(tally: Tally, evidence: Evidence, kept: EventOf<"volumeKept">
   tally.violated(`volume ${volume} was destroyed, although it had to be kept`, kept, removal);
 }
 
-function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, earlier: Served, next: Served): void {
+/**
+ * `next` is the first use of a volume, and `uses` are the earlier ones in its index. For example, the index has used v, a backup is made,
+ * and a wipe gives it w. After a restore, it must use v again, because the wipe is lost. If the backup is older than v, it gets a new volume,
+ * which must wait for an acceptance if an instance on w has been reported.
+ */
+function checkSuccession(tally: Tally, evidence: Evidence, writers: Writers, uses: readonly Served[], next: Served): void {
   const { service, index, volume } = next.value;
-  const isBetween = ({ seq }: { readonly seq: number }): boolean => earlier.seq < seq && seq < next.seq;
-  // A restore of etcd is the operator's request to return to the volumes that the backup knows.
-  if (evidence.of("restored").some(isBetween)) return;
-  // The framework keeps its old state until its first term after the restore.
-  const terms = evidence.of("frameworkTerm").filter(({ value }) => value.framework === "services");
-  if (evidence.of("restored").some(({ seq }) => isBetween(terms.find((term) => term.seq > seq) ?? { seq }))) return;
+  const gaps = lostPeriods(evidence).filter(({ until }) => until <= next.t);
+  const isLost = ({ t }: HistoryEvent): boolean => gaps.some(({ from, until }) => from <= t && t < until);
+  const isInEffect = (request: HistoryEvent): boolean => request.seq < next.seq && !isLost(request);
+  const familyOf = ({ value }: Served): string => writers.familyOf(value.volume);
+  const requests = evidence.of("volumesReleased").filter(isInEffect);
+  const acceptances = evidence
+    .of("volumeAccepted")
+    .filter((event) => isInEffect(event) && event.value.service === service && (event.value.index ?? index) === index);
+  const report = (earlier: Served, cause: string): void =>
+    tally.violated(`instance ${index} of ${service} got traffic on volume ${volume} in place of ${earlier.value.volume}, ${cause}`, earlier, next);
   tally.tested();
-  // After a restore or a switch back, the index may have returned to an even earlier volume.
-  const last = evidence.of("volumeServed").findLast(({ seq, value }) => seq < next.seq && value.service === service && value.index === index)!;
-  const isEarlier = (released: string): boolean => [earlier, last].some(({ value }) => writers.familyOf(released) === writers.familyOf(value.volume));
-  const isGivenUp = evidence.of("volumesReleased").some(({ seq, value }) => seq < next.seq && value.volumes.some(isEarlier));
-  const acceptances = evidence.of("volumeAccepted").filter(({ value }) => value.service === service && (value.index ?? index) === index);
-  if (isGivenUp || acceptances.some(isBetween)) return;
-  tally.violated(
-    `instance ${index} of ${service} got traffic on volume ${volume} in place of ${earlier.value.volume}, without a request`,
-    earlier,
-    next,
-  );
+
+  const known = uses.filter((use) => !isLost(use));
+  const newest = firstUses(writers, known).at(-1);
+  if (newest !== undefined) {
+    // After a restore or a switch back, the index may have returned to an even earlier volume.
+    const families = [newest, known.at(-1)!].map(familyOf);
+    const isGivenUp = requests.some(({ value }) => value.volumes.some((released) => families.includes(writers.familyOf(released))));
+    if (!isGivenUp && !acceptances.some(({ seq }) => seq > newest.seq)) return report(newest, "without a request");
+  }
+
+  const last = uses.at(-1)!;
+  const laterRequests = [...acceptances, ...evidence.of("restoreAccepted").filter(isInEffect)];
+  const wipes = requests.filter(({ value }) => uses.some((use) => value.volumes.includes(use.value.volume)));
+  if (!isLost(last) || [...laterRequests, ...wipes].some(({ seq }) => seq > last.seq)) return;
+  if (wasReported(evidence, last.value.volume, gaps.at(-1)!.until, volume)) report(last, "although an instance on that one was reported");
+  else tally.exempted("I65: an empty volume replaces one that the backup lacks, and that no instance has reported");
+}
+
+/** From the first write that a backup lacks, until the framework loads that backup. It keeps its old state until its next term. */
+function lostPeriods(evidence: Evidence): { readonly from: number; readonly until: number }[] {
+  const terms = evidence.of("frameworkTerm").filter(({ value }) => value.framework === "services");
+  return evidence.branches.flatMap(({ lost }) => {
+    if (lost === undefined) return [];
+    const { restore, firstCommit = restore } = lost;
+    return { from: Math.min(firstCommit.t, restore.t), until: (terms.find(({ seq }) => seq > restore.seq) ?? restore).t };
+  });
+}
+
+/** Whether the restored framework had learned of an instance on the volume, running or ended, before it launched one on the replacement. */
+function wasReported(evidence: Evidence, volume: string, since: number, replacement: string): boolean {
+  const launch = evidence.calls("launch").find(({ value }) => value.tasks.some(({ task }) => volumeOf(evidence, task) === replacement));
+  return evidence.of("update").some(({ t, value }) => {
+    const isOfInstance = value.state === "TASK_RUNNING" || (value.source === "agent" && isEnd(value.state));
+    return isOfInstance && t >= since && t < (launch?.invokedAt ?? 0) && volumeOf(evidence, value.task) === volume;
+  });
+}
+
+/** The volumes of one family have the same data, which I69 checks. */
+function firstUses(writers: Writers, uses: readonly Served[]): Served[] {
+  return Array.from(Map.groupBy(uses, ({ value }) => writers.familyOf(value.volume)).values(), ([first]) => first!);
 }

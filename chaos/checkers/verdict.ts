@@ -1,6 +1,7 @@
 /** What a checker says of a history. */
 import type { CallName, HistoryEvent } from "../history/event.ts";
 import type { Evidence } from "./evidence.ts";
+import type { Exemption } from "./exemptions.ts";
 
 export interface Finding {
   /** What happened that must not, in one sentence with the names of all concerned. */
@@ -19,6 +20,8 @@ export interface Verdict {
   readonly violations: number;
   /** How many times it was put to the test: what was counted is the checker's to say. */
   readonly tested: number;
+  /** One entry for each finding that an exemption has excused. */
+  readonly exemptions: readonly Exemption[];
 }
 
 /** Everything a checker may ask beside the events. */
@@ -75,6 +78,7 @@ export const MAX_FINDINGS = 20;
 export class Tally {
   readonly #invariant: string;
   readonly #findings: Finding[] = [];
+  readonly #exemptions: Exemption[] = [];
   #violations = 0;
   #tested = 0;
   #missing = false;
@@ -92,6 +96,11 @@ export class Tally {
     this.#find(what, events);
   }
 
+  /** Call it in place of `violated`. */
+  exempted(exemption: Exemption): void {
+    this.#exemptions.push(exemption);
+  }
+
   /** Something was not put to the test that should have been, whatever else was. */
   missing(what: string, ...events: readonly (HistoryEvent | undefined)[]): void {
     this.#missing = true;
@@ -101,7 +110,8 @@ export class Tally {
   verdict(): Verdict {
     const untested = this.#missing || this.#tested === 0;
     const outcome = this.#violations > 0 ? "violated" : untested ? "untested" : "held";
-    return { invariant: this.#invariant, outcome, findings: this.#findings, violations: this.#violations, tested: this.#tested };
+    const counts = { violations: this.#violations, tested: this.#tested, exemptions: this.#exemptions };
+    return { invariant: this.#invariant, outcome, findings: this.#findings, ...counts };
   }
 
   #find(what: string, events: readonly (HistoryEvent | undefined)[]): void {

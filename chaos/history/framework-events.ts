@@ -72,12 +72,14 @@ export interface FrameworkObservations {
   readonly releaseAttempt: { readonly release: string };
   /** The step of a release, or an instance that must wait for it. */
   readonly releaseProcess: WitnessedProcess & { readonly release: string; readonly isStep: boolean };
-  /** A user's request allows the framework to destroy these volumes after `retentionMs`. */
-  readonly volumesReleased: { readonly volumes: readonly string[]; readonly retentionMs: number };
+  /** A user's request allows the framework to destroy these volumes after `retentionMs`. `copies` are those that it has recorded for them. */
+  readonly volumesReleased: { readonly volumes: readonly string[]; readonly copies?: readonly string[]; readonly retentionMs: number };
   /** The framework has confirmed a command, sent at `sentAt`, after which it must not destroy this volume. */
   readonly volumeKept: { readonly volume: string; readonly sentAt: number };
   /** A user's request allows this index, or all, to serve clients from other volumes than before. */
   readonly volumeAccepted: { readonly service: string; readonly index?: number | undefined };
+  /** An admin has given up the instances and volumes that a restored backup lacks. */
+  readonly restoreAccepted: { readonly framework: string };
   /** Discovery has begun to list an instance on this volume. */
   readonly volumeServed: { readonly service: string; readonly index: number; readonly volume: string };
   /** The last definition, and the tasks that the framework lists at the end of the run. */

@@ -16,6 +16,8 @@ export interface RouteObservations {
     readonly ready: TasksByRoute;
     readonly stopping: readonly string[];
   };
+  /** A term has begun to serve. `isListed` is false if its stored list lacks the ingress, or has it as one that has left. */
+  readonly ingressListed: { readonly generation: number; readonly isListed: boolean };
   /** A task has got a host port or a container's address that another task has had. */
   readonly addressReused: { readonly task: string; readonly address: string; readonly earlierTask: string };
   /** The ingress no longer lists this task, and has finished its requests to it. */

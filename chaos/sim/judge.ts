@@ -1,5 +1,6 @@
 /** What is wrong with a run: by the checkers, by the state of the cluster in the end, and by its own complaints. */
 import type { CheckOptions, Verdict } from "../checkers/verdict.ts";
+import type { Exemption } from "../checkers/exemptions.ts";
 import { check } from "../checkers/index.ts";
 import { marksOf } from "./marks.ts";
 import { CALM_AFTER_MS, type Plan } from "./plan.ts";
@@ -14,6 +15,8 @@ export interface Judged {
   /** By invariant: how often it was put to the test. */
   readonly tested: Readonly<Record<string, number>>;
   readonly marks: Readonly<Record<string, number>>;
+  /** One entry for each finding that an exemption has excused. */
+  readonly exemptions: readonly Exemption[];
 }
 
 export interface Flaw {
@@ -38,7 +41,8 @@ export async function judgeWithHistory(plan: Plan) {
   const verdicts = check(history, { ...OPTIONS, policy: { unreachableAfterMs: plan.agentPingTimeoutMs } });
   const flaws = [...complaints.map((what) => ({ kind: "end", what, events: [] })), ...verdicts.flatMap(flawsOf)];
   const tested = Object.fromEntries(verdicts.map(({ invariant, tested: times }) => [invariant, times]));
-  return { history, judged: { plan, digest, events, flaws, tested, marks: Object.fromEntries(marksOf(history)) } satisfies Judged };
+  const exemptions = verdicts.flatMap((verdict) => verdict.exemptions);
+  return { history, judged: { plan, digest, events, flaws, tested, marks: Object.fromEntries(marksOf(history)), exemptions } satisfies Judged };
 }
 
 function flawsOf({ invariant, outcome, findings }: Verdict): Flaw[] {

@@ -1,5 +1,6 @@
 /** `npm run sim`, simulated clusters by the seed: see usage.ts for what it can be told. */
 import { writeFileSync } from "node:fs";
+import { EXEMPTIONS } from "../checkers/exemptions.ts";
 import { SHOWN_IN_SIMULATION } from "../checkers/index.ts";
 import { campaign, judgeSeed, type Order, type Report } from "./campaign.ts";
 import { type Judged, judge, judgeWithHistory } from "./judge.ts";
@@ -53,6 +54,7 @@ async function one(plan: Plan, trace: boolean): Promise<number> {
   const { judged, history } = await judgeWithHistory(plan);
   if (trace) for (const line of [...describePlan(plan), "", ...transcript(history)]) console.log(line);
   for (const { kind, what, events } of judged.flaws) console.log(`RED  ${kind}: ${what}${events.length > 0 ? `  (events ${events.join(", ")})` : ""}`);
+  for (const [name, all] of Map.groupBy(judged.exemptions, (name) => name)) console.log(exemptionLine(name, all.length));
   console.log(`seed ${plan.seed}: ${judged.flaws.length === 0 ? "ok" : `${judged.flaws.length} flaws`}, ${judged.events} events, digest ${judged.digest}`);
   return judged.flaws.length === 0 ? 0 : 1;
 }
@@ -62,6 +64,7 @@ async function many({ base, count, jobs, durationMs, plan, planKind, json, quick
   const red: Judged[] = [];
   const tested = new Map<string, number>();
   const marks = new Map(allMarks.map((name) => [name, 0]));
+  const exemptions = new Map(EXEMPTIONS.map((name) => [name, 0]));
   let done = 0;
   let withFrameworks = 0;
   let shownAt = 0;
@@ -80,6 +83,7 @@ async function many({ base, count, jobs, durationMs, plan, planKind, json, quick
       if (matter.length > 0 && keepGoing) console.error(summaryOf(red.at(-1)!));
       for (const [name, times] of Object.entries(judged.tested)) tested.set(name, (tested.get(name) ?? 0) + times);
       for (const [name, times] of Object.entries(judged.marks)) marks.set(name, (marks.get(name) ?? 0) + times);
+      for (const name of judged.exemptions) exemptions.set(name, exemptions.get(name)! + 1);
       if (performance.now() - shownAt < 2_000 && done < count) return;
       shownAt = performance.now();
       const seconds = (performance.now() - startedAt) / 1_000;
@@ -90,8 +94,9 @@ async function many({ base, count, jobs, durationMs, plan, planKind, json, quick
   for (const [name, times] of [...tested].sort()) console.log(`${name.padEnd(12)} tested ${times} times`);
   const lost = [...marks].filter(([, times]) => times === 0).map(([name]) => name);
   for (const [name, times] of marks) console.log(`${String(times).padStart(8)}  ${name}`);
+  for (const [name, times] of exemptions) console.log(exemptionLine(name, times));
   if (json !== undefined) {
-    const report = { seeds: done, withFrameworks, base, seconds, red: red.map(({ plan, flaws }) => ({ plan, flaws })), tested: Object.fromEntries(tested), marks: Object.fromEntries(marks) };
+    const report = { seeds: done, withFrameworks, base, seconds, red: red.map(({ plan, flaws }) => ({ plan, flaws })), tested: Object.fromEntries(tested), marks: Object.fromEntries(marks), exemptions: Object.fromEntries(exemptions) };
     writeFileSync(json, `${JSON.stringify(report, undefined, 2)}\n`);
   }
   const [first] = red;
@@ -102,6 +107,10 @@ async function many({ base, count, jobs, durationMs, plan, planKind, json, quick
   if (missed) console.log(`never reached: ${[...lost, ...untested].join(", ")}`);
   console.log(`${done} seeds in ${seconds.toFixed(1)} s, ${withFrameworks} of them with services and cron: ${red.length} red`);
   return red.length > 0 || missed ? 1 : 0;
+}
+
+function exemptionLine(name: string, times: number): string {
+  return `${String(times).padStart(8)}  exempt from ${name}`;
 }
 
 function summaryOf({ plan, flaws }: Judged): string {

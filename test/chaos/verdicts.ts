@@ -36,6 +36,13 @@ export function exempt(t: ExecutionContext, story: Story, invariant: string, opt
   t.deepEqual(violated(story.events, { ...OPTIONS, ...options }), [], `a history that ${invariant} must accept`);
 }
 
+/** No checker finds a violation, and this exemption is why. */
+export function excused(t: ExecutionContext, story: Story, exemption: RegExp, options: Partial<CheckOptions> = {}): void {
+  const all = { ...OPTIONS, ...options };
+  t.deepEqual(violated(story.events, all), []);
+  t.regex(check(story.events, all).flatMap(({ exemptions }) => exemptions).join("\n"), exemption);
+}
+
 /** Nothing in it could have broken the invariant. */
 export function untested(t: ExecutionContext, story: Story, invariant: string, options: Partial<CheckOptions> = {}): void {
   t.is(verdictOn(story.events, invariant, { ...OPTIONS, ...options }).outcome, "untested");

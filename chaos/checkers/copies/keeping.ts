@@ -4,7 +4,7 @@ import type { Data } from "../../history/copy-events.ts";
 import type { EventOf } from "../../history/event.ts";
 import type { Evidence } from "../evidence.ts";
 import { Tally, type Verdict } from "../verdict.ts";
-import { coversVolume } from "./requests.ts";
+import { coversVolume, includesVolume } from "./requests.ts";
 import { leftBy, Writers } from "./writers.ts";
 
 /** From the decision to delete a snapshot to its end, on a slow disk. */
@@ -45,21 +45,27 @@ function replacedData(evidence: Evidence, writers: Writers): Verdict {
         writers.familyOf(send.value.volume) !== writers.familyOf(volume)
       )
         continue;
-      // The replaced writer serves a copy of its own generation until one of them learns of the recovery.
-      if (send.value.state?.role === "writer" && send.value.volume !== volume && hasUninformedCopy(evidence, send)) continue;
       const isReplaced = lost.some((gap) => (data[gap.task] ?? -1) > (found[gap.task] ?? -1));
-      if (isReplaced && !requests.some(({ t, value }) => t <= send.t && value.snapshot === snapshot)) {
-        tally.violated(`snapshot ${snapshot} was sent, although ${task} had replaced its data`, start, send);
-      }
+      if (!isReplaced || requests.some(({ t, value }) => t <= send.t && value.snapshot === snapshot)) continue;
+      const isUnaware = hasUninformedCopy(evidence, send, start.value.state?.generation ?? 0);
+      if (isUnaware) tally.exempted("I71: a replaced writer serves a copy, and neither knows of the recovery");
+      else tally.violated(`snapshot ${snapshot} was sent, although ${task} had replaced its data`, start, send);
     }
   }
   return tally.verdict();
 }
 
-function hasUninformedCopy(evidence: Evidence, { seq, value: { state } }: Change): boolean {
-  const earlier = evidence.of("setChanged").filter((change) => change.seq < seq && change.value.state?.lineage === state!.lineage);
-  const latest = new Map(earlier.map(({ value }) => [value.volume, value]));
-  return latest.values().some((set) => set.change !== "destroy" && set.state!.role === "copy" && set.state!.generation === state!.generation);
+/** The sender still takes itself for the writer, it has a copy of its own generation, and no set that knows of the recovery gets the snapshot. */
+function hasUninformedCopy(evidence: Evidence, { seq, value: { state, snapshot } }: Change, recoveredGeneration: number): boolean {
+  if (state?.role !== "writer" || state.generation >= recoveredGeneration) return false;
+  const changes = evidence.of("setChanged").filter(({ value }) => value.state?.lineage === state.lineage);
+  const latest = new Map(changes.filter((change) => change.seq < seq).map(({ value }) => [value.volume, value]));
+  const isUninformed = ({ change, state: own }: Change["value"]): boolean =>
+    change !== "destroy" && change !== "erase" && own?.role === "copy" && own.generation === state.generation;
+  const later = changes.filter((change) => change.seq > seq && change.value.snapshot === snapshot);
+  const nextSend = later.find(({ value }) => value.change === "send")?.seq ?? Infinity;
+  const receipts = later.filter((change) => change.value.change === "receive" && change.seq < nextSend);
+  return latest.values().some(isUninformed) && receipts.every(({ value }) => isUninformed(value));
 }
 
 /** Tested: deletions of snapshots, live files and sets. */
@@ -85,11 +91,18 @@ function deletions(evidence: Evidence, writers: Writers): Verdict {
       family.every((other) => (holds.get(other)![task] ?? -1) < last);
     const lost = writers.gaps(held, event.value.holds).find(isNowhere);
     const wasLastCopy = state?.role === "copy" && isCopy(before) && !family.some((other) => isCopy(sets.get(other)));
-    const copies = family.filter((other) => sets.get(other)?.value.state?.role === "copy");
-    if ((lost === undefined && !wasLastCopy) || (change === "destroy" && isReleased(evidence, writers, event, copies))) continue;
-    if (lost !== undefined && !mayDropReplaced(evidence, writers, event, lost.task)) {
+    if ((lost === undefined && !wasLastCopy) || isReleased(evidence, writers, event, includesVolume)) continue;
+    if (isReleased(evidence, writers, event, coversVolume)) {
+      tally.exempted("I72: a request after a restore covers a writer that the backup has as a copy");
+    } else if (lost !== undefined && !mayDropReplaced(evidence, writers, event, lost.task)) {
       tally.violated(`${change} on volume ${volume} removed the last writes of ${lost.task}, without a request`, before, event);
-    } else if (wasLastCopy && !isUnwanted(evidence, writers, event) && !wasSuperseded(evidence, family, event)) {
+    } else if (!wasLastCopy) {
+      tally.exempted("I72: replaced writes go with a full set, or with copies that were switched off");
+    } else if (isUnwanted(evidence, writers, event)) {
+      tally.exempted("I72: the last copy is no longer wanted");
+    } else if (wasSuperseded(evidence, family, event)) {
+      tally.exempted("I72: a better copy has replaced the last one");
+    } else {
       tally.violated(`${change} on volume ${volume} removed the last copy of its data, without a request`, before, event);
     }
   }
@@ -121,15 +134,15 @@ function mayDropReplaced(evidence: Evidence, writers: Writers, event: Change, lo
 }
 
 /**
- * A request for the live volumes also covers their copies, but not the data that a recovery has set aside. After a handover, the live
- * volume is still one of the `copies` until its instance starts.
+ * Whether a request whose retention has ended covers the destruction. A request for the live volumes also covers a copy that their record
+ * no longer has, but not the data that a recovery has set aside.
  */
-function isReleased(evidence: Evidence, writers: Writers, { t, value }: Change, copies: readonly string[]): boolean {
+function isReleased(evidence: Evidence, writers: Writers, { t, value }: Change, covers: typeof coversVolume): boolean {
+  if (value.change !== "destroy") return false;
   const lastWriter = writers.all.findLast(({ start }) => start.t <= t && writers.familyOf(start.value.volume) === writers.familyOf(value.volume));
-  const names = value.state?.role === "copy" ? [...copies, lastWriter?.start.value.volume] : [value.volume];
-  return evidence
-    .of("volumesReleased")
-    .some((request) => request.t <= t && names.some((name) => name !== undefined && coversVolume(evidence, request, name)));
+  const names = value.state?.role === "copy" && lastWriter !== undefined ? [value.volume, lastWriter.start.value.volume] : [value.volume];
+  const due = evidence.of("volumesReleased").filter((request) => request.t + request.value.retentionMs <= t);
+  return due.some((request) => names.some((name) => covers(evidence, request, name)));
 }
 
 /** Whether the service has had a definition without copies since the set was created. */

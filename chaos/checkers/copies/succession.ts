@@ -69,16 +69,27 @@ function losses(evidence: Evidence, writers: Writers): Verdict[] {
       continue;
     }
     if (!mayBeRecovered(evidence, writer)) silent.violated(`${what}, and its recovery had neither a request nor a lease`, ...recoveries, start);
-    // A snapshot is dated by the clock of its host.
-    if (evidence.faults.all.some(({ name, from }) => name === "jumpWallClock" && from < start.t)) continue;
     stated.tested();
     const from = Math.min(...recoveries.map(({ value }) => value.lost?.from ?? Infinity));
     const until = Math.max(...recoveries.map(({ value }) => value.lost?.until ?? -Infinity));
-    if (first < from - ROUNDING_MS || last > until + ROUNDING_MS) {
+    const isEndCovered = last <= until + ROUNDING_MS;
+    if (isEndCovered && first >= from - ROUNDING_MS) continue;
+    if (isEndCovered && mayBeMisdated(evidence, writers, writer)) {
+      stated.exempted("I70: the clock has jumped on the host that took the snapshot");
+    } else {
       stated.violated(`${what}, but its recovery stated ${Math.round(from)} to ${Math.round(until)} ms`, previous.start, ...recoveries, start);
     }
   }
   return [silent.verdict(), stated.verdict()];
+}
+
+/** The interval begins at the time of the snapshot with which the writer started. That time comes from the host that took it. */
+function mayBeMisdated(evidence: Evidence, writers: Writers, { start }: Writer): boolean {
+  const { found } = start.value;
+  return evidence.of("setChanged").some(({ t, value: { change, host, data = {} } }) => {
+    if (change !== "takeSnapshot" || t > start.t || writers.gaps(found, data).length + writers.gaps(data, found).length > 0) return false;
+    return evidence.faults.all.some(({ name, target, from }) => name === "jumpWallClock" && target === `agent/${host}` && from < start.t);
+  });
 }
 
 function mayBeRecovered(evidence: Evidence, { start }: Writer): boolean {

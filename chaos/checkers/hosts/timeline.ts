@@ -9,7 +9,7 @@ import { type Period, Periods } from "./periods.ts";
 /** The deadline for noticing that a host is down, or is back. */
 export const DETECTION_MS = 3_000;
 /** Deadlines start this much later after the loss of the leader or of the active framework. */
-const FAILOVER_MS = 7_000;
+export const FAILOVER_MS = 7_000;
 const HANDOVER_MS = 1_000;
 /** A replacement needs 5 s of silence, and the report may have been under way for a moment. */
 const MIN_SILENCE_MS = 4_500;

@@ -6,6 +6,7 @@ import { routeKey } from "../../../src/frameworks/services/definitions/routes.ts
 import { isListed } from "../../../src/frameworks/services/machine/instances/listing.ts";
 import { feedPage } from "../../../src/frameworks/services/features/routes/machine/feed-pages.ts";
 import { backendId, reportIngress } from "../../../src/frameworks/services/features/routes/machine/ingresses.ts";
+import { RoutingState } from "../../../src/frameworks/services/features/routes/machine/routing-state.ts";
 import { contactTime, currentVersion, isRemoving, type State } from "../../../src/frameworks/services/machine/state.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
@@ -71,6 +72,12 @@ export class SimIngress {
         };
       }
     });
+  }
+
+  /** Call it when a term begins to serve. */
+  recordListing({ machine }: Services, generation: number): void {
+    const known = machine.read((state) => [...state.of(RoutingState).known.byKey.values()]);
+    this.#framework.observe("ingressListed", { generation, isListed: known.some(({ leftAt }) => leftAt === undefined) });
   }
 
   #after(ms: number, run: () => void): void {

@@ -1,11 +1,13 @@
 /** A user's commands to the services framework. Each records which releases may start, and which volumes may be destroyed. */
 import type { RemovalRecord } from "../../../src/frameworks/services/machine/records.ts";
+import { acceptRestore } from "../../../src/frameworks/services/machine/tasks/restores.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
 import type { ChangeResult, ServicesEvent, VolumeView } from "../../../src/frameworks/services/views.ts";
 import type { Instances } from "./instances.ts";
 import type { ServiceCommandName } from "./plan.ts";
 import { BROKEN, definitionOf, type SimService } from "./service-definitions.ts";
 
+type Released = { readonly volumes: readonly string[]; readonly copies: readonly string[] };
 type Handler = (services: Services, target: number) => Promise<unknown> | undefined;
 
 const FORCE = { force: true, owner: { principal: "" } };
@@ -106,13 +108,13 @@ export class ServiceCommands {
     const isKept = keeps || isOutOfContact(services, id, volume);
     const sentAt = this.#now();
     const retentionMs = keeps ? Number.MAX_SAFE_INTEGER : services.queries.volumeRetentionMs;
-    this.#release([volume], isKept ? retentionMs : 0);
+    this.#release(withCopies(services, [volume]), isKept ? retentionMs : 0);
     await services.wipe(id, volume.persistenceId, { keeps });
     if (isKept) this.#framework.observe("volumeKept", { volume: tokenOf(volume), sentAt });
   }
 
   purge(services: Services, id: string, version: string): Promise<void> {
-    this.#release(services.queries.removal(id, version)?.volumes ?? [], 0);
+    this.#release(withCopies(services, services.queries.removal(id, version)?.volumes ?? []), 0);
     return services.purge(id, version);
   }
 
@@ -123,6 +125,11 @@ export class ServiceCommands {
   accept(services: Services, service: string): Promise<unknown> {
     this.#framework.observe("volumeAccepted", { service });
     return services.accept(service);
+  }
+
+  acceptRestore({ machine }: Services): Promise<unknown> {
+    this.#framework.observe("restoreAccepted", { framework: this.#framework.name });
+    return machine.command(acceptRestore);
   }
 
   async #switchBack(services: Services, { version, setAside }: RemovalRecord): Promise<void> {
@@ -148,11 +155,12 @@ export class ServiceCommands {
   async #change(services: Services, service: string, send: () => Promise<ChangeResult>, isRollback: boolean = false): Promise<ChangeResult> {
     const { queries } = services;
     const change = ++this.#changes;
-    const before = { release: releaseOf(services, service), volumes: queries.volumes(service), count: queries.definition(service)?.app.instances };
+    const before = { release: releaseOf(services, service), count: queries.definition(service)?.app.instances };
+    const released = withCopies(services, queries.volumes(service));
     const response = send();
     const release = releaseOf(services, service);
     const isRemoved = (queries.service(service)?.status ?? "removing") === "removing";
-    if (isRemoved) this.#release(before.volumes, queries.volumeRetentionMs);
+    if (isRemoved) this.#release(released, queries.volumeRetentionMs);
     if (isRemoved) this.#framework.observe("volumeAccepted", { service });
     const volumes = isRemoved ? [] : queries.volumes(service).map(tokenOf);
     const isScaling = release === before.release && queries.definition(service)?.app.instances !== before.count;
@@ -162,9 +170,15 @@ export class ServiceCommands {
     return result;
   }
 
-  #release(volumes: readonly VolumeView[], retentionMs: number): void {
-    if (volumes.length > 0) this.#framework.observe("volumesReleased", { volumes: volumes.map(tokenOf), retentionMs });
+  #release(released: Released, retentionMs: number): void {
+    if (released.volumes.length > 0) this.#framework.observe("volumesReleased", { ...released, retentionMs });
   }
+}
+
+function withCopies({ machine }: Services, views: readonly VolumeView[]): Released {
+  const volumes = views.map(tokenOf);
+  const records = machine.read(({ copies }) => volumes.flatMap((token) => copies.writers.get(token)?.set.copies ?? []));
+  return { volumes, copies: records.map(({ token }) => token) };
 }
 
 /** Returns undefined if no instance of the service should run. */

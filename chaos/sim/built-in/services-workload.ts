@@ -1,6 +1,5 @@
 /** Runs the services framework, and compares it with the hosts once the cluster is healed. */
 import { features } from "../../../src/frameworks/services/assembly/features.ts";
-import { acceptRestore } from "../../../src/frameworks/services/machine/tasks/restores.ts";
 import { restoreView } from "../../../src/frameworks/services/features/routes/machine/leftovers.ts";
 import type { Queries } from "../../../src/frameworks/services/machine/views/queries.ts";
 import { Services, servicesInfo } from "../../../src/frameworks/services/services.ts";
@@ -60,6 +59,7 @@ export class ServicesWorkload implements BuiltInWorkload {
         findTask: (taskId) => new Promise<void>((resolve) => clock.after(LOOKUP_MS, resolve)).then(() => this.#findTask(taskId)),
       });
       this.ingress.watchKills(services);
+      this.ingress.recordListing(services, term.generation);
       const instance = this.framework.all.find(({ process }) => process?.clock === clock);
       if (instance !== undefined) this.onServing(services, instance);
       services.subscribe((event) => this.commands.receive(event));
@@ -175,7 +175,7 @@ export class ServicesWorkload implements BuiltInWorkload {
     // A backup can have agents and volumes that no longer exist.
     if (this.#restoredAt === Infinity) return;
     const { machine } = services;
-    if (machine.read(restoreView).services.some(({ id }) => id === service.id)) return machine.command(acceptRestore);
+    if (machine.read(restoreView).services.some(({ id }) => id === service.id)) return this.commands.acceptRestore(services);
     const stuck = view.waiting.flatMap(({ code, indexes }) => (code === "volume" ? indexes : []));
     const missing = queries
       .volumes(service.id)

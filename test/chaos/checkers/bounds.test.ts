@@ -102,14 +102,14 @@ test("complaints: one is enough", (t) => {
 });
 
 test("what is red depends on what is expected", (t) => {
-  const untestedRest: Verdict = { invariant: "I27", outcome: "untested", findings: [], violations: 0, tested: 0 };
+  const untestedRest: Verdict = { invariant: "I27", outcome: "untested", findings: [], violations: 0, tested: 0, exemptions: [] };
   t.true(isRed(untestedRest, new Set(["I27"])));
   t.false(isRed(untestedRest, SHOWN_IN_SIMULATION));
   t.true(isRed({ ...untestedRest, outcome: "violated" }, SHOWN_IN_SIMULATION));
 });
 
 test("of many runs each invariant has to be tested in one, and broken in none", (t) => {
-  const verdict = (outcome: Verdict["outcome"], tested: number, findings: Verdict["findings"] = []): Verdict => ({ invariant: "I8", outcome, findings, violations: findings.length, tested });
+  const verdict = (outcome: Verdict["outcome"], tested: number, findings: Verdict["findings"] = []): Verdict => ({ invariant: "I8", outcome, findings, violations: findings.length, tested, exemptions: [] });
   const finding = { what: "twice", events: [1] };
   t.deepEqual(combined([[verdict("untested", 0, [finding])], [verdict("held", 3)]]), [{ ...verdict("held", 3), violations: 1 }]);
   t.deepEqual(combined([[verdict("held", 3)], [verdict("violated", 2, [finding])]]), [verdict("violated", 5, [finding])]);

@@ -2,7 +2,7 @@ import test from "ava";
 import type { CopyObservations, Data } from "../../../chaos/history/copy-events.ts";
 import type { SetRole, SetState } from "../../../src/core/model/copy-tasks.ts";
 import { calm, type Story } from "../history-builder.ts";
-import { accepted, exempt, rejected, untested } from "../verdicts.ts";
+import { accepted, excused, exempt, rejected, untested } from "../verdicts.ts";
 
 const FRAMEWORK = "framework/services";
 const INDEX = { service: "db", index: 0 };
@@ -66,14 +66,20 @@ test("I69: only a recovery loses writes, and only once", (t) => {
   rejected(t, starts(recovered().history.observe("writerEnd", "agent/h-s2", { task: "b" }), "c", "h-s2", 2, copied), "I69", /c did not find/);
 });
 
-test("I70: the lost writes lie within the stated interval, unless a clock has jumped", (t) => {
+test("I70: the lost writes lie within the stated interval, whose start depends on the clock of the snapshot's host", (t) => {
   const { all, copied } = written();
   const stating = (from: number, until: number, history = written().history): Story =>
     starts(shown(history.observe("recoveryRequested", FRAMEWORK, INDEX), "recovery", "starting", from, until), "b", "h-s2", 2, copied);
   accepted(t, stating(copied["a"]! + 200, all["a"]!), "I70");
   rejected(t, stating(copied["a"]! + 300, all["a"]!), "I70", /but its recovery stated/);
   rejected(t, stating(copied["a"]!, all["a"]! - 10), "I70", /but its recovery stated/);
-  exempt(t, stating(3_600_000, 3_600_000, written().history.fault("jumpWallClock", "agent/h-s1")), "I70");
+  const jumped = (host: string): Story =>
+    changed(written().history, "h-s1", "takeSnapshot", stateOf("writer", 1), copied).fault("jumpWallClock", "master/m1", `agent/${host}`);
+  excused(t, stating(all["a"]!, all["a"]!, jumped("h-s1")), /I70: the clock has jumped/);
+  rejected(t, stating(all["a"]!, all["a"]!, jumped("h-s2")), "I70", /but its recovery stated/);
+  rejected(t, stating(copied["a"]!, all["a"]! - 10, jumped("h-s1")), "I70", /but its recovery stated/);
+  const otherSnapshot = changed(jumped("h-s3"), "h-s3", "takeSnapshot", stateOf("writer", 1), all);
+  rejected(t, stating(all["a"]!, all["a"]!, otherSnapshot), "I70", /but its recovery stated/);
 });
 
 test("I71: diverged data is sent or started only on a request for its snapshot", (t) => {
@@ -83,6 +89,66 @@ test("I71: diverged data is sent or started only on a request for its snapshot",
   accepted(t, sends(recovered().history.observe("recoveryRequested", FRAMEWORK, { ...INDEX, snapshot: "1-1", as: "staging" })), "I71");
   rejected(t, sends(recovered().history), "I71", /was sent, although b had replaced/);
   rejected(t, starts(recovered().history, "c", "h-s1", 3, all), "I71", /c started on replaced or foreign writes of a/);
+});
+
+test("I71: a replaced writer sends its data only to a copy that does not know of the recovery either", (t) => {
+  const { all, copied } = written();
+  /** Neither `h-s1` nor a second copy on `h-s3` has learned that `b` has started. */
+  const unaware = (): Story => {
+    const history = changed(written().history, "h-s3", "receive", stateOf("copy", 1), copied).observe("recoveryRequested", FRAMEWORK, INDEX);
+    starts(shown(history, "recovery", "starting", copied["a"]!, all["a"]!), "b", "h-s2", 2, copied);
+    return changed(history, "h-s2", "saveState", stateOf("writer", 2), copied);
+  };
+  const sends = (history: Story, state = stateOf("writer", 1)): Story => changed(history, "h-s1", "send", state, all);
+  const finding = /was sent, although b had replaced/;
+  excused(t, changed(sends(unaware()), "h-s3", "receive", stateOf("copy", 1), all), /I71: a replaced writer/);
+  rejected(t, sends(unaware(), stateOf("sealed", 1)), "I71", finding);
+  rejected(t, sends(changed(unaware(), "h-s3", "saveState", stateOf("copy", 2), copied)), "I71", finding);
+  rejected(t, sends(changed(unaware(), "h-s3", "saveState", stateOf("copy", 2), copied), stateOf("writer", 2)), "I71", finding);
+  rejected(t, sends(changed(unaware(), "h-s3", "erase", stateOf("copy", 1), {})), "I71", finding);
+  rejected(t, changed(sends(unaware()), "h-s4", "receive", stateOf("copy", 2), all), "I71", finding);
+});
+
+test("I72: a purge of kept data covers the copies that were recorded for it, once its retention has ended", (t) => {
+  const purged = (copies: string[], retentionMs = 0): Story => {
+    const { history, all } = recovered();
+    changed(history, "h-s3", "receive", stateOf("copy", 1), all).observe("volumesReleased", FRAMEWORK, { volumes: ["h-s1"], retentionMs: 0 });
+    history.observe("volumesReleased", FRAMEWORK, { volumes: ["h-s1"], copies, retentionMs });
+    return changed(changed(history, "h-s1", "destroy", stateOf("sealed", 1), {}), "h-s3", "destroy", stateOf("copy", 1), {});
+  };
+  accepted(t, purged(["h-s3"]), "I72");
+  rejected(t, purged([]), "I72", /on volume h-s3 removed the last writes of a/);
+  rejected(t, purged(["h-s3"], 1_000), "I72", /on volume h-s3 removed the last writes of a/);
+});
+
+test("I47 and I72: a request covers a writer only after a restore whose backup has it as the copy of the volume that is named", (t) => {
+  const { all } = written();
+  /** The instance has moved to `h-s2`, and the request names `h-s1`. */
+  const destroyed = ({ isRestored = true, copies = ["h-s2"], named = stateOf("copy", 2), role = "writer" }): Story => {
+    const history = starts(
+      written()
+        .history.launch("b")
+        .row("b", { volumes: ["h-s2"] }),
+      "b",
+      "h-s2",
+      2,
+      all,
+    );
+    history.observe("serviceProcess", "witness/b", { task: "b", service: "db", release: "1", isBroken: false });
+    changed(changed(history, "h-s2", "saveState", stateOf(role, 2), all), "h-s1", "saveState", named, all);
+    history.observe("writerEnd", "agent/h-s2", { task: "b" });
+    if (isRestored) history.restored(history.revision);
+    history.observe("volumesReleased", FRAMEWORK, { volumes: ["h-s1"], copies, retentionMs: 0 });
+    const operation = { agent: "s2", framework: "f1", operation: "d", state: "OPERATION_PENDING", change: {}, destroys: ["h-s2"] };
+    changed(history.commit({ table: "operation", id: "u1", operation }), "h-s2", "destroy", stateOf(role, 2), {});
+    return history.observe("volumeRemoved", "agent/h-s2", { writers: ["b"] });
+  };
+  excused(t, destroyed({}), /I47: a request after a restore.*\nI72: a request after a restore/);
+  const unrelated = [{ named: stateOf("writer", 1) }, { named: stateOf("copy", 2, "other") }];
+  for (const story of [{ isRestored: false }, { copies: [] }, { role: "sealed" }, ...unrelated].map(destroyed)) {
+    rejected(t, story, "I47", /volume h-s2 was destroyed without a request/);
+    rejected(t, story, "I72", /removed the last writes of b/);
+  }
 });
 
 test("I72: diverged data is destroyed only on a request for its own volume", (t) => {
@@ -99,7 +165,7 @@ test("I72: the last copy goes only with its writer's volume, or when it is no lo
   const destroys = (history: Story): Story => changed(history, "h-s2", "destroy", stateOf("copy", 1), {});
   accepted(t, destroys(changed(written().history, "h-s3", "receive", stateOf("copy", 1), copied)), "I72");
   accepted(t, destroys(written().history.observe("volumesReleased", FRAMEWORK, { volumes: ["h-s1"], retentionMs: 0 })), "I72");
-  accepted(t, destroys(written().history.observe("copiesWanted", FRAMEWORK, { service: "db", isWanted: false })), "I72");
+  excused(t, destroys(written().history.observe("copiesWanted", FRAMEWORK, { service: "db", isWanted: false })), /I72: .* no longer wanted/);
   rejected(t, destroys(written().history), "I72", /removed the last copy/);
   const full = written().history.fault("fullSnapshots", "snapshots/h-s2");
   rejected(t, changed(full, "h-s2", "deleteSnapshot", stateOf("copy", 1), {}), "I72", /removed the last copy/);

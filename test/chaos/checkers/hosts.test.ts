@@ -1,6 +1,6 @@
 import test from "ava";
 import { Story } from "../history-builder.ts";
-import { accepted, rejected } from "../verdicts.ts";
+import { accepted, excused, rejected } from "../verdicts.ts";
 
 const MASTERS = ["m1", "m2"];
 
@@ -165,6 +165,16 @@ test("I52: discovery must drop a silent instance, restore it, and keep the last 
   rejects(dropped().regains("s1"), /web.a is not listed, although h-s1 responds/);
   accepts(dropped().loses("s2").lists("a", "b"));
   rejects(dropped().loses("s2").lists(), /has no responding instance/);
+});
+
+test("I52: a silent instance stays listed only until a new term serves, which must be within 7 s", (t) => {
+  const servesAfter = (ms, history = new Web({ isExclusive: true }).record("frameworkTerm", { framework: "services", term: 2 })) =>
+    history.loses("s1", 0).after(ms).lists("b").after(1_000).record("hostEpisodes", { on: false });
+  const finding = /web.a is listed, although h-s1 is silent/;
+  excused(t, servesAfter(6_000), /I52: a new term/, { beatGapMs: Infinity });
+  rejected(t, servesAfter(8_000), "I52", finding);
+  rejected(t, servesAfter(1_000, new Web().record("frameworkTerm", { framework: "cron", term: 2 })), "I52", finding);
+  rejected(t, servesAfter(1_000, new Web().record("frameworkTerm", { framework: "services", term: 2 }).lists("a", "b")), "I52", finding);
 });
 
 /** Host s1 has been silent for this long, and `web.a` is then marked as replaced. */

@@ -1,6 +1,6 @@
 import test from "ava";
 import { calm, type Story } from "../history-builder.ts";
-import { accepted, exempt, rejected, untested } from "../verdicts.ts";
+import { accepted, excused, rejected } from "../verdicts.ts";
 
 const ACTOR = "framework/services";
 
@@ -18,11 +18,47 @@ test("I65: an index gets traffic on another volume only after a wipe or an accep
   }
 });
 
-test("I65: a restore of etcd allows only the next change of the volume", (t) => {
+test("I65: a restore of a backup that lacks the volume allows only the next change of the volume", (t) => {
   const restored = (): Story => served(first().restored(1), "w");
-  untested(t, restored(), "I65");
-  exempt(t, restored(), "I65");
+  excused(t, restored(), /I65: an empty volume/);
   rejected(t, served(restored(), "x"), "I65", /on volume x in place of w/);
+});
+
+/** Makes a backup, lets `lost` happen, and restores the backup. */
+function acrossRestore(history: Story, lost: (history: Story) => Story): Story {
+  const { revision } = history;
+  return lost(history.commit()).restored(revision).observe("frameworkTerm", ACTOR, { framework: "services", term: 2, generation: 2 });
+}
+
+test("I65: after a restore, an index leaves the volume that the backup has only for a request that was not lost", (t) => {
+  const wiped = (): Story => acrossRestore(first(), (history) => served(acceptedByOwner(released(history)), "w"));
+  rejected(
+    t,
+    served(
+      acrossRestore(first(), (history) => history),
+      "x",
+    ),
+    "I65",
+    /on volume x in place of v, without a request/,
+  );
+  rejected(t, served(wiped(), "x"), "I65", /on volume x in place of v, without a request/);
+  accepted(t, served(released(wiped()), "x"), "I65");
+  accepted(t, served(acceptedByOwner(wiped()), "x"), "I65");
+});
+
+test("I65: after a restore, the replacement of a volume that the backup lacks is held if an instance on that volume was reported", (t) => {
+  const restored = (): Story => acrossRestore(calm(), (history) => served(history.running("a").row("a", { volumes: ["v"] }), "v"));
+  const launched = (history: Story): Story => history.launched("b").row("b", { volumes: ["w"] });
+  const reported = (): Story =>
+    restored()
+      .row("a", { state: "TASK_RUNNING", uuid: "u-a-1", seq: 1, volumes: ["v"] })
+      .told("a");
+  const finding = /on volume w in place of v, although an instance on that one was reported/;
+  excused(t, served(launched(restored()), "w"), /I65: an empty volume/);
+  rejected(t, served(launched(reported()), "w"), "I65", finding);
+  rejected(t, served(launched(restored().exits("a").journals("a", "TASK_FINISHED").told("a")), "w"), "I65", finding);
+  accepted(t, served(acceptedByOwner(launched(reported())), "w"), "I65");
+  accepted(t, served(launched(reported().observe("restoreAccepted", ACTOR, { framework: "services" })), "w"), "I65");
 });
 
 test("I65: an index that has returned to an earlier volume may leave it after a wipe of that one", (t) => {

@@ -1,0 +1,19 @@
+/**
+ * The cases in which a checker accepts what it would otherwise reject. A checker counts one only where it excuses a finding, and the
+ * simulation prints the counts. Each needs the two tests that CONTRIBUTING.md describes.
+ */
+export const EXEMPTIONS = [
+  "I47: a request after a restore covers a writer that the backup has as a copy",
+  "I52: a new term does not serve discovery yet",
+  "I65: an empty volume replaces one that the backup lacks, and that no instance has reported",
+  "I70: the clock has jumped on the host that took the snapshot",
+  "I71: a replaced writer serves a copy, and neither knows of the recovery",
+  "I72: a request after a restore covers a writer that the backup has as a copy",
+  "I72: a better copy has replaced the last one",
+  "I72: the last copy is no longer wanted",
+  "I72: replaced writes go with a full set, or with copies that were switched off",
+  "I81: the holds were lost with the work directory of a gone agent",
+  "I81: the restored list of ingresses lacks the ingress",
+] as const;
+
+export type Exemption = (typeof EXEMPTIONS)[number];
