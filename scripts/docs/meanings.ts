@@ -45,6 +45,7 @@ export const attributeMeanings: Readonly<Record<AttributeName, string>> = {
   "mesarch.master.previous": "name of the previous leader",
   "mesarch.drill.id": "drill that caused the failover",
   "http.response.status_code": "status of the response, as in the Mesos HTTP API",
+  "mesarch.call.refusal": "why a call was refused with a status of 4xx, which does not mark its span as failed",
   "url.path": "path of a request to the API of the services or cron framework",
   "rpc.system.name": "`mesos`: the call may have come by gRPC or HTTP",
   "rpc.method": "the call, as in `mesos.v1.scheduler.Call/ACCEPT`",
@@ -52,5 +53,5 @@ export const attributeMeanings: Readonly<Record<AttributeName, string>> = {
   "db.operation.name": "`TXN`, a transaction",
   "db.operation.batch.size": "rows of the transaction",
   "process.exit.code": "exit status of the task, or 128 plus the number of the signal that ended it",
-  "error.type": "code of the error, on spans that failed: the state of a task that ended badly, the status of a refused call",
+  "error.type": "code of the error, on spans that failed: the state of a task that ended badly, the status of a call that ended with 5xx",
 };

@@ -20,6 +20,7 @@ export const speakers: Readonly<Record<string, readonly string[]>> = {
   "src/master/etcd/membership.ts": ["doubtsOf"],
   "src/master/reporting/master-report.ts": ["#outage"],
   "src/core/model/problems/cluster.ts": ["describeMissingMaster", "describeFailingBackups"],
+  "src/core/model/problems/telemetry.ts": ["describeFrameworkExportFailure"],
   "src/master/election/watchtower.ts": ["doubts"],
 };
 /** Shorter texts are names and parts of sentences. */

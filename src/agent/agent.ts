@@ -413,7 +413,9 @@ export class Agent implements Component {
     const { body } = message;
     if (body?.$case !== "pong") return message;
     const [certificateDoubt, { acceptsAnyIssuer }] = [this.#ports.certificateDoubt?.(), this.#ports];
-    const value = { ...body.value, ...(certificateDoubt && { certificateDoubt }), ...(acceptsAnyIssuer === true && { acceptsAnyIssuer }) };
+    const telemetryFailure = this.#ports.telemetry.exportFailure();
+    const warnings = { ...(certificateDoubt && { certificateDoubt }), ...(telemetryFailure && { telemetryFailure }) };
+    const value = { ...body.value, ...warnings, ...(acceptsAnyIssuer === true && { acceptsAnyIssuer }) };
     const disks = fillingDisks(this.#ports.disks?.disks ?? []);
     return { ...message, body: { $case: "pong", value: disks.length === 0 ? value : { ...value, fillingDisks: { disks } } } };
   }
@@ -485,9 +487,10 @@ export class Agent implements Component {
     // Until it has a network of its own.
     const address = { MESOS_CONTAINER_IP: this.#settings.ip };
     const gpus = noGpuVariables(task, this.#settings);
-    const more = { ...telemetryEnvironment(task, agentId, this.#exporter), ...address, ...gpus, ...ofExecutor, ...this.#proofOf(runId, task) };
+    const more = { ...address, ...gpus, ...ofExecutor, ...this.#proofOf(runId, task) };
     const sharedGroup = sharedGroupOf(this.state.tasks.get(task.launchId));
-    const spec = { ...runSpecOf(task, sandbox, agentId, context, more), ...(sharedGroup !== undefined && { sharedGroup }) };
+    const inheritedTelemetry = telemetryEnvironment(task, agentId, this.#exporter);
+    const spec = { ...runSpecOf(task, sandbox, agentId, context, more), ...(inheritedTelemetry && { inheritedTelemetry }), ...(sharedGroup !== undefined && { sharedGroup }) };
     this.#copies?.starting(runId);
     const request = { ...this.#wishOf(task), heldAddresses: () => heldAddresses(this.state, task) };
     this.#runner.start(runId, spec, request, isOfExecutor && introduceTo ? () => introduceTo(sandbox) : undefined);

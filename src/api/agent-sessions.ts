@@ -3,6 +3,7 @@
  * leadership gives each stream a new session number, so that words of an older one are dropped (12.1, 12.2).
  */
 import { fillingDisks } from "../core/model/disk-space.ts";
+import { MAX_FAILURE_LENGTH } from "../core/model/problems/telemetry.ts";
 import { type Clock, systemClock } from "../util/async/clock.ts";
 import type { Input, SessionId } from "../core/master/step/input.ts";
 import type { Output } from "../core/master/step/output.ts";
@@ -370,6 +371,7 @@ function toInput({ session, parts }: Stream, body: NonNullable<AgentMessage["bod
         sequence: body.value.sequence,
         certificateDoubt: body.value.certificateDoubt?.slice(0, LONGEST_DOUBT),
         acceptsAnyIssuer: body.value.acceptsAnyIssuer,
+        ...(body.value.telemetryFailure && { telemetryFailure: body.value.telemetryFailure.slice(0, MAX_FAILURE_LENGTH) }),
         ...(body.value.fillingDisks && { fillingDisks: fillingDisks(body.value.fillingDisks.disks) }),
       };
     case "epochRefused": {

@@ -1,6 +1,5 @@
-/** Tracing for the API servers: reads the trace context of a call, and records a span that ends with the call's response. */
+/** Tracing for the API servers: reads the trace context of a call, and starts its span. */
 import type { Attributes, Span, Telemetry } from "../telemetry/telemetry.ts";
-import { failure } from "../telemetry/telemetry.ts";
 import { acceptBaggage, acceptTraceparent } from "../telemetry/traces/traceparent.ts";
 import type { TraceBaggage } from "../wire/gen/mesarch/v1/registry.ts";
 
@@ -25,19 +24,11 @@ export function acceptOrigin({ traceparent, traceBaggage }: Origin): Origin {
   return { traceparent: accepted, traceBaggage: acceptBaggage(traceBaggage, accepted) };
 }
 
-const FIRST_ERROR_STATUS = 400;
-
 /** Starts the span of a call. `method` includes the service, for example `mesos.v1.master.Call/TEARDOWN`. */
-export function beginCall(telemetry: Telemetry, method: string, { traceparent }: Origin, attributes: Attributes = {}): Span {
+export function beginCall(telemetry: Telemetry, method: string, { traceparent, traceBaggage }: Origin, attributes: Attributes = {}): Span {
   return telemetry.startSpan(`mesarch.call ${method.slice(method.lastIndexOf("/") + 1)}`, {
     parent: traceparent || undefined,
+    tracestate: traceBaggage?.tracestate,
     attributes: { ...attributes, "rpc.system.name": "mesos", "rpc.method": method },
   });
-}
-
-/** Ends the span of a call. `code` is the status code of the Mesos HTTP API. */
-export function endCall(span: Span, code: number, message: string): void {
-  span.set({ "http.response.status_code": code });
-  if (code >= FIRST_ERROR_STATUS) span.fail(failure(String(code), message));
-  else span.end();
 }

@@ -19,8 +19,8 @@ import {
   Response_Type as ResponseType,
 } from "../wire/gen/mesos/v1/master/master.ts";
 import type { Metric } from "../wire/gen/mesos/v1/mesos.ts";
-import type { Telemetry } from "../telemetry/telemetry.ts";
-import { beginCall, endCall, NO_ORIGIN, type Origin } from "./call-traces.ts";
+import { endCall, failCall, type Telemetry } from "../telemetry/telemetry.ts";
+import { beginCall, NO_ORIGIN, type Origin } from "./call-traces.ts";
 import { type DaemonFacts, daemonCalls, setVerbosity } from "./daemon-calls.ts";
 import type { LeadershipAccess, Numbers } from "./leadership.ts";
 import { SharedResponses } from "./shared-responses.ts";
@@ -178,7 +178,7 @@ export class MesosOperator {
       else span.end();
       return outcome;
     } catch (error) {
-      span.fail(error);
+      failCall(span, error);
       throw error;
     }
   }

@@ -11,7 +11,7 @@ import { type Caller, type EdgeCaller, plainCaller } from "../core/model/caller.
 import { limits } from "../core/model/limits.ts";
 import type { DrillFaults } from "../core/interfaces/drill-faults.ts";
 import type { OperatorEvent, OperatorRequest, OperatorResponse } from "../wire/gen/mesarch/v1/operator.ts";
-import type { Telemetry } from "../telemetry/telemetry.ts";
+import { failCall, type Telemetry } from "../telemetry/telemetry.ts";
 import { throwIfDenied, eventFor, redactFor } from "./permission.ts";
 import { fitted } from "./answer-pages.ts";
 import { beginCall, NO_ORIGIN } from "./call-traces.ts";
@@ -160,7 +160,7 @@ export class OperatorCalls {
       span.end();
       return response;
     } catch (error) {
-      span.fail(error);
+      failCall(span, error);
       throw error;
     }
   }

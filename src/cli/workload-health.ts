@@ -56,8 +56,9 @@ export async function withOutput({ operator }: Client, workloads: Workloads): Pr
   return { ...workloads, output: new Map(taskIds.map((taskId, index) => [taskId, outputLines(excerpts[index]!)])) };
 }
 
-export function frameworkWarnings({ services }: Workloads): readonly string[] {
-  return services === undefined || "error" in services ? [] : (services.warnings ?? []);
+export function frameworkWarnings({ services, jobs }: Workloads): readonly string[] {
+  const reports = [services, jobs].flatMap((reading) => (reading === undefined || "error" in reading ? [] : [reading]));
+  return reports.flatMap(({ warnings = [], telemetryFailure = [] }) => warnings.concat(telemetryFailure));
 }
 
 export function protectionIn({ services }: Workloads): ProtectionReport | undefined {

@@ -1,4 +1,5 @@
 /** The loops of the ingress daemon. */
+import { MAX_FAILURE_LENGTH } from "../core/model/problems/telemetry.ts";
 import { type FollowerOptions, followRoutingTable } from "../frameworks/routing/follower.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import { repeat } from "../util/async/abort.ts";
@@ -48,7 +49,11 @@ export async function serveIngress(
       client,
       signal,
       apply: (table, position) => ingress.apply(table, position),
-      status: () => ({ ...ingress.status(), saved: ingress.savedPosition }),
+      status: () => ({
+        ...ingress.status(),
+        saved: ingress.savedPosition,
+        telemetryFailure: telemetry.exportFailure()?.slice(0, MAX_FAILURE_LENGTH).toWellFormed(),
+      }),
       onCurrent: () => void (confirmedAt = performance.now()),
       onError: onUpdateError,
     }),

@@ -142,6 +142,7 @@ export class Master implements AsyncDisposable {
       leadership: () => this.#roles.leadership?.loop,
       reach: () => ({ agents: this.#agentsReached(), clients: this.views.watching }),
       etcdMembers: deps.etcdMembers,
+      exportFailure: () => telemetry.exportFailure(),
     });
     this.operators = new OperatorCalls(
       this.#numbers,
@@ -309,6 +310,7 @@ export class Master implements AsyncDisposable {
       hostProbes: this.#hostProbes?.list(),
       backup: this.#options.backup?.(),
       fillingDisks: this.#report.ownDisks(),
+      telemetryFailure: this.#deps.telemetry.exportFailure(),
       handingOver: this.#roles.leadership?.isReleased ?? false,
       clusterId: this.#follower.tables.meta?.clusterId ?? "",
       address: this.#options.address,

@@ -4,6 +4,7 @@
  * sense, or is not known here, is reported and ignored, never fatal.
  */
 import { endpointWithoutSecrets } from "../util/base/uri-secrets.ts";
+import { parseKeyValueList } from "./key-value-list.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -44,6 +45,8 @@ export interface TelemetryConfiguration {
   readonly metricInterval: { readonly exportIntervalMillis: number; readonly exportTimeoutMillis: number };
   /** Where the page for Prometheus is, if it is to have a port of its own. */
   readonly prometheus: { readonly host: string; readonly port: number };
+  /** Why a signal that a variable asks for is not exported at all, by the signal's name in lower case. */
+  readonly failures: ReadonlyMap<Lowercase<Signal>, string>;
   /** What was ignored and why, for the log. */
   readonly warnings: readonly string[];
 }
@@ -78,6 +81,8 @@ const logLimits = {
 
 /** Most are milliseconds, and Node fires a longer timer at once. */
 const MOST = 2 ** 31 - 1;
+/** Stands for a timeout of 0. gRPC rounds a deadline up, so it must stay well below the longest timer. */
+export const NO_LIMIT_MS = 1_000_000_000;
 const LAST_PORT = 65_535;
 
 /** An empty variable counts as unset, as the specification says. */
@@ -96,7 +101,7 @@ export function readConfiguration(env: Environment): TelemetryConfiguration {
     metricInterval: {
       exportIntervalMillis: exportInterval,
       // The SDK refuses a timeout longer than the interval.
-      exportTimeoutMillis: Math.min(reader.number("OTEL_METRIC_EXPORT_TIMEOUT", 30_000), exportInterval),
+      exportTimeoutMillis: Math.min(reader.timeout("OTEL_METRIC_EXPORT_TIMEOUT"), exportInterval),
     },
     prometheus: {
       host: reader.text("OTEL_EXPORTER_PROMETHEUS_HOST") ?? "localhost",
@@ -106,7 +111,7 @@ export function readConfiguration(env: Environment): TelemetryConfiguration {
   reader.checkPairs();
   reader.checkOthers();
   // One variable may be at fault for several signals.
-  return { ...configuration, warnings: [...new Set(reader.warnings)] };
+  return { ...configuration, failures: reader.failures, warnings: [...new Set(reader.warnings)] };
 }
 
 /** Every variable of a connection to a collector, also as `OTEL_EXPORTER_OTLP_TRACES_…` and so on; the exporters read most of them. */
@@ -117,6 +122,16 @@ const KNOWN = new RegExp(
     "|CONFIG_FILE|SDK_DISABLED|LOG_LEVEL|SERVICE_NAME|RESOURCE_ATTRIBUTES)$",
 );
 
+/** Returns a setting of the connection for one signal, such as its `ENDPOINT`. */
+export function connectionVariable(env: Environment, signal: string, name: string): string | undefined {
+  return env[`OTEL_EXPORTER_OTLP_${signal.toUpperCase()}_${name}`] || env[`OTEL_EXPORTER_OTLP_${name}`] || undefined;
+}
+
+/** For messages: it has no secrets. */
+export function endpointOf(env: Environment, signal: string): string {
+  return endpointWithoutSecrets(connectionVariable(env, signal, "ENDPOINT") ?? "localhost");
+}
+
 /** Whether it is for programs in other languages, which may share the environment. */
 export function isForeign(variable: string): boolean {
   return /^OTEL_(CPP|DOTNET|GO|JAVA|JAVAAGENT|NODE|PHP|PYTHON|RUBY|INSTRUMENTATION)_/.test(variable);
@@ -124,6 +139,7 @@ export function isForeign(variable: string): boolean {
 
 class Reader {
   readonly warnings: string[] = [];
+  readonly failures = new Map<Lowercase<Signal>, string>();
   readonly #env: Environment;
   readonly #asked = new Set<string>();
 
@@ -140,6 +156,20 @@ class Reader {
     return this.#number(name, 1, most) ?? fallback;
   }
 
+  /** The specification lets 0 mean no limit. */
+  timeout(name: string): number {
+    return (this.#number(name, 0) ?? 30_000) || NO_LIMIT_MS;
+  }
+
+  /** The values of enumerations are read without regard to case. */
+  #choice(name: string): string | undefined {
+    return this.text(name)?.toLowerCase();
+  }
+
+  #fail(signal: Signal, cause: string): void {
+    this.failures.set(signal.toLowerCase() as Lowercase<Signal>, cause);
+  }
+
   #number(name: string, least: 0 | 1, most = MOST): number | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
@@ -154,20 +184,21 @@ class Reader {
     // What is logged was never sent to an endpoint for all signals: whoever set one may not expect it there.
     const isWanted = this.text(endpoint) ?? (signal === "LOGS" ? undefined : this.text("OTEL_EXPORTER_OTLP_ENDPOINT"));
     const variable = `OTEL_${signal}_EXPORTER`;
-    const names = (this.text(variable) ?? (isWanted === undefined ? "none" : "otlp")).split(",").map((name) => name.trim());
+    const names = (this.#choice(variable) ?? (isWanted === undefined ? "none" : "otlp")).split(",").map((name) => name.trim());
     if (this.#env["OTEL_SDK_DISABLED"]?.trim().toLowerCase() === "true" || names.includes("none")) return [];
     const known = [...new Set(names)].filter((name) => exporters[signal].includes(name));
     const unknown = names.filter((name) => !known.includes(name));
     if (unknown.length > 0) {
       const rest = known.length === 0 ? "nothing is exported" : `only ${known.join(" and ")} is used`;
       this.warnings.push(`${variable}=${unknown.join()} is not supported (${exporters[signal].join(", ")}): ${rest}`);
+      if (known.length === 0) this.#fail(signal, `${variable}=${unknown.join()} is not supported`);
     }
     return known.flatMap((name) => (name === "otlp" ? (this.#protocol(signal) ?? []) : (name as Exporter)));
   }
 
   #protocol(signal: Signal): Protocol | undefined {
     const name = `OTEL_EXPORTER_OTLP_${signal}_PROTOCOL`;
-    const wanted = this.text(name) ?? this.text("OTEL_EXPORTER_OTLP_PROTOCOL") ?? DEFAULT_PROTOCOL;
+    const wanted = this.#choice(name) ?? this.#choice("OTEL_EXPORTER_OTLP_PROTOCOL") ?? DEFAULT_PROTOCOL;
     const protocol = protocols.find((known) => known === wanted);
     if (protocol === undefined) {
       // Not replaced by another protocol: the endpoint would not understand it.
@@ -175,6 +206,7 @@ class Reader {
         `${signal.toLowerCase()} are not exported: protocol ${wanted} is not supported for them; ` +
           `set ${name} to ${protocols.join(" or ")}, with an endpoint that supports it`,
       );
+      this.#fail(signal, `the protocol ${wanted} is not supported (use ${protocols.join(" or ")})`);
     } else if (protocol !== "grpc") {
       this.#checkUrl(signal);
     }
@@ -188,7 +220,7 @@ class Reader {
   }
 
   sampler(): SamplerConfiguration {
-    const name = this.text("OTEL_TRACES_SAMPLER") ?? "parentbased_always_on";
+    const name = this.#choice("OTEL_TRACES_SAMPLER") ?? "parentbased_always_on";
     const parentBased = name.startsWith("parentbased_");
     const root = parentBased ? name.slice("parentbased_".length) : name;
     const ratio = this.#ratio();
@@ -209,7 +241,7 @@ class Reader {
     const maxQueueSize = this.number(`${prefix}_MAX_QUEUE_SIZE`, 2048);
     return {
       scheduledDelayMillis: this.number(`${prefix}_SCHEDULE_DELAY`, delay),
-      exportTimeoutMillis: this.number(`${prefix}_EXPORT_TIMEOUT`, 30_000),
+      exportTimeoutMillis: this.timeout(`${prefix}_EXPORT_TIMEOUT`),
       maxQueueSize,
       maxExportBatchSize: Math.min(this.number(`${prefix}_MAX_EXPORT_BATCH_SIZE`, 512), maxQueueSize),
     };
@@ -223,19 +255,18 @@ class Reader {
     return Object.fromEntries(found.filter(([, value]) => value !== undefined)) as Limits<K>;
   }
 
-  /** The packages drop a list that they cannot read without a word. Values may be secrets. */
+  /** The exporters silently drop a header that they cannot read. */
   checkPairs(): void {
     const lists = Object.keys(this.#env).filter((name) => name === "OTEL_RESOURCE_ATTRIBUTES" || /^OTEL_EXPORTER_OTLP_.*HEADERS$/.test(name));
     for (const name of lists) {
-      const parts = this.text(name)?.split(",") ?? [];
-      const wrong = parts.findIndex((part) => part.trim() !== "" && !/^\s*[^=\s][^=]*=/.test(part));
-      if (wrong >= 0) this.warnings.push(`${name} is ignored, in part or as a whole: part ${wrong + 1} is not key=value`);
+      const { errors } = parseKeyValueList(this.text(name) ?? "");
+      for (const error of errors) this.warnings.push(`a part of ${name} is ignored: ${error}`);
     }
   }
 
   /** To be called last: what nobody has asked for is not obeyed. */
   checkOthers(): void {
-    const propagators = this.text("OTEL_PROPAGATORS");
+    const propagators = this.#choice("OTEL_PROPAGATORS");
     if (propagators !== undefined && propagators.split(",").some((name) => !["tracecontext", "baggage"].includes(name.trim())))
       this.warnings.push(`OTEL_PROPAGATORS=${propagators} is not supported: traces are always passed on as tracecontext and baggage`);
     const others = Object.keys(this.#env).filter(

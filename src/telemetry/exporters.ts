@@ -3,7 +3,10 @@ import type { MeterProvider } from "@opentelemetry/api";
 import type { LogRecordExporter } from "@opentelemetry/sdk-logs";
 import type { PushMetricExporter } from "@opentelemetry/sdk-metrics";
 import type { SpanExporter } from "@opentelemetry/sdk-trace";
+import { errorChain } from "../util/base/errors.ts";
+import { type BatchExporter, CollectorConnection, type ConnectionOptions } from "./collector-connection.ts";
 import type { Exporter } from "./configuration.ts";
+import type { Logger } from "./logs/logger.ts";
 
 type Pushed = Exclude<Exporter, "prometheus">;
 
@@ -35,14 +38,30 @@ export const logExporters: Exporters<LogRecordExporter> = {
   console: async () => new (await import("@opentelemetry/sdk-logs")).ConsoleLogRecordExporter(),
 };
 
-/** An exporter that rejects its settings is reported to `onProblem` and skipped, because telemetry must not stop a process. */
-export async function createExporters<T>(
-  all: Exporters<T>,
-  names: readonly Exporter[],
-  options: Options,
-  onProblem: (name: Exporter, error: unknown) => void,
-): Promise<T[]> {
-  const create = (name: Pushed): Promise<T | undefined> => all[name](options).catch((error: unknown) => void onProblem(name, error));
-  const created = await Promise.all(names.filter((name) => name !== "prometheus").map(create));
-  return created.filter((exporter) => exporter !== undefined);
+export interface SignalOptions<Batch> extends Pick<ConnectionOptions<Batch>, "signal" | "failures" | "emptyBatch"> {
+  readonly names: readonly Exporter[];
+  readonly options: Options;
+  readonly log: Logger;
+}
+
+export interface SignalExporters<Batch> {
+  readonly collector: CollectorConnection<Batch> | undefined;
+  readonly console: BatchExporter<Batch> | undefined;
+}
+
+/** An exporter that rejects its settings is reported and skipped, because telemetry must not stop a process. */
+export async function createExporters<Batch>(all: Exporters<BatchExporter<Batch>>, given: SignalOptions<Batch>): Promise<SignalExporters<Batch>> {
+  const { names, options, signal, failures, log } = given;
+  const protocol = names.find((name) => name !== "console" && name !== "prometheus");
+  const report = (error: unknown): undefined => {
+    const cause = "correct the endpoint or the headers in OTEL_EXPORTER_OTLP_…";
+    // The error may quote a secret header.
+    log.warn(`${signal} are not exported over ${protocol}: ${cause} (${errorChain(error).join(": ").replace(/".*"/gs, "…")})`);
+    failures.set(signal, cause);
+    return undefined;
+  };
+  return {
+    collector: protocol && (await CollectorConnection.open({ ...given, protocol, create: () => all[protocol](options) }).catch(report)),
+    console: names.includes("console") ? await all.console(options) : undefined,
+  };
 }

@@ -28,9 +28,9 @@ const silentInstrument = Object.freeze({ add: nothing, record: nothing, observe:
 const silentInstruments: Instruments = Object.freeze(buildInstruments(() => silentInstrument));
 
 /** What is measured and told of a process, exporters or not. */
-export type Measured = Pick<Telemetry, "instruments" | "clusterIs" | "metricsPage">;
+export type Measured = Pick<Telemetry, "instruments" | "clusterIs" | "metricsPage" | "exportFailure">;
 
-const unmeasured: Measured = { instruments: silentInstruments, clusterIs: nothing, metricsPage: async () => "" };
+const unmeasured: Measured = { instruments: silentInstruments, clusterIs: nothing, metricsPage: async () => "", exportFailure: () => undefined };
 
 /** Telemetry without exporters: it logs, and measures if `measured` does. */
 export function telemetryOff(log: Logger, measured: Measured = unmeasured): Telemetry {

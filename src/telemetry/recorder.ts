@@ -150,8 +150,13 @@ export class TelemetryRecorder implements Telemetry {
     return `mesarch_measurements ${this.measurements.length}\n`;
   }
 
+  exportFailure(): string | undefined {
+    return undefined;
+  }
+
   withLog(log: Logger): Telemetry {
     return {
+      exportFailure: () => this.exportFailure(),
       clusterIs: (id) => this.clusterIs(id),
       metricsPage: () => this.metricsPage(),
       enabled: this.enabled,

@@ -2,7 +2,6 @@
 import {
   defaultResource,
   detectResources,
-  envDetector,
   hostDetector,
   osDetector,
   processDetector,
@@ -13,6 +12,7 @@ import {
 
 import { delay } from "../util/async/abort.ts";
 import type { Identity } from "./identity.ts";
+import { parseKeyValueList } from "./key-value-list.ts";
 
 /** Exports wait up to this long for the cluster id, so that each time series keeps one identity. */
 const CLUSTER_MS = 10_000;
@@ -25,7 +25,12 @@ export function createResource(identity: Identity, stopping: AbortSignal): Resou
   return defaultResource()
     .merge(detected)
     .merge(own)
-    .merge(detectResources({ detectors: [envDetector] }));
+    .merge(resourceFromAttributes(configuredAttributes(process.env)));
+}
+
+/** The SDK's own detector silently drops all attributes if one is invalid. */
+function configuredAttributes({ OTEL_RESOURCE_ATTRIBUTES: list = "", OTEL_SERVICE_NAME: name }: NodeJS.ProcessEnv): Record<string, string> {
+  return { ...parseKeyValueList(list).pairs, ...(name && { "service.name": name }) };
 }
 
 /** Omits the command line, which is long and may contain secrets. */

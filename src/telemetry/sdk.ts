@@ -3,9 +3,13 @@
 import { DiagLogLevel, diag, type MeterProvider } from "@opentelemetry/api";
 import { diagLogLevelFromString, setGlobalErrorHandler } from "@opentelemetry/core";
 import type { Resource } from "@opentelemetry/resources";
+import type { LogRecordExporter } from "@opentelemetry/sdk-logs";
+import type { PushMetricExporter, ResourceMetrics } from "@opentelemetry/sdk-metrics";
 
-import { errorChain, MesarchError } from "../util/base/errors.ts";
+import { MesarchError } from "../util/base/errors.ts";
+import type { CollectorConnection } from "./collector-connection.ts";
 import type { TelemetryConfiguration } from "./configuration.ts";
+import type { ExportFailures } from "./export-failures.ts";
 import { createExporters, logExporters, metricExporters, spanExporters } from "./exporters.ts";
 import type { Identity } from "./identity.ts";
 import type { Logger } from "./logs/logger.ts";
@@ -33,6 +37,7 @@ export interface SdkOptions {
   readonly identity: Identity;
   readonly metrics: readonly Metric[];
   readonly measured: Measured;
+  readonly failures: ExportFailures;
   readonly log: Logger;
 }
 
@@ -41,13 +46,14 @@ interface Common {
   readonly resource: Resource;
   readonly version: string;
   readonly configuration: TelemetryConfiguration;
+  readonly failures: ExportFailures;
   readonly log: Logger;
 }
 
-export async function startSdk({ configuration, identity, metrics, measured, log }: SdkOptions): Promise<Telemetry> {
+export async function startSdk({ configuration, identity, metrics, measured, failures, log }: SdkOptions): Promise<Telemetry> {
   const isSetUp = reportTrouble(log);
   const stopping = new AbortController();
-  const common = { resource: createResource(identity, stopping.signal), version: identity.attributes["service.version"]!, configuration, log };
+  const common = { resource: createResource(identity, stopping.signal), version: identity.attributes["service.version"]!, configuration, failures, log };
   const metering = await startMetrics(common, metrics);
   const observed = metering && { selfObsMeterProvider: metering.value };
   const tracing = await startTracing(common, observed);
@@ -99,24 +105,23 @@ interface Tracing extends Pick<Parts, "startSpan" | "keepsFailovers"> {
 }
 
 async function startTracing(
-  { resource, version, configuration, log }: Common,
+  { resource, version, configuration, ...reporting }: Common,
   observed: Observed | undefined,
 ): Promise<Pipeline<Tracing> | undefined> {
-  const exporters = await createExporters(spanExporters, configuration.traces, { ...observed }, complainer("traces", log));
-  if (exporters.length === 0) return undefined;
-  const [{ BatchSpanProcessor, ConsoleSpanExporter }, { createSampler }, { createTracer }, { Receipts }] = await Promise.all([
+  const { collector, console } = await createExporters(spanExporters, { ...reporting, signal: "traces", names: configuration.traces, options: { ...observed }, emptyBatch: [] });
+  if (collector === undefined && console === undefined) return undefined;
+  const [{ BatchSpanProcessor }, { createSampler }, { createTracer }, { Receipts }, { Redelivery }] = await Promise.all([
     import("@opentelemetry/sdk-trace"),
     import("./traces/sampler.ts"),
     import("./traces/tracing.ts"),
     import("./traces/receipts.ts"),
+    import("./traces/redelivery.ts"),
   ]);
   // What is printed has reached no collector.
-  const collector = exporters.find((exporter) => !(exporter instanceof ConsoleSpanExporter));
-  const receipts = collector && new Receipts(collector);
-  const processors = exporters.map((each) => {
-    const exporter = each === collector ? receipts! : each;
-    return new BatchSpanProcessor({ exporter, ...configuration.spanBatch, ...observed });
-  });
+  const redelivery = collector && new Redelivery(collector);
+  const receipts = redelivery && new Receipts(redelivery);
+  const exporters = [receipts, console].filter((each) => each !== undefined);
+  const processors = exporters.map((exporter) => new BatchSpanProcessor({ exporter, ...configuration.spanBatch, ...observed }));
   const sampler = createSampler(configuration.sampler);
   const startSpan = createTracer({
     resource,
@@ -125,6 +130,7 @@ async function startTracing(
     limits: configuration.spanLimits,
     onEnd(span) {
       receipts?.ended(span);
+      redelivery?.ended(span);
       for (const processor of processors) processor.onEnd(span);
     },
   });
@@ -139,43 +145,36 @@ async function startTracing(
 }
 
 async function startMetrics(
-  { resource, version, configuration, log }: Common,
+  { resource, version, configuration, ...reporting }: Common,
   metrics: readonly Metric[],
 ): Promise<Pipeline<MeterProvider> | undefined> {
-  const exporters = await createExporters(metricExporters, configuration.metrics, {}, complainer("metrics", log));
-  if (exporters.length === 0) return undefined;
-  const [sdk, { exportMetrics }] = await Promise.all([import("@opentelemetry/sdk-metrics"), import("./metrics/metering.ts")]);
-  for (const exporter of exporters) {
-    // With cumulative temporality, the SDK keeps exporting a gauge's series after it has ended, such as a service's earlier state.
-    const select = exporter.selectAggregationTemporality?.bind(exporter) ?? (() => sdk.AggregationTemporality.CUMULATIVE);
-    exporter.selectAggregationTemporality = (type) => (type === sdk.InstrumentType.OBSERVABLE_GAUGE ? sdk.AggregationTemporality.DELTA : select(type));
-  }
-  const readers = exporters.map((exporter) => new sdk.PeriodicExportingMetricReader({ exporter, ...configuration.metricInterval }));
-  const provider = new sdk.MeterProvider({ resource, readers });
-  exportMetrics(provider.getMeter("mesarch", version), metrics);
+  const { collector, console } = await createExporters(metricExporters, { ...reporting, signal: "metrics", names: configuration.metrics, options: {} });
+  if (collector === undefined && console === undefined) return undefined;
+  const { exportMetrics } = await import("./metrics/metering.ts");
+  const exporters = [collector && withTemporality(collector), console as PushMetricExporter | undefined].filter((each) => each !== undefined);
+  const provider = exportMetrics(metrics, { resource, scope: { name: "mesarch", version }, exporters, interval: configuration.metricInterval });
   return { value: provider, shutdown: () => provider.shutdown() };
 }
 
+/** A reader asks its exporter for the temporality, which OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE sets. */
+function withTemporality(collector: CollectorConnection<ResourceMetrics>): PushMetricExporter {
+  const exporter = collector.exporter as Required<PushMetricExporter>;
+  return Object.assign(collector, { selectAggregationTemporality: exporter.selectAggregationTemporality.bind(exporter) });
+}
+
 async function startLogs(
-  { resource, version, configuration, log }: Common,
+  { resource, version, configuration, ...reporting }: Common,
   observed: Observed | undefined,
 ): Promise<Pipeline<void> | undefined> {
-  const exporters = await createExporters(logExporters, configuration.logs, { ...observed }, complainer("logs", log));
+  const created = await createExporters(logExporters, { ...reporting, signal: "logs", names: configuration.logs, options: { ...observed }, emptyBatch: [] });
+  const exporters = [created.collector, created.console as LogRecordExporter | undefined].filter((each) => each !== undefined);
   if (exporters.length === 0) return undefined;
   const [{ BatchLogRecordProcessor, LoggerProvider }, { exportLine }] = await Promise.all([import("@opentelemetry/sdk-logs"), import("./logs/log-export.ts")]);
   const processors = exporters.map((exporter) => new BatchLogRecordProcessor({ exporter, ...configuration.logBatch, ...observed }));
   const provider = new LoggerProvider({ resource, logRecordLimits: configuration.logLimits, processors });
   const logger = provider.getLogger("mesarch", version);
-  log.forward((line) => exportLine(logger, line));
+  reporting.log.forward((line) => exportLine(logger, line));
   return { value: undefined, shutdown: () => provider.shutdown() };
-}
-
-/** Says what is wrong with an exporter's variables, but for what it quotes: headers may be secret. */
-function complainer(signal: string, log: Logger): (exporter: string, error: unknown) => void {
-  return (exporter, error) => {
-    const why = errorChain(error).join(": ").replace(/".*"/gs, "…");
-    log.warn(`${signal} are not exported over ${exporter}: correct the endpoint or the headers in OTEL_EXPORTER_OTLP_… (${why})`);
-  };
 }
 
 /**

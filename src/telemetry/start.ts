@@ -1,8 +1,8 @@
-import { endpointWithoutSecrets } from "../util/base/uri-secrets.ts";
 import { cleanText } from "../util/base/clean-text.ts";
 import { errorChain } from "../util/base/errors.ts";
 import { trustHostAuthorities } from "../util/net/host-trust.ts";
-import { type Exporter, isForeign, readConfiguration } from "./configuration.ts";
+import { endpointOf, type Exporter, isForeign, NO_LIMIT_MS, readConfiguration } from "./configuration.ts";
+import { ExportFailures, SIGNALS } from "./export-failures.ts";
 import { type ProcessAttributes, Identity } from "./identity.ts";
 import { agentMetrics, daemonMetrics, frameworkMetrics, ingressMetrics, masterMetrics } from "./metrics/instruments.ts";
 import type { Logger } from "./logs/logger.ts";
@@ -18,7 +18,8 @@ export interface TelemetryOptions extends Omit<ProcessAttributes, "service"> {
   readonly log: Logger;
 }
 
-const metricsOf = { master: masterMetrics, agent: agentMetrics, services: frameworkMetrics, cron: frameworkMetrics, ingress: ingressMetrics };
+const ofFrameworks = { ...frameworkMetrics, problems: masterMetrics.problems };
+const metricsOf = { master: masterMetrics, agent: agentMetrics, services: ofFrameworks, cron: ofFrameworks, ingress: ingressMetrics };
 
 /**
  * Measures, and exports what the process's OTEL_* variables ask for (see configuration.ts). Without any, OpenTelemetry
@@ -28,15 +29,19 @@ export async function startTelemetry({ role, log, ...facts }: TelemetryOptions):
   const identity = new Identity({ ...facts, service: `mesarch-${role}` });
   const metrics = new Metrics([...Object.values(metricsOf[role]), ...Object.values(daemonMetrics)]);
   observeRuntime(metrics.instruments);
+  const failures = new ExportFailures();
   const measured: Measured = {
     instruments: metrics.instruments,
     clusterIs: (id) => identity.setCluster(id),
     metricsPage: () => prometheusPage(metrics.all, identity.attributes),
+    exportFailure: () => failures.describe(),
   };
   tidy(process.env);
-  await obeyFile(process.env, log);
+  await obeyFile(process.env, log, failures);
+  normalizeForExporters(process.env);
   const configuration = readConfiguration(process.env);
-  const telemetry = await startExporters({ configuration, identity, metrics: metrics.all, measured, log });
+  for (const [signal, cause] of configuration.failures) failures.set(signal, cause);
+  const telemetry = await startExporters({ configuration, identity, metrics: metrics.all, measured, failures, log });
   for (const warning of configuration.warnings) log.warn(warning);
   return telemetry;
 }
@@ -46,8 +51,16 @@ function tidy(env: NodeJS.ProcessEnv): void {
   for (const [name, value = ""] of Object.entries(env)) if (name.startsWith("OTEL_") && !isForeign(name)) env[name] = cleanText(value);
 }
 
+/** The exporters accept enumerations only in lower case, and no timeout of 0, which means no limit. Tasks inherit the protocol. */
+function normalizeForExporters(env: NodeJS.ProcessEnv): void {
+  for (const [name, value = ""] of Object.entries(env)) {
+    if (/^OTEL_EXPORTER_OTLP_.*(PROTOCOL|COMPRESSION)$/.test(name)) env[name] = value.toLowerCase();
+    if (/^OTEL_EXPORTER_OTLP_.*TIMEOUT$/.test(name) && value === "0") env[name] = String(NO_LIMIT_MS);
+  }
+}
+
 /** With a file its word counts instead of the variables, which it may quote. Whoever reads those reads the file's from here on. */
-async function obeyFile(env: NodeJS.ProcessEnv, log: Logger): Promise<void> {
+async function obeyFile(env: NodeJS.ProcessEnv, log: Logger, failures: ExportFailures): Promise<void> {
   const path = env["OTEL_CONFIG_FILE"]?.trim();
   if (!path) return;
   let variables: Readonly<Record<string, string | undefined>> = { OTEL_SDK_DISABLED: "true" };
@@ -58,6 +71,7 @@ async function obeyFile(env: NodeJS.ProcessEnv, log: Logger): Promise<void> {
     if (translated.ignored.length > 0) log.warn(`${path} has settings that are not supported: ${translated.ignored.join(", ")}`);
   } catch (error) {
     log.warn(`nothing is exported, as OTEL_CONFIG_FILE=${path} cannot be used: ${errorChain(error).join(": ")}`);
+    for (const signal of SIGNALS) failures.set(signal, `OTEL_CONFIG_FILE=${path} cannot be used (the log has the reason)`);
   }
   for (const name of Object.keys(env)) if (name.startsWith("OTEL_") && name !== "OTEL_CONFIG_FILE" && !isForeign(name)) delete env[name];
   Object.assign(env, variables);
@@ -85,10 +99,8 @@ function mayUseTls(env: NodeJS.ProcessEnv): boolean {
 }
 
 function target(signal: string, exporters: readonly Exporter[]): string {
-  const { env } = process;
-  const endpoint = env[`OTEL_EXPORTER_OTLP_${signal.toUpperCase()}_ENDPOINT`] || env.OTEL_EXPORTER_OTLP_ENDPOINT || "localhost";
   const targets = exporters.map((name) =>
-    name === "console" || name === "prometheus" ? `to ${name}` : `to ${endpointWithoutSecrets(endpoint)} over ${name}`,
+    name === "console" || name === "prometheus" ? `to ${name}` : `to ${endpointOf(process.env, signal)} over ${name}`,
   );
   return `${signal} ${targets.join(" and ") || "off"}`;
 }

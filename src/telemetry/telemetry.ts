@@ -6,6 +6,7 @@
  * process that traces nothing itself.
  */
 
+import { errorTable, toMesarchError } from "../util/base/errors.ts";
 import type { Instruments } from "./metrics/instruments.ts";
 import type { Logger } from "./logs/logger.ts";
 import type { AttributeName, EventName, SpanName } from "./traces/spans.ts";
@@ -19,6 +20,8 @@ export type SpanKind = "internal" | "server" | "client" | "producer" | "consumer
 export interface SpanOptions {
   /** Traceparent this span continues. Absent or malformed: a new trace. */
   readonly parent?: string | undefined;
+  /** The W3C tracestate that came with `parent`, already validated. Default: that of the parent, if this process has just started it. */
+  readonly tracestate?: string | undefined;
   /** Traceparent of the span itself, where another process may have written it, or will: the same span to who receives both. */
   readonly identity?: string | undefined;
   /** Traceparents of related work; absent and malformed ones are skipped. At most 128 are kept, the first. */
@@ -64,6 +67,9 @@ export interface Telemetry extends AsyncDisposable {
   /** Every metric of the process as it is now, as Prometheus reads it. */
   metricsPage(): Promise<string>;
 
+  /** Which signals are not exported, and why. Undefined while all exports succeed. */
+  exportFailure(): string | undefined;
+
   /** The same telemetry, logging to `log`: usually a child of this one's. */
   withLog(log: Logger): Telemetry;
 
@@ -77,6 +83,22 @@ export interface Telemetry extends AsyncDisposable {
 /** For `Span.fail`, where nothing was thrown: `type` becomes the `error.type`. */
 export function failure(type: string, message: string): Error {
   return Object.assign(new Error(message), { name: type });
+}
+
+/** Ends the span of a call. A 4xx is the client's error, so as the semantic conventions require, only a 5xx fails a server's span. */
+export function endCall(span: Span, code: number, message: string, endTime?: number): void {
+  span.set({ "http.response.status_code": code });
+  if (code >= 500) span.fail(failure(String(code), message), endTime);
+  else span.end(code >= 400 && message !== "" ? { "mesarch.call.refusal": message } : undefined, endTime);
+}
+
+/** The same for a call that has thrown. */
+export function failCall(span: Span, error: unknown): void {
+  const { code, message } = toMesarchError(error);
+  const status = errorTable[code].http;
+  if (status < 500) return endCall(span, status, message);
+  span.set({ "http.response.status_code": status });
+  span.fail(error);
 }
 
 /** The body of `Telemetry.span`, the same for every implementation. */

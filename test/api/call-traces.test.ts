@@ -50,7 +50,7 @@ test("a KILL gets a span in the caller's trace that ends with the reply; frequen
   t.is(acknowledge!.traceparent, traceparent);
   schedulers.say({ kind: "reply", token: kill!.token, code: 403, message: "Framework is not subscribed" }, 0);
   t.true(span!.ended);
-  t.like(span!.error, { name: "403", message: "Framework is not subscribed" });
+  t.like(span, { error: undefined, attributes: { "http.response.status_code": 403, "mesarch.call.refusal": "Framework is not subscribed" } });
 });
 
 test("commands of both operator APIs are traced; queries are not", async (t) => {
@@ -85,7 +85,7 @@ test("commands of both operator APIs are traced; queries are not", async (t) => 
     ],
   );
   t.deepEqual(handovers, [telemetry.spans[0]!.traceparent]);
-  t.like(telemetry.spans[1]!.error, { name: "400" });
+  t.like(telemetry.spans[1], { error: undefined, attributes: { "http.response.status_code": 400 } });
 });
 
 test("13.11 tracestate and baggage are either forwarded unchanged or dropped", (t) => {

@@ -256,11 +256,12 @@ guide("cluster/drills.md", async (page) => {
 
 guide("monitor/traces.md", async (page) => {
   await sh("mesarch leader step-down");
-  const [task] = /run-\w+/.exec(await sh("mesarch run --cpus 0.1 -- true 2>&1"));
+  const [task] = /run-\w+/.exec(await page.run("mesarch run -- true", /run-/, { values: { run: "run --cpus 0.1" } }));
   await page.run("mesarch trace task ID", /mesarch.task.run .*TASK_FINISHED/, { values: { ID: task } });
+  await page.run("mesarch trace failover", /mesarch.failover .*handover/, { soon: true });
   const [epoch] = /(?<=epoch )\d+-\d+/.exec(await sh("mesarch status || true"));
   await page.run("mesarch trace failover EPOCH", /mesarch.failover/, { values: { EPOCH: epoch } });
-  return ["OTEL_EXPORTER_OTLP_ENDPOINT=http://collector.example:4318 mesarch master"];
+  return ["otelcol-contrib --config collector.yaml", "sudo mesarch host restart"];
 });
 
 guide("monitor/diagnostics.md", async (page) => {

@@ -69,7 +69,7 @@ test.serial("metrics tell what the cluster is and does, and go on under the next
     [standby.name, "leaderStatus", 0],
     [standby.name, "epoch", epoch.revision],
     [standby.name, "standbyLag", 0],
-    [standby.name, "tasks", undefined],
+    [standby.name, "tasks", 0, { state: "TASK_RUNNING" }],
     [agent!.name, "epoch", epoch.revision],
     [agent!.name, "taskUpdates", ids.length, { state: "TASK_RUNNING" }],
     [agent!.name, "taskStartDuration", ids.length],
@@ -113,7 +113,7 @@ test.serial("a launch is one trace from the framework to its process, and goes o
   const [id] = newIds("traced", 1) as [string];
   const { traceId, traceparent } = newTrace();
   const logged = cluster.agents[0]!.stderr.items.length;
-  await scheduler.launch([cluster.witnesses.task(id)], { traceparent });
+  await scheduler.launch([cluster.witnesses.task(id)], { traceparent, tracestate: "ot=th:8" });
   await scheduler.until(id, "TASK_RUNNING");
   await cluster.witnesses.started([id]);
 
@@ -172,6 +172,7 @@ test.serial("a launch is one trace from the framework to its process, and goes o
   const life = await arrived("mesarch.task.run", ofLaunch);
   t.is(life.parentSpanId, accept.spanId);
   t.like(life.attributes, { "mesos.task.id": id, "mesos.task.state": "TASK_FINISHED", "process.exit.code": 0 });
+  t.deepEqual(collector.spans.filter((span) => ofLaunch(span) && span.traceState !== "ot=th:8"), []);
 });
 
 test.serial("5.7 each leader dies right after it has answered launches: every trace of them is whole, every leadership told", async (t) => {
@@ -258,7 +259,7 @@ test.serial("what somebody orders is part of the trace that it was ordered in, o
     return span;
   };
   t.is((await inTrace("mesarch.agent.kill")).parentSpanId, (await ordered("KILL")).spanId);
-  t.like(await ordered("DEACTIVATE_AGENT"), { status: { code: "STATUS_CODE_ERROR", message: "Unknown agent" } });
+  t.like(await ordered("DEACTIVATE_AGENT"), { status: { code: undefined }, attributes: { "mesarch.call.refusal": "Unknown agent" } });
   t.is((await inTrace("mesarch.handover")).parentSpanId, (await ordered("STEP_DOWN")).spanId);
 });
 

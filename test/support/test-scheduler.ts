@@ -30,6 +30,7 @@ interface Wanted {
   /** Only there. */
   readonly hostname: string | undefined;
   readonly traceparent: string | undefined;
+  readonly tracestate: string | undefined;
   readonly accepted: PromiseWithResolvers<void>;
 }
 
@@ -68,10 +69,10 @@ export class TestScheduler implements AsyncDisposable {
   }
 
   /** Launches these as offers come; resolves when each launch is durable, and rejects as the call does. */
-  launch(tasks: readonly TaskInfo[], { on, traceparent }: { on?: string; traceparent?: string } = {}): Promise<void> {
+  launch(tasks: readonly TaskInfo[], { on, traceparent, tracestate }: { on?: string; traceparent?: string; tracestate?: string } = {}): Promise<void> {
     const launched = tasks.map((task) => {
       const accepted = Promise.withResolvers<void>();
-      this.#wanted.push({ task, hostname: on, traceparent, accepted });
+      this.#wanted.push({ task, hostname: on, traceparent, tracestate, accepted });
       return accepted.promise;
     });
     const all = Promise.all([...launched, this.call(this.session.revive())]).then(() => {});
@@ -188,7 +189,7 @@ export class TestScheduler implements AsyncDisposable {
       return void this.call(this.session.decline(offer, { refuseSeconds }));
     }
     this.#wanted = this.#wanted.filter((wanted) => !chosen.includes(wanted));
-    const options = first.traceparent === undefined ? {} : { traceparent: first.traceparent };
+    const options = first.traceparent === undefined ? {} : { traceparent: first.traceparent, tracestate: first.tracestate };
     const launched = this.session.launch(offer, chosen.map(({ task }) => task), { refuseSeconds: 0, ...options });
     for (const wanted of chosen) this.#launched.set(wanted.task.taskId!.value!, wanted);
     chosen.forEach(({ accepted }) => void launched.then(accepted.resolve, accepted.reject));

@@ -70,7 +70,7 @@ const exports: [title: string, env: Environment, expected: Expected, warnings?: 
       OTEL_SPAN_LINK_COUNT_LIMIT: "-1",
     },
     { traces: [] },
-    [/^OTEL_SPAN_LINK_COUNT_LIMIT=-1 /, /^OTEL_EXPORTER_OTLP_HEADERS is ignored.*part 2/, /^OTEL_PROPAGATORS=b3 /, /^OTEL_METRICS_EXEMPLAR_FILTER /],
+    [/^OTEL_SPAN_LINK_COUNT_LIMIT=-1 /, /^a part of OTEL_EXPORTER_OTLP_HEADERS is ignored.*part 2/, /^OTEL_PROPAGATORS=b3 /, /^OTEL_METRICS_EXEMPLAR_FILTER /],
   ],
 ];
 

@@ -221,7 +221,7 @@ test.serial("metrics arrive with unit, attributes and buckets; an ended observat
     report(3, { state: "confirmed" });
     report(1, { state: "unreachable" });
   });
-  instruments.leaderStatus.observe((report) => report(1))();
+  instruments.epoch.observe((report) => report(1))();
   await telemetry[Symbol.asyncDispose]();
 
   t.is(collector.metric("mesarch.launches").sum!.dataPoints[0]!.asDouble, 5);
@@ -231,8 +231,10 @@ test.serial("metrics arrive with unit, attributes and buckets; an ended observat
   t.deepEqual(collector.metric("mesarch.agents").sum!.dataPoints.map((point) => [point.asDouble, point.attributes]), [
     [3, { state: "confirmed" }],
     [1, { state: "unreachable" }],
+    [0, { state: "unconfirmed" }],
+    [0, { state: "disconnected" }],
   ]);
-  t.throws(() => collector.metric("mesarch.leader.status"));
+  t.throws(() => collector.metric("mesarch.epoch"));
   t.deepEqual(collector.spans, []);
 });
 

@@ -5,6 +5,7 @@ import { needsNoNewPrivileges } from "../../core/model/privileges.ts";
 import { loginEnvironment } from "../../core/model/run-user.ts";
 import type { RunSpec } from "../../core/interfaces/containers.ts";
 import { type Account, findRunAccount, ownLogin } from "./host/account.ts";
+import { withInheritedTelemetry } from "../../core/model/inherited-telemetry.ts";
 import { gpuEnvironment } from "./host/gpu-environment.ts";
 import { transferSandbox } from "./host/sandbox-owner.ts";
 import type { ControlGroups } from "./cgroups/control-groups.ts";
@@ -79,7 +80,7 @@ async function asProcess({ tools, controlGroups }: CommandHost, { spec, devices 
   const environment = {
     ...loginEnvironment(account ?? ownLogin(), spec.sandbox),
     ...gpuEnvironment(devices, controlGroups?.enforces.includes("gpus") === true),
-    ...spec.environment,
+    ...withInheritedTelemetry(spec.environment, spec.inheritedTelemetry),
   };
   return { command: { ...spec, environment }, account, owner: account, joined, noNewPrivileges: needsNoNewPrivileges(spec.grant) };
 }

@@ -5,7 +5,7 @@ import type { Output } from "../../core/agent/output.ts";
 import type { Write } from "../../core/agent/step.ts";
 import { isTerminal, stateName } from "../../core/model/task-state.ts";
 import { type Attributes, failure, type Span, type Telemetry } from "../../telemetry/telemetry.ts";
-import { acceptTraceparent } from "../../telemetry/traces/traceparent.ts";
+import { acceptTraceparent, parseTraceparent } from "../../telemetry/traces/traceparent.ts";
 import type { TaskUpdate } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { KillOrdered, TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -67,11 +67,15 @@ export class AgentObserver {
   }
 
   /** The start of this launch's process is asked for now. Returns the trace context for the process. */
-  starting({ launchId, traceparent }: TaskAccepted): string | undefined {
+  starting({ launchId, traceparent, traceBaggage }: TaskAccepted): string | undefined {
     const entry = this.#launching.get(launchId);
     // An agent before 13.11 was checked may have journaled anything.
     const parent = entry?.launch.traceparent ?? acceptTraceparent(traceparent);
-    const span = this.#telemetry.startSpan("mesarch.task.start", { parent, attributes: this.#namesOf(launchId) });
+    const span = this.#telemetry.startSpan("mesarch.task.start", {
+      parent,
+      tracestate: traceBaggage?.tracestate,
+      attributes: this.#namesOf(launchId),
+    });
     if (entry === undefined) span.end();
     else entry.start = span;
     return span.traceparent ?? parent;
@@ -108,7 +112,10 @@ export class AgentObserver {
     this.#telemetry.log.info(words.kill, fields);
     if (!this.#telemetry.enabled) return;
     const ids = traceparent === undefined ? { parent: fields.traceparent } : { parent: traceparent, links: [fields.traceparent] };
-    this.#telemetry.startSpan("mesarch.agent.kill", { ...ids, attributes: this.#namesOf(launchId) }).end();
+    // Only the launch's tracestate is stored, and it belongs to no other trace.
+    const isInLaunchTrace = parseTraceparent(ids.parent)?.traceId === parseTraceparent(fields.traceparent)?.traceId;
+    const tracestate = isInLaunchTrace ? this.#tracestateOf(launchId) : undefined;
+    this.#telemetry.startSpan("mesarch.agent.kill", { ...ids, tracestate, attributes: this.#namesOf(launchId) }).end();
   }
 
   #accepted(order: TaskAccepted): void {
@@ -121,6 +128,7 @@ export class AgentObserver {
     if (this.#launching.size >= MAX_LAUNCHING) return;
     const launch = this.#telemetry.startSpan("mesarch.agent.launch", {
       parent: traceparent || undefined,
+      tracestate: order.traceBaggage?.tracestate,
       attributes: { ...this.#namesOf(launchId), "mesarch.epoch": epochText(this.#state.epoch) },
     });
     this.#launching.set(launchId, { launch, start: undefined, receivedAt: this.#now() });
@@ -152,7 +160,11 @@ export class AgentObserver {
       "mesarch.epoch": epochText(this.#state.epoch),
       ...(repeats > 0 && { "mesarch.update.repeats": repeats }),
     };
-    const span = this.#telemetry.startSpan("mesarch.status", { parent: traceparent || undefined, attributes });
+    const span = this.#telemetry.startSpan("mesarch.status", {
+      parent: traceparent || undefined,
+      tracestate: this.#tracestateOf(launchId),
+      attributes,
+    });
     span.end();
     return span.traceparent;
   }
@@ -169,6 +181,10 @@ export class AgentObserver {
     const repeats = before?.seq === seq ? before.times : 0;
     if (this.#state.tasks.has(launchId)) this.#told.set(launchId, { seq, times: repeats + 1 });
     return repeats;
+  }
+
+  #tracestateOf(launchId: string): string | undefined {
+    return this.#state.tasks.get(launchId)?.accepted.traceBaggage?.tracestate;
   }
 
   #namesOf(launchId: string): Attributes {

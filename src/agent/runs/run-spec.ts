@@ -46,7 +46,7 @@ export function containerBehind({ task }: TaskAccepted): ContainerInfo | undefin
  * is (`MESOS_TASK_ID`, `MESOS_FRAMEWORK_ID`, `MESOS_AGENT_ID`), whose share it uses (`MESOS_ALLOCATION_ROLE`) and, for its own traces, `TRACEPARENT`,
  * `TRACESTATE` and `BAGGAGE`.
  *
- * @param more for its telemetry, its address (`MESOS_CONTAINER_IP`); and of an executor: what only those get.
+ * @param more its address (`MESOS_CONTAINER_IP`); and of an executor: what only those get.
  */
 export function runSpecOf(accepted: TaskAccepted, sandbox: string, agentId: string, traceparent: string | undefined, more = {}): RunSpec {
   const task = accepted.task!;

@@ -1,7 +1,6 @@
 /** The OpenTelemetry variables in a task's environment, which make the task export to the same collector as the agent. */
 import { DEFAULT_PROTOCOL } from "../../telemetry/configuration.ts";
 import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
-import { commandBehind } from "./run-spec.ts";
 
 /** Tasks inherit endpoints and protocols. Variables that may be secret, such as headers and keys, are excluded. */
 const INHERITED_VARIABLES = /^OTEL_EXPORTER_OTLP_((TRACES|METRICS|LOGS)_)?(ENDPOINT|PROTOCOL)$/;
@@ -20,9 +19,9 @@ export function exporterVariables(agentEnvironment: NodeJS.ProcessEnv): Variable
   return { OTEL_EXPORTER_OTLP_PROTOCOL: DEFAULT_PROTOCOL, ...Object.fromEntries(exporter) };
 }
 
-/** A task that configures its own exporter receives only the resource attributes that identify it. */
-export function telemetryEnvironment(accepted: TaskAccepted, agentId: string, exporter: Variables | undefined): Record<string, string> {
-  if (exporter === undefined) return {};
+/** Returns the variables that a task inherits, unless it has its own: see `withInheritedTelemetry`. */
+export function telemetryEnvironment(accepted: TaskAccepted, agentId: string, exporter: Variables | undefined): Variables | undefined {
+  if (exporter === undefined) return undefined;
   const { launchId, framework, task } = accepted;
   const ids = {
     "service.instance.id": launchId,
@@ -31,6 +30,5 @@ export function telemetryEnvironment(accepted: TaskAccepted, agentId: string, ex
     "mesos.agent.id": agentId,
   };
   const attributes = Object.entries(ids).flatMap(([name, id]) => (id === undefined || id === "" ? [] : [`${name}=${encodeURIComponent(id)}`]));
-  const namesExporter = commandBehind(accepted)?.environment?.variables.some(({ name }) => name?.startsWith("OTEL_EXPORTER_OTLP_")) === true;
-  return { ...(!namesExporter && exporter), OTEL_RESOURCE_ATTRIBUTES: attributes.join(",") };
+  return { ...exporter, OTEL_RESOURCE_ATTRIBUTES: attributes.join(",") };
 }

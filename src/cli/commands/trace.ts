@@ -2,6 +2,7 @@
 import { cleanText } from "../../util/base/clean-text.ts";
 import { epochText, NO_EPOCH } from "../../util/base/epoch.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import type { LeaderRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { table } from "../output/render.ts";
@@ -15,10 +16,11 @@ export const define: Define = (command, io) => {
   clientCommand(task).action((id: string) => withClient(task, io, async (client) => show(client, taskTrace(await client.operator.task(id)))));
 
   const failover = command
-    .command("failover <epoch>")
-    .description("show the phases of a failover, by its epoch as listed by `mesarch leader history`");
-  clientCommand(failover).action((epoch: string) =>
+    .command("failover [epoch]")
+    .description("show the phases of the latest failover, or of the one with an epoch from `mesarch leader history`");
+  clientCommand(failover).action((epoch: string | undefined) =>
     withClient(failover, io, async (client) => {
+      if (epoch === undefined) return show(client, failoverTrace(await latestLeadership(client)));
       const wantedEpoch = cleanText(epoch);
       const leaderships = await client.operator.leaderHistory({ limit: MAX_LEADERSHIPS, allowStale: true });
       const found = leaderships.find((each) => epochText(each.epoch ?? NO_EPOCH) === wantedEpoch);
@@ -28,6 +30,12 @@ export const define: Define = (command, io) => {
     }),
   );
 };
+
+async function latestLeadership({ operator }: Client): Promise<LeaderRecord> {
+  const [latest] = await operator.leaderHistory({ limit: 1, allowStale: true });
+  if (latest === undefined) throw new MesarchError("not_found", "no change of leader is recorded yet", { remedy: "Try again in a few seconds." });
+  return latest;
+}
 
 async function show(client: Client, trace: Trace): Promise<void> {
   const { output } = client.config;

@@ -1,11 +1,12 @@
 /** Connects a built-in framework to the process's telemetry and audit log. */
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { originOf } from "../../api/call-traces.ts";
 import { errorTable, toMesarchError } from "../../util/base/errors.ts";
 import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
 import type { Reporting } from "../../frameworks/common/framework.ts";
 import { type Sample, WORKLOAD_METRICS } from "../../frameworks/common/workload-metrics.ts";
 import type { Gauge, Instruments } from "../../telemetry/metrics/instruments.ts";
-import type { Telemetry } from "../../telemetry/telemetry.ts";
+import { endCall, failCall, type Telemetry } from "../../telemetry/telemetry.ts";
 
 const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"]);
 /** The metrics of one collection share a reading. */
@@ -22,25 +23,27 @@ export function frameworkReporting(telemetry: Telemetry, audit: ServerSecurity["
       }),
     observeWorkloads: (read) => observeWorkloads(instruments, read),
     metricsPage: () => telemetry.metricsPage(),
+    exportFailure: () => telemetry.exportFailure(),
     async request({ method: given, path, headers, user, address }, handle) {
       const method = METHODS.has(given) ? given : "OTHER";
       const isChange = method !== "GET" && method !== "HEAD";
-      const parent = typeof headers["traceparent"] === "string" ? headers["traceparent"] : undefined;
-      const span = isChange ? telemetry.startSpan(`mesarch.call ${method}`, { parent, attributes: { "url.path": path.slice(0, 256) } }) : undefined;
+      const { traceparent, traceBaggage } = originOf((name) => headers[name]?.toString());
+      const options = { parent: traceparent || undefined, tracestate: traceBaggage?.tracestate, attributes: { "url.path": path.slice(0, 256) } };
+      const span = isChange ? telemetry.startSpan(`mesarch.call ${method}`, options) : undefined;
       const startedAt = performance.now();
       const record = (status: number, message?: string): void => {
         instruments.frameworkRequests.record((performance.now() - startedAt) / 1_000, { method, status: `${Math.floor(status / 100)}xx` });
         if (isChange || status === 403) audit?.({ principal: user.principal }, address)(method, { path }, status, message);
-        span?.end({ "http.response.status_code": status });
       };
       try {
         const response = await handle(span?.traceparent);
         record(response.status);
+        if (span !== undefined) endCall(span, response.status, "");
         return response;
       } catch (error) {
         const { code, message } = toMesarchError(error);
-        span?.fail(error);
         record(errorTable[code].http, message);
+        if (span !== undefined) failCall(span, error);
         throw error;
       }
     },

@@ -39,6 +39,9 @@ export async function runFramework(
   await using telemetry = await startTelemetry({ role, version: version(), name, instance: hostPort(advertiseHost, port), log });
   const isOpen = identity === undefined && !isLoopback(ip);
   telemetry.instruments.open.observe((report) => report(isOpen ? 1 : 0));
+  telemetry.instruments.problems.observe((report) => {
+    if (telemetry.exportFailure() !== undefined) report(1, { kind: "telemetry", subject: role, severity: "warning" });
+  });
   if (isOpen) log.warn(`anyone who can reach this API can run tasks: it listens on ${ip} without --identity`);
   await enrol(config, log, signal, "framework");
   if (signal.aborted) return;

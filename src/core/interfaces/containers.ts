@@ -24,6 +24,8 @@ export interface RunSpec {
   readonly command: RunCommand;
   /** All the task sees, except for a default PATH. Nothing of the agent's own environment is passed on. */
   readonly environment: Readonly<Record<string, string>>;
+  /** OpenTelemetry variables, which apply only where neither `environment` nor a container's environment files have their own. */
+  readonly inheritedTelemetry?: Readonly<Record<string, string>>;
   /** A user of this host; default: the agent's. Another one needs an agent that is root. */
   readonly user?: string;
   /** What the master authorized (6.10). Absent if the run is unrestricted. */

@@ -35,6 +35,8 @@ export interface HealthReport {
   readonly omittedProblems?: number | undefined;
   /** For admins: the notification channels that keep failing. */
   readonly warnings?: readonly string[] | undefined;
+  /** Why the active instance's exports to OpenTelemetry fail. Only for callers that may view the workloads of all owners. */
+  readonly telemetryFailure?: string | undefined;
 }
 
 /** A lower rank is more urgent. */

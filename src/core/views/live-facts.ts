@@ -32,6 +32,7 @@ export interface LiveFacts {
   readonly agents: {
     readonly confirmed: ReadonlyMap<string, { readonly confirmedAt: number; readonly greeting?: { readonly protocol: number } }>;
     readonly certificateWarnings: ReadonlyMap<string, string>;
+    readonly telemetryFailures: ReadonlyMap<string, string>;
     readonly acceptingAnyIssuer: ReadonlySet<string>;
     readonly fillingDisks: ReadonlyMap<string, readonly DiskSpace[]>;
     isLost(agentId: string): boolean;

@@ -1,5 +1,6 @@
 /** The totals of the cluster, and what to do about its warnings. */
 import type { Overview, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
+import { TELEMETRY_REMEDY } from "../model/problems/telemetry.ts";
 import type { Tables } from "../registry/tables.ts";
 import { unitsByName } from "../registry/tables/quota.ts";
 
@@ -22,6 +23,8 @@ const remedies = {
   foreignKeys: "Find the program that writes under --etcd-prefix, and delete these keys.",
   open: "Secure the cluster as described in docs/cluster/security.md, unless only trusted users can reach its network.",
   anyIssuer: "Set --jwt-issuer on the masters and agents.",
+  masterTelemetry: TELEMETRY_REMEDY,
+  agentTelemetry: TELEMETRY_REMEDY,
   other: "Look up this message in docs/reference/warnings.md.",
 } as const;
 

@@ -2,6 +2,8 @@
  * Rows as operators see them: pure functions of the tables, so that a standby answers from its fold, and of the
  * leader's own state where that knows more (streams, offers).
  */
+import { hostName } from "../model/problems/hosts.ts";
+import { describeExportFailure } from "../model/problems/telemetry.ts";
 import { UNRESERVED } from "../model/resources/resource-entries.ts";
 import { Resources } from "../model/resources/resources.ts";
 import { isTerminal, stateName } from "../model/task-state.ts";
@@ -110,6 +112,10 @@ export function statusView(tables: Tables, live?: LiveFacts, withOverview = fals
   for (const [id, problem] of live?.agents.certificateWarnings.entries().take(1) ?? []) {
     const example = `${tables.agents.get(id)?.info?.hostname ?? id}: ${problem}`;
     warnings.push(warning("agentCertificates", `agents with an expiring certificate: ${live?.agents.certificateWarnings.size}, such as ${example}`));
+  }
+  for (const [id, failure] of live?.agents.telemetryFailures.entries().take(1) ?? []) {
+    const name = hostName(tables.agents.get(id)?.info?.hostname || id);
+    warnings.push(warning("agentTelemetry", describeExportFailure("agent", name, failure, live!.agents.telemetryFailures.size)));
   }
   const jwtWarning = agentJwtWarning(tables, live);
   return {

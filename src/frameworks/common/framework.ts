@@ -23,6 +23,8 @@ export interface Reporting {
   request(request: ApiRequest, handle: (traceparent: string | undefined) => Promise<ApiResponse>): Promise<ApiResponse>;
   /** All metrics of the process, in Prometheus' format. */
   metricsPage(): Promise<string>;
+  /** Why the process's exports to OpenTelemetry fail. */
+  exportFailure(): string | undefined;
 }
 
 /** For example, 3 objects of kind "instance" in state "healthy". */
@@ -31,6 +33,7 @@ export type ObjectCount = readonly [kind: string, state: string, count: number];
 export interface FrameworkContext {
   readonly log: Log;
   readonly count: Reporting["count"];
+  readonly exportFailure: Reporting["exportFailure"];
   /** The principal of the framework itself. Empty on a cluster without authentication. */
   readonly principal: string;
   /** The URL of this instance's API. */

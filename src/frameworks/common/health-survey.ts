@@ -1,3 +1,5 @@
+import { describeFrameworkExportFailure } from "../../core/model/problems/telemetry.ts";
+import type { User } from "../../sdk/index.ts";
 import { type Health, HEALTH_STATES, type HealthReport, type HealthState, isUnhealthy } from "../../core/model/workload-health.ts";
 import { systemClock } from "../../sdk/index.ts";
 import { pacer } from "./machine-runner.ts";
@@ -28,4 +30,11 @@ export function reportedOf<Workload extends { readonly health: Health }>(
 ): readonly Workload[] {
   if (query.get("all") === "true") return workloads;
   return workloads.slice(0, MAX_REPORTED).filter(({ health }) => isUnhealthy(health.state));
+}
+
+/** Returns `HealthReport.telemetryFailure`. It names the collector, so it needs the same permission as the metrics. */
+export async function visibleExportFailure(framework: "services" | "cron", failure: string | undefined, user: User): Promise<string | undefined> {
+  if (failure === undefined) return undefined;
+  const [isAllowed] = await user.may("view", [{ owner: { principal: "" } }]);
+  return isAllowed === true ? describeFrameworkExportFailure(framework, failure) : undefined;
 }

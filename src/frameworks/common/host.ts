@@ -115,7 +115,14 @@ export async function hostFramework(framework: Framework, options: HostOptions):
   signal.addEventListener("abort", stop, { once: true });
   const stopObserving = reporting.observe(() => [["process", "active", active === undefined ? 0 : 1], ...(active?.framework.counts() ?? [])]);
   const cluster = new SnapshotCache(operator, systemClock, () => active !== undefined && !isCutOff(active));
-  const context: FrameworkContext = { log, cluster, count: (event) => reporting.count(event), principal: options.principal, url };
+  const context: FrameworkContext = {
+    log,
+    cluster,
+    count: (event) => reporting.count(event),
+    exportFailure: () => reporting.exportFailure(),
+    principal: options.principal,
+    url,
+  };
   // A standby may have taken over from an instance that is cut off.
   const stopMeasuring = reporting.observeWorkloads(async () => (active === undefined || isCutOff(active) ? [] : active.framework.measure()));
   try {

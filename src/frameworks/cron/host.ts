@@ -23,7 +23,7 @@ function cronFramework(settings: Partial<Settings>, readAccess: ReadAccess, serv
   scheduleOf("0 3 * * *", "Europe/Berlin", 0)(0);
   return {
     ...cronInfo,
-    async start(term, { log, count, url, cluster }) {
+    async start(term, { log, count, url, cluster, exportFailure }) {
       const cron = await Cron.start(term, { log, count, settings, readAccess });
       // A standby may have taken over from an instance that is cut off, whose list is then outdated.
       void reportImages(services, () => (term.session.leader === undefined ? undefined : cron.uploadedImages()), term.signal);
@@ -32,7 +32,7 @@ function cronFramework(settings: Partial<Settings>, readAccess: ReadAccess, serv
         done: cron.done,
         counts: () => cron.counts(),
         measure: () => measureJobs(cron),
-        handle: (request) => handleRequest({ cron, url, log, readAccess, cluster }, request),
+        handle: (request) => handleRequest({ cron, url, log, readAccess, cluster, exportFailure }, request),
       };
     },
   };

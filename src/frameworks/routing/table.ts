@@ -117,6 +117,8 @@ export interface IngressStatus {
   readonly httpsPort?: number | undefined;
   /** Releases up to 0.4.0 do not send it. */
   readonly knowsPassthrough?: boolean | undefined;
+  /** Why its exports to OpenTelemetry fail. */
+  readonly telemetryFailure?: string | undefined;
   /** The public ports of routes on which it cannot listen. */
   readonly failedPorts?: readonly number[] | undefined;
   /** The ids of backends that have left the table and still have requests or connections. Their kills wait, for a limited time. */

@@ -8,6 +8,7 @@ import type { Caller } from "../../core/model/caller.ts";
 import { fillingDisks } from "../../core/model/disk-space.ts";
 import { clusterProblems, describeFailingBackups, measuredProblems } from "../../core/model/problems/cluster.ts";
 import { nextStep, type Problem } from "../../core/model/problems/problem.ts";
+import { describeExportFailure } from "../../core/model/problems/telemetry.ts";
 import { withDisks } from "../../core/views/faults.ts";
 import { isSearch, search } from "../../core/views/lists/search.ts";
 import { warning, type WarningKind } from "../../core/views/overview.ts";
@@ -50,6 +51,8 @@ export interface MasterReportOptions {
   /** Who keeps a stream to this master. */
   readonly reach: () => Reach;
   readonly etcdMembers?: (() => EtcdMember[]) | undefined;
+  /** Why this master's exports to OpenTelemetry fail. */
+  readonly exportFailure?: (() => string | undefined) | undefined;
 }
 
 export class MasterReport {
@@ -278,6 +281,7 @@ export class MasterReport {
       ...warningsOf("oldMaster", watchtower.doubts),
       ...(this.#size.doubts ?? []).map((doubt) => warning(this.#size.expiries?.includes(doubt) === true ? "masterCertificate" : "etcdMember", doubt)),
       ...warningsOf("masterCertificate", options.doubts?.()),
+      ...warningsOf("masterTelemetry", [this.#exportFailures()]),
     ];
     const loop = leadership();
     if (loop?.readOnly === true) warnings.push(warning("storeFull", `read-only: etcd is out of space: ${MAKE_ROOM}`));
@@ -290,6 +294,13 @@ export class MasterReport {
     for (const backup of this.#backups()) if (backup.problem !== undefined) warnings.push(warning("backup", describeFailingBackups(backup)));
     for (const alarm of this.#alarms.values()) if (now - alarm.at < ALARM_SHOWN_MS) warnings.push(warning("other", alarm.message));
     return warnings;
+  }
+
+  #exportFailures(): string | undefined {
+    const { options, exportFailure } = this.#options;
+    const reports = [{ master: options.name, telemetryFailure: exportFailure?.() }, ...this.#livePeers()];
+    const failing = reports.filter(({ telemetryFailure }) => telemetryFailure !== undefined);
+    return failing[0] && describeExportFailure("master", failing[0].master, failing[0].telemetryFailure!, failing.length);
   }
 
   #missingMasters(): MissingMasters {

@@ -31,7 +31,7 @@ export function traceEnd(telemetry: Telemetry, record: TaskRecord): void {
   const identity = formatTraceparent({ ...context, spanId: launchId.slice(-16) });
   recordRunSpan(
     telemetry,
-    { parent: record.traceparent, identity, attributes: idAttributes(record) },
+    { parent: record.traceparent, tracestate: record.traceBaggage?.tracestate, identity, attributes: idAttributes(record) },
     { ...status, state: record.state as TaskState },
     [began * 1000, ended * 1000],
   );
@@ -54,6 +54,7 @@ function idAttributes({ info, frameworkId, agentId, launchId }: TaskRecord): Att
 
 interface SpanIdentity {
   readonly parent: string;
+  readonly tracestate?: string | undefined;
   readonly identity?: string;
   readonly attributes: Attributes;
 }
@@ -82,6 +83,7 @@ function recordRunSpan(
 /** An update being delivered. The update itself is not retained: it may be large, and its framework may stay disconnected for long. */
 interface InFlightUpdate {
   readonly parent: string;
+  readonly tracestate: string | undefined;
   readonly attributes: Attributes;
   readonly receivedAt: number;
   repeats: number;
@@ -118,7 +120,8 @@ export class UpdateTraces {
     if (row === undefined || isExecutor(row)) return;
     const attributes = { ...idAttributes(row), "mesarch.epoch": this.#epoch, "mesos.task.state": stateName(update.status?.state) };
     const { traceparent: parent } = update;
-    this.#inFlight.set(uuid, { parent, attributes, receivedAt: this.#wall(), repeats: 0, durableAt: undefined, sentAt: undefined });
+    const tracestate = row.traceBaggage?.tracestate;
+    this.#inFlight.set(uuid, { parent, tracestate, attributes, receivedAt: this.#wall(), repeats: 0, durableAt: undefined, sentAt: undefined });
     if (this.#inFlight.size <= MAX_UPDATES) return;
     const [oldest] = this.#inFlight.keys();
     this.#endSpan(oldest!, false);
@@ -149,9 +152,10 @@ export class UpdateTraces {
     const inFlight = this.#inFlight.get(uuid);
     if (inFlight === undefined) return;
     this.#inFlight.delete(uuid);
-    const { parent, attributes, receivedAt, repeats, durableAt, sentAt } = inFlight;
+    const { parent, tracestate, attributes, receivedAt, repeats, durableAt, sentAt } = inFlight;
     const span = this.#telemetry.startSpan("mesarch.update", {
       parent,
+      tracestate,
       startTime: receivedAt,
       attributes: {
         ...attributes,

@@ -6,7 +6,7 @@ import type { Input } from "../../core/master/step/input.ts";
 import type { MasterMachine } from "../../core/master/machine.ts";
 import type { Step } from "../../core/master/step/tx.ts";
 import { epochText, NO_EPOCH } from "../../util/base/epoch.ts";
-import { failure, type Attributes, type Span, type SpanOptions, type Telemetry } from "../../telemetry/telemetry.ts";
+import { endCall, type Attributes, type Span, type SpanOptions, type Telemetry } from "../../telemetry/telemetry.ts";
 import { formatTraceparent, isSampled, parseTraceparent, relativeOf } from "../../telemetry/traces/traceparent.ts";
 import type { CallSpan, TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { type Call, Call_Type } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
@@ -32,7 +32,7 @@ export function tracedStep(telemetry: Telemetry, machine: MasterMachine, input: 
 function tracedAccept(telemetry: Telemetry, machine: MasterMachine, input: Extract<Input, { kind: "call" }>, now: number, wall: number): Step {
   const { traceparent: parent, receivedAt = wall, token, call } = input;
   const receivedUs = Math.round(receivedAt * 1000);
-  const span = begin(telemetry, receivedUs, { parent: parent || undefined });
+  const span = begin(telemetry, receivedUs, { parent: parent || undefined, tracestate: input.traceBaggage?.tracestate });
   const traceparent = relativeOf(span.traceparent ?? "", DECISION);
   if (!isSampled(traceparent)) return machine.step({ ...input, traceparent }, now);
   const { count, first } = tasksOf(call);
@@ -50,7 +50,7 @@ function tracedAccept(telemetry: Telemetry, machine: MasterMachine, input: Extra
     const reply = step.messages.find((output) => output.kind === "reply" && output.token === token);
     if (reply?.kind === "reply" && reply.code >= FIRST_ERROR_STATUS) {
       span.set(attributes);
-      failCallSpan(span, reply.code, reply.message, decidedAt(callSpan));
+      endCall(span, reply.code, reply.message, decidedAt(callSpan));
     } else {
       end(telemetry, span, traceparent, callSpan, attributes);
     }
@@ -64,19 +64,13 @@ function tracedAccept(telemetry: Telemetry, machine: MasterMachine, input: Extra
 }
 
 /** Writes the spans of the call that launched this task again, identical to those of the leader that decided it. */
-export function retraceCall(telemetry: Telemetry, { frameworkId, traceparent, call, agentId, info }: TaskRecord): void {
+export function retraceCall(telemetry: Telemetry, { frameworkId, traceparent, call, agentId, info, traceBaggage }: TaskRecord): void {
   const context = parseTraceparent(traceparent);
   if (call === undefined || context === undefined) return;
   const parent = call.parentId === "" ? undefined : formatTraceparent({ ...context, spanId: call.parentId });
   const attributes = attributesOf(call, frameworkId, agentId, info?.taskId?.value);
-  const span = begin(telemetry, call.receivedUs, { parent, identity: relativeOf(traceparent, DECISION) });
+  const span = begin(telemetry, call.receivedUs, { parent, identity: relativeOf(traceparent, DECISION), tracestate: traceBaggage?.tracestate });
   end(telemetry, span, traceparent, call, attributes);
-}
-
-/** Ends the span of a rejected call, whichever layer rejected it. */
-export function failCallSpan(span: Span, code: number, message: string, at?: number): void {
-  span.set({ "http.response.status_code": code });
-  span.fail(failure(String(code), message), at);
 }
 
 /** `task` is the id of the call's first task. It becomes an attribute only if the call has no other task. */
@@ -90,7 +84,7 @@ function attributesOf({ epoch, tasks }: CallSpan, frameworkId: string | undefine
   };
 }
 
-function begin(telemetry: Telemetry, receivedUs: number, ids: Pick<SpanOptions, "parent" | "identity">): Span {
+function begin(telemetry: Telemetry, receivedUs: number, ids: Pick<SpanOptions, "parent" | "identity" | "tracestate">): Span {
   return telemetry.startSpan("mesarch.call ACCEPT", { ...ids, startTime: receivedUs / 1000, attributes: CALL_ATTRIBUTES });
 }
 

@@ -125,7 +125,7 @@ export const masterMetrics = Object.freeze({
     state: ["confirmed", "unconfirmed", "disconnected", "unreachable"],
   }),
   silentHosts: upDownCounter("mesarch.hosts.silent", "{agent}", "Registered agents that are silent or overdue, reported by the leader"),
-  problems: gauge("mesarch.problems", "{problem}", "1 for each entry in the list of problems, reported by the leader and the services framework", {
+  problems: gauge("mesarch.problems", "{problem}", "1 for each entry in the list of problems, reported by the leader and the frameworks", {
     kind: [], subject: [], severity: ["failure", "warning"],
   }),
   agentVerdicts: counter("mesarch.hosts.verdicts", "{verdict}", "The leader's verdicts on agents and their hosts", {

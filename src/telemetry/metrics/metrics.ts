@@ -73,7 +73,7 @@ class Series<T extends { readonly attributes: Attributes }> {
   }
 }
 
-function combinations([first, ...rest]: [key: string, values: readonly string[]][]): Attributes[] {
+export function combinations([first, ...rest]: [key: string, values: readonly string[]][]): Attributes[] {
   if (first === undefined) return [{}];
   const [key, values] = first;
   return combinations(rest).flatMap((others) => values.map((value) => ({ [key]: value, ...others })));
@@ -140,7 +140,10 @@ export class ObservedMetric implements Gauge<string> {
   }
 
   /** Resolves once all callbacks have finished. Callbacks that fail are ignored. */
-  async read(report: Report): Promise<void> {
+  async points(): Promise<Point[]> {
+    const points: Point[] = [];
+    const report: Report = (value, attributes = {}) => void points.push({ value, attributes });
     await Promise.allSettled([...this.#reads].map(async (read) => read(report)));
+    return points;
   }
 }

@@ -3,7 +3,7 @@
  * gives the same metrics, so that one query works for both.
  */
 import type { Declaration } from "./instruments.ts";
-import { type Distribution, type Metric, type Point, ObservedMetric, HistogramMetric } from "./metrics.ts";
+import { type Distribution, type Metric, HistogramMetric } from "./metrics.ts";
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -22,14 +22,8 @@ async function linesOf(metric: Metric): Promise<string[]> {
   const name = prometheusName(metric.declaration);
   if (metric instanceof HistogramMetric)
     return metric.distributions().flatMap((each) => distributionLines(name, metric.declaration.boundaries ?? [], each));
-  const points = metric instanceof ObservedMetric ? await pointsOf(metric) : metric.points();
+  const points = await metric.points();
   return points.map(({ attributes, value }) => line(name, attributes, value));
-}
-
-async function pointsOf(reading: ObservedMetric): Promise<Point[]> {
-  const points: Point[] = [];
-  await reading.read((value, attributes = {}) => void points.push({ value, attributes }));
-  return points;
 }
 
 /** Each bucket includes those before it. */

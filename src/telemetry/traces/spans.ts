@@ -115,6 +115,7 @@ export type AttributeName =
   /** Of `mesarch drill`, which struck the leader before. */
   | "mesarch.drill.id"
   | "http.response.status_code"
+  | "mesarch.call.refusal"
   | "url.path"
   | "rpc.system.name"
   | "rpc.method"

@@ -8,6 +8,8 @@ const pattern = /^(?!ff)[0-9a-f]{2}-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{1
 const VERSION = "00-";
 /** Of version 00. */
 const LENGTH = 55;
+const SAMPLED = 1;
+const RANDOM = 2;
 
 export interface TraceContext {
   /** 32 hexadecimal digits. */
@@ -15,13 +17,16 @@ export interface TraceContext {
   /** 16 hexadecimal digits. */
   readonly spanId: string;
   readonly sampled: boolean;
+  /** The flag of W3C Trace Context Level 2 that declares the trace id random. It must be passed on. */
+  readonly isRandom?: true | undefined;
 }
 
 /** Undefined when `text` is not a traceparent. */
 export function parseTraceparent(text: string | undefined): TraceContext | undefined {
   const match = text === undefined ? null : pattern.exec(text);
   if (match === null || (text!.startsWith(VERSION) && text!.length > LENGTH)) return undefined;
-  return { traceId: match[1]!, spanId: match[2]!, sampled: (parseInt(match[3]!, 16) & 1) === 1 };
+  const flags = parseInt(match[3]!, 16);
+  return { traceId: match[1]!, spanId: match[2]!, sampled: (flags & SAMPLED) !== 0, ...((flags & RANDOM) !== 0 && { isRandom: true }) };
 }
 
 /** Whether spans of its trace are kept. Reads the flags alone: for one that was accepted or made here, or for none. */
@@ -29,8 +34,12 @@ export function isSampled(traceparent: string | undefined): boolean {
   return traceparent !== undefined && (parseInt(traceparent.slice(LENGTH - 2, LENGTH), 16) & 1) === 1;
 }
 
-export function formatTraceparent({ traceId, spanId, sampled }: TraceContext): string {
-  return `00-${traceId}-${spanId}-${sampled ? "01" : "00"}`;
+export function traceFlagsOf({ sampled, isRandom }: TraceContext): number {
+  return (sampled ? SAMPLED : 0) | (isRandom === true ? RANDOM : 0);
+}
+
+export function formatTraceparent(context: TraceContext): string {
+  return `00-${context.traceId}-${context.spanId}-0${traceFlagsOf(context)}`;
 }
 
 /** The context that belongs to a name, whoever asks: so that several processes can write the same trace. */

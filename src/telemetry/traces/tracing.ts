@@ -4,8 +4,8 @@
  * are exported.
  */
 
-import { SpanKind as OtelSpanKind, SpanStatusCode, TraceFlags, type HrTime, type Link, type SpanContext, type SpanStatus } from "@opentelemetry/api";
-import { cleanSimpleAttributes, type InstrumentationScope } from "@opentelemetry/core";
+import { SpanKind as OtelSpanKind, SpanStatusCode, type HrTime, type Link, type SpanContext, type SpanStatus } from "@opentelemetry/api";
+import { cleanSimpleAttributes, type InstrumentationScope, TraceState } from "@opentelemetry/core";
 import type { Resource } from "@opentelemetry/resources";
 import { RandomIdGenerator, type ReadableSpan, type TimedEvent } from "@opentelemetry/sdk-trace";
 
@@ -16,10 +16,12 @@ import type { EndedSpan } from "./receipts.ts";
 import type { Sampler } from "./sampler.ts";
 import { type EventName, spanKind, type SpanName } from "./spans.ts";
 import type { Attributes, Span, SpanKind, SpanOptions } from "../telemetry.ts";
-import { formatTraceparent, parseTraceparent, type TraceContext } from "./traceparent.ts";
+import { formatTraceparent, parseTraceparent, type TraceContext, traceFlagsOf } from "./traceparent.ts";
 
 /** Links beyond this limit are not parsed. */
 const MAX_LINKS = 128;
+/** The number of recent spans whose children inherit their tracestate. */
+const MAX_TRACESTATES = 1_024;
 const DEFAULT_LIMITS = { attributeCountLimit: 128, attributeValueLengthLimit: Infinity, eventCountLimit: 128, linkCountLimit: MAX_LINKS };
 
 const kinds: { readonly [K in SpanKind]: OtelSpanKind } = {
@@ -46,14 +48,25 @@ type Common = Pick<TracerOptions, "resource" | "scope" | "onEnd"> & { readonly l
 export function createTracer({ sampler, limits, ...options }: TracerOptions): (name: SpanName, options?: SpanOptions) => Span {
   const common: Common = { ...options, limits: { ...DEFAULT_LIMITS, ...limits } };
   const random = new RandomIdGenerator();
+  /** By span id, oldest first. Only spans that have a tracestate are here. */
+  const tracestates = new Map<string, string>();
   return (name, given = {}) => {
     const parent = parseTraceparent(given.parent);
     const identity = parseTraceparent(given.identity);
     const traceId = (parent ?? identity)?.traceId ?? random.generateTraceId();
     const sampled = sampler({ name, traceId, parent, isShared: identity !== undefined });
-    const context = { traceId, spanId: identity?.spanId ?? random.generateSpanId(), sampled };
-    return sampled ? new ExportedSpan(common, name, context, parent, given) : silentSpan({ identity: formatTraceparent(context) });
+    const context = { traceId, spanId: identity?.spanId ?? random.generateSpanId(), sampled, isRandom: (parent ?? identity)?.isRandom };
+    if (!sampled) return silentSpan({ identity: formatTraceparent(context) });
+    const tracestate = parent && (given.tracestate || tracestates.get(parent.spanId));
+    if (tracestate === undefined) return new ExportedSpan(common, name, context, parent, given);
+    tracestates.set(context.spanId, tracestate);
+    if (tracestates.size > MAX_TRACESTATES) tracestates.delete(tracestates.keys().next().value!);
+    return new ExportedSpan(common, name, { ...context, tracestate }, parent, given);
   };
+}
+
+interface OwnContext extends TraceContext {
+  readonly tracestate?: string;
 }
 
 /** Can be read as an OpenTelemetry `ReadableSpan` once it has ended. */
@@ -65,6 +78,7 @@ class ExportedSpan implements Span, ReadableSpan {
   ended = false;
   place = 0;
   readonly #common: Common;
+  readonly #own: OwnContext;
   readonly #context: SpanContext;
   readonly #events: TimedEvent[] = [];
   readonly #linked: SpanOptions["links"];
@@ -77,10 +91,11 @@ class ExportedSpan implements Span, ReadableSpan {
   #links: Link[] | undefined;
   #cleaned: ReturnType<typeof cleanSimpleAttributes> | undefined;
 
-  constructor(common: Common, name: SpanName, context: TraceContext, parent: TraceContext | undefined, { startTime, attributes, links }: SpanOptions) {
+  constructor(common: Common, name: SpanName, context: OwnContext, parent: TraceContext | undefined, { startTime, attributes, links }: SpanOptions) {
     this.#common = common;
     this.name = name;
     this.kind = kinds[spanKind(name)];
+    this.#own = context;
     this.#context = contextOf(context);
     this.parentSpanContext = parent && { ...contextOf(parent), isRemote: true };
     this.#linked = links;
@@ -90,8 +105,7 @@ class ExportedSpan implements Span, ReadableSpan {
   }
 
   get traceparent(): string {
-    const { traceId, spanId } = this.#context;
-    return (this.#traceparent ??= formatTraceparent({ traceId, spanId, sampled: true }));
+    return (this.#traceparent ??= formatTraceparent(this.#own));
   }
 
   set(attributes: Attributes): void {
@@ -183,8 +197,9 @@ export function errorType(error: unknown): string {
   return error instanceof Error ? error.name : typeof error;
 }
 
-function contextOf({ traceId, spanId, sampled }: TraceContext): SpanContext {
-  return { traceId, spanId, traceFlags: sampled ? TraceFlags.SAMPLED : TraceFlags.NONE };
+function contextOf(context: OwnContext): SpanContext {
+  const { traceId, spanId, tracestate } = context;
+  return { traceId, spanId, traceFlags: traceFlagsOf(context), ...(tracestate !== undefined && { traceState: new TraceState(tracestate) }) };
 }
 
 function toLinks(traceparents: readonly (string | undefined)[]): Link[] {

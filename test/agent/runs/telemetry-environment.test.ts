@@ -1,12 +1,13 @@
 import test from "ava";
 import { exporterVariables, telemetryEnvironment } from "../../../src/agent/runs/telemetry-environment.ts";
+import { withInheritedTelemetry } from "../../../src/core/model/inherited-telemetry.ts";
 import { TaskAccepted } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 
-const accepted = (variables: object[] = []): TaskAccepted =>
+const accepted = (): TaskAccepted =>
   TaskAccepted.fromPartial({
     launchId: "1f",
     framework: { id: { value: "f,1" }, user: "", name: "" },
-    task: { name: "t", taskId: { value: "t=1" }, command: { value: "id", environment: { variables } } },
+    task: { name: "t", taskId: { value: "t=1" }, command: { value: "id" } },
   } as object);
 const environmentOf = (task: TaskAccepted, agentEnvironment: NodeJS.ProcessEnv) =>
   telemetryEnvironment(task, "a", exporterVariables(agentEnvironment));
@@ -43,10 +44,33 @@ test("a task gets the protocol that its agent uses, whether that is configured o
   t.deepEqual([undefined, " ", "grpc", "http/json"].map(protocolFor), ["http/protobuf", "http/protobuf", "grpc", "http/json"]);
 });
 
-test("a task's own exporter is not overridden, and an agent that exports nothing sets no variables", (t) => {
-  const agentEnvironment = { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: "http://collector:4318/v1/traces" };
-  const named = accepted([{ name: "OTEL_EXPORTER_OTLP_ENDPOINT", value: "http://other:4318" }]);
-  t.deepEqual(environmentOf(named, agentEnvironment), { OTEL_RESOURCE_ATTRIBUTES: attributes });
-  t.deepEqual(environmentOf(accepted(), { ...agentEnvironment, OTEL_SDK_DISABLED: "true" }), {});
-  t.deepEqual(environmentOf(accepted(), { OTEL_EXPORTER_OTLP_PROTOCOL: "grpc" }), {});
+test("an agent that exports nothing sets no variables", (t) => {
+  t.is(environmentOf(accepted(), { OTEL_EXPORTER_OTLP_ENDPOINT: "http://collector:4318", OTEL_SDK_DISABLED: "true" }), undefined);
+  t.is(environmentOf(accepted(), { OTEL_EXPORTER_OTLP_PROTOCOL: "grpc" }), undefined);
+});
+
+/** The variables of an exporter, without their common prefix. */
+function merged(own: object, inherited: object): object {
+  const rename = (variables, change) => Object.fromEntries(Object.entries(variables).map(([name, value]) => [change(name), value]));
+  const [long, short] = [(name) => `OTEL_EXPORTER_OTLP_${name}`, (name) => name.replace("OTEL_EXPORTER_OTLP_", "")];
+  return rename(withInheritedTelemetry(rename(own, long), rename(inherited, long)), short);
+}
+
+test("a task's own variables win one at a time", (t) => {
+  const inherited = { ENDPOINT: "agent", PROTOCOL: "grpc" };
+  t.deepEqual(merged({ HEADERS: "key=1" }, inherited), { ...inherited, HEADERS: "key=1" });
+  t.deepEqual(merged({ PROTOCOL: "http/json" }, { ...inherited, LOGS_PROTOCOL: "grpc" }), { ENDPOINT: "agent", PROTOCOL: "http/json" });
+  const own = { OTEL_RESOURCE_ATTRIBUTES: "service.name=shop" };
+  t.deepEqual(withInheritedTelemetry(own, { OTEL_RESOURCE_ATTRIBUTES: attributes }), own);
+});
+
+test("a task's own endpoint is neither overridden by the agent's endpoint of one signal, nor given the agent's protocol", (t) => {
+  const inherited = { ENDPOINT: "agent", TRACES_ENDPOINT: "agent/traces", PROTOCOL: "grpc" };
+  t.deepEqual(merged({ ENDPOINT: "own" }, inherited), { ENDPOINT: "own" });
+  t.deepEqual(merged({ TRACES_ENDPOINT: "own" }, inherited), {
+    ENDPOINT: "agent",
+    TRACES_ENDPOINT: "own",
+    METRICS_PROTOCOL: "grpc",
+    LOGS_PROTOCOL: "grpc",
+  });
 });

@@ -101,4 +101,5 @@ test("a failover is selected by its epoch and shown phase by phase", async (t) =
   t.regex(out, /^ *113ms +mesarch\.failover\.agents_confirmed +67ms/m);
   t.regex(out, /^ *113ms +mesarch\.failover\.first_launch +787ms/m);
   t.is((await trace(history, "failover", "1-8")).code, 3);
+  t.is((await trace(history, "failover")).out, out);
 });

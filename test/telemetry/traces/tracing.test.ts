@@ -2,6 +2,8 @@
 import { SpanStatusCode } from "@opentelemetry/api";
 import { resourceFromAttributes } from "@opentelemetry/resources";
 import test from "ava";
+import { endCall, failCall } from "../../../src/telemetry/telemetry.ts";
+import { MesarchError } from "../../../src/util/base/errors.ts";
 import type { EndedSpan } from "../../../src/telemetry/traces/receipts.ts";
 import { createTracer, type TracerOptions } from "../../../src/telemetry/traces/tracing.ts";
 import { parseTraceparent } from "../../../src/telemetry/traces/traceparent.ts";
@@ -65,4 +67,41 @@ test("an unsampled span propagates that decision and is not exported", (t) => {
   span.end();
   t.like(parseTraceparent(span.traceparent), { traceId: "a".repeat(32), sampled: false });
   t.deepEqual(ended, []);
+});
+
+test("a span keeps its parent's random flag and tracestate, and passes both to its children", (t) => {
+  const { startSpan, ended } = tracer();
+  const call = startSpan("mesarch.call STEP_DOWN", { parent: parent.replace(/01$/, "03"), tracestate: "ot=th:8,vendor=1" });
+  call.end();
+  startSpan("mesarch.handover", { parent: call.traceparent }).end();
+  startSpan("mesarch.accept", { parent: other }).end();
+  t.regex(call.traceparent, /-03$/);
+  t.deepEqual(
+    ended.map((span) => [span.spanContext().traceFlags, span.spanContext().traceState?.serialize()]),
+    [
+      [3, "ot=th:8,vendor=1"],
+      [3, "ot=th:8,vendor=1"],
+      [1, undefined],
+    ],
+  );
+});
+
+test("the span of a call has its status code, and fails only for a 5xx", (t) => {
+  const { startSpan, ended } = tracer();
+  for (const code of [202, 409, 503]) endCall(startSpan("mesarch.call KILL"), code, "why");
+  for (const code of ["refused", "unavailable"]) failCall(startSpan("mesarch.call PUT"), new MesarchError(code, "why"));
+  t.deepEqual(
+    ended.map(({ status, attributes }) => [
+      attributes["http.response.status_code"],
+      status.code === SpanStatusCode.ERROR,
+      attributes["mesarch.call.refusal"],
+    ]),
+    [
+      [202, false, undefined],
+      [409, false, "why"],
+      [503, true, undefined],
+      [403, false, "why"],
+      [503, true, undefined],
+    ],
+  );
 });

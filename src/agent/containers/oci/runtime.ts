@@ -9,6 +9,7 @@ import { basename, dirname, join } from "node:path";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { makeDirectory } from "../../../util/files/make-directory.ts";
 import { replaceFile } from "../../../util/files/replace-file.ts";
+import { withInheritedTelemetry } from "../../../core/model/inherited-telemetry.ts";
 import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
 import { runProgram, TOOL_TIMEOUT_MS } from "../../../util/programs/run-program.ts";
 import type { RunCommand, RunSpec, WindowSize } from "../../../core/interfaces/containers.ts";
@@ -172,7 +173,7 @@ export class ContainerRuntime {
       grant !== undefined && container.root === undefined ? await protectMountPoints(volumes, sandbox, user) : { volumes, lines: [] };
     if (grant !== undefined) checkMountPoints([...points.volumes, ...(container.devices ?? [])], grant);
     const configuration = configurationOf({
-      spec: { ...spec, environment: await withEnvironmentFiles(spec, user) },
+      spec: { ...spec, environment: withInheritedTelemetry(await withEnvironmentFiles(spec, user), spec.inheritedTelemetry) },
       container: { ...container, volumes: [...nested.volumes, ...points.volumes] },
       user,
       rootDirectory,

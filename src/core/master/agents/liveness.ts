@@ -46,12 +46,12 @@ export function outreached(state: MasterState, _tx: Tx, { on }: Extract<Input, {
 export function pong(
   state: MasterState,
   tx: Tx,
-  { session, sequence, certificateDoubt, acceptsAnyIssuer, fillingDisks }: Extract<Input, { kind: "agentPong" }>,
+  { session, sequence, certificateDoubt, acceptsAnyIssuer, fillingDisks, telemetryFailure }: Extract<Input, { kind: "agentPong" }>,
 ): void {
   const stream = state.agents.open.get(session);
   if (stream === undefined) return;
   stream.heardAt = state.listening.at(tx.now);
-  state.agents.setWarnings(stream, { certificateDoubt, acceptsAnyIssuer, fillingDisks });
+  state.agents.setWarnings(stream, { certificateDoubt, acceptsAnyIssuer, fillingDisks, telemetryFailure });
   if (stream.phase === "confirmed") clearSuspicion(state, tx, stream.agentId);
   identity.answered(state, tx, stream, sequence);
 }

@@ -25,6 +25,7 @@ export interface Contest {
 export interface AgentWarnings {
   readonly certificateDoubt?: string | undefined;
   readonly acceptsAnyIssuer?: boolean | undefined;
+  readonly telemetryFailure?: string | undefined;
   readonly fillingDisks?: readonly DiskSpace[] | undefined;
 }
 
@@ -80,6 +81,12 @@ export class AgentStreams {
   readonly #certificateWarnings = new Map<string, string>();
   readonly #acceptingAnyIssuer = new Set<string>();
   readonly #fillingDisks = new Map<string, readonly DiskSpace[]>();
+  readonly #telemetryFailures = new Map<string, string>();
+
+  /** Why the exports of confirmed agents fail, by agent id. They are only shown. */
+  get telemetryFailures(): ReadonlyMap<string, string> {
+    return this.#telemetryFailures;
+  }
 
   /** The disks that confirmed agents last reported as almost full, by agent id. They are only shown. */
   get fillingDisks(): ReadonlyMap<string, readonly DiskSpace[]> {
@@ -179,11 +186,11 @@ export class AgentStreams {
     this.#indexWarnings(stream.agentId, stream.warnings);
   }
 
-  setWarnings(stream: AgentStream, { certificateDoubt, acceptsAnyIssuer, fillingDisks }: AgentWarnings): void {
+  setWarnings(stream: AgentStream, { certificateDoubt, acceptsAnyIssuer, fillingDisks, telemetryFailure }: AgentWarnings): void {
     const own: { warnings?: AgentWarnings } = stream;
     const isSame = own.warnings?.certificateDoubt === certificateDoubt && own.warnings?.acceptsAnyIssuer === acceptsAnyIssuer;
-    if (isSame && own.warnings?.fillingDisks === fillingDisks) return;
-    own.warnings = { certificateDoubt, acceptsAnyIssuer, fillingDisks };
+    if (isSame && own.warnings?.fillingDisks === fillingDisks && own.warnings?.telemetryFailure === telemetryFailure) return;
+    own.warnings = { certificateDoubt, acceptsAnyIssuer, fillingDisks, telemetryFailure };
     if (this.#confirmed.get(stream.agentId) === stream) this.#indexWarnings(stream.agentId, own.warnings);
   }
 
@@ -231,7 +238,9 @@ export class AgentStreams {
     return this.#confirmed.delete(agentId);
   }
 
-  #indexWarnings(agentId: string, { certificateDoubt, acceptsAnyIssuer, fillingDisks = [] }: AgentWarnings = {}): void {
+  #indexWarnings(agentId: string, { certificateDoubt, acceptsAnyIssuer, fillingDisks = [], telemetryFailure }: AgentWarnings = {}): void {
+    if (telemetryFailure === undefined) this.#telemetryFailures.delete(agentId);
+    else this.#telemetryFailures.set(agentId, telemetryFailure);
     if (fillingDisks.length === 0) this.#fillingDisks.delete(agentId);
     else this.#fillingDisks.set(agentId, fillingDisks);
     if (certificateDoubt === undefined) this.#certificateWarnings.delete(agentId);

@@ -95,6 +95,7 @@ export type Input =
       readonly sequence: number;
       readonly certificateDoubt?: string | undefined;
       readonly acceptsAnyIssuer?: boolean | undefined;
+      readonly telemetryFailure?: string | undefined;
       readonly fillingDisks?: readonly DiskSpace[] | undefined;
     }
   | {

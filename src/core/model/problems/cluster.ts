@@ -6,6 +6,7 @@ import { describeDisk, isFull } from "../disk-space.ts";
 import { hostOf } from "../host-port.ts";
 import { hostProblem, otherHostsProblem } from "./hosts.ts";
 import { byImportance, command, type Problem } from "./problem.ts";
+import { telemetryProblem } from "./telemetry.ts";
 
 /** The web UI has the status as JSON, in which the unknown fields of a message have another type. */
 type Known<T> = T extends readonly (infer Item)[]
@@ -34,6 +35,8 @@ const WARNING_RULES: Readonly<Record<string, WarningRule>> = {
   noAgents: { kind: "cluster", subject: "agents", severity: "failure", title: "No agent is connected" },
   noLeader: { kind: "cluster", subject: "leader", severity: "failure", title: "No master leads" },
   agentCertificates: { kind: "certificate", subject: "agents", severity: "warning", title: "Certificates of agents expire" },
+  masterTelemetry: telemetryProblem("masters", ""),
+  agentTelemetry: telemetryProblem("agents", ""),
 };
 
 export function clusterProblems(status: StatusFacts): Problem[] {

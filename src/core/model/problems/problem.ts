@@ -31,6 +31,7 @@ export const PROBLEM_KINDS = [
   "diverged",
   "recovery",
   "certificate",
+  "telemetry",
 ] as const;
 
 export type ProblemKind = (typeof PROBLEM_KINDS)[number];

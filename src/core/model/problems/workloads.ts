@@ -2,6 +2,7 @@
 import type { ProtectionWarning, VolumeProtection } from "../volume-protection.ts";
 import { type HealthReport, isUnhealthy, unhealthyCount, type WorkloadHealth } from "../workload-health.ts";
 import { byImportance, command, type Problem, type ProblemKind, type Workload } from "./problem.ts";
+import { telemetryProblem } from "./telemetry.ts";
 
 export type HealthReading = HealthReport | { readonly error: string };
 
@@ -31,6 +32,7 @@ export function workloadProblems(type: Workload["type"], reading: HealthReading 
   const { problems, omittedProblems = 0, leftByRestore, warnings = [] } = reading;
   const own = problems === undefined ? derivedProblems(type, reading) : { problems, omitted: omittedProblems };
   const all = [...own.problems, ...warnings.map(channelProblem), ...(leftByRestore === undefined ? [] : [restoreProblem(leftByRestore)])];
+  if (reading.telemetryFailure !== undefined) all.push(telemetryProblem(type === "service" ? "services" : "cron", reading.telemetryFailure));
   return { problems: all.sort(byImportance), omitted: own.omitted };
 }
 

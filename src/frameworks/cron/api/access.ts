@@ -22,6 +22,7 @@ export interface ApiContext {
   readonly log: Pick<Log, "warn">;
   readonly cluster: SnapshotCache;
   readonly readAccess: ReadAccess;
+  readonly exportFailure?: () => string | undefined;
 }
 
 export interface ApplyReport {

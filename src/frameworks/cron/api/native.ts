@@ -1,7 +1,7 @@
 /** The endpoints of `mesarch cron`, for what Chronos' API cannot express: history, reasons, warnings and pausing. */
 import type { HealthReport } from "../../../core/model/workload-health.ts";
 import { MesarchError, type User } from "../../../sdk/index.ts";
-import { reportedOf, surveyHealth } from "../../common/health-survey.ts";
+import { reportedOf, surveyHealth, visibleExportFailure } from "../../common/health-survey.ts";
 import { json, jsonList, type RouteHandler, type Routes } from "../../common/routes.ts";
 import type { HistoryEntry } from "../machine/records.ts";
 import type { JobView } from "../machine/views.ts";
@@ -41,7 +41,8 @@ export const nativeRoutes: Routes<ApiContext> = {
     const survey = await surveyHealth(await visibleJobs(context, user));
     const jobs = await explainJobs(context, user, reportedOf(survey, query));
     const workloads = jobs.map(({ name, health, last }) => ({ name, health, ...(health.state === "failing" && { failedTaskId: last?.taskId }) }));
-    return json({ counts: survey.counts, workloads } satisfies HealthReport);
+    const telemetryFailure = await visibleExportFailure("cron", context.exportFailure?.(), user);
+    return json({ counts: survey.counts, workloads, telemetryFailure } satisfies HealthReport);
   },
 };
 

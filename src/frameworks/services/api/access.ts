@@ -23,6 +23,7 @@ export interface ApiContext {
   readonly names: { checkFree(ids: readonly string[], creator: string): void; warningsOf(ids: readonly string[]): string[] };
   /** Without it, waiting instances have only the task tracker's reason. */
   readonly cluster?: SnapshotCache;
+  readonly exportFailure?: () => string | undefined;
   /** Runs a change while the uploaded images that it names cannot be removed. */
   readonly uploads?:
     | {

@@ -1,7 +1,7 @@
 /** The endpoint for the health of the caller's services, with the problems of ingresses and channels. */
 import type { HealthReport } from "../../../core/model/workload-health.ts";
 import { systemClock } from "../../../sdk/index.ts";
-import { reportedOf, surveyHealth } from "../../common/health-survey.ts";
+import { reportedOf, surveyHealth, visibleExportFailure } from "../../common/health-survey.ts";
 import { json, type Routes } from "../../common/routes.ts";
 import { maySeeAll } from "../api/access.ts";
 import { type ChannelsContext, channelWarnings } from "../features/notifications/endpoints.ts";
@@ -28,6 +28,16 @@ export const healthRoutes: Routes<ChannelsContext> = {
     const explained = new Map(views.map((view) => [view.id, view]));
     const all = survey.workloads.values().map((view) => explained.get(view.id) ?? view);
     const { problems, omitted: omittedProblems } = await surveyProblems(all, shared, MAX_PROBLEMS, systemClock.wall());
-    return json({ counts: survey.counts, workloads, leftByRestore, volumes, warnings, problems, omittedProblems } satisfies HealthReport);
+    const telemetryFailure = await visibleExportFailure("services", context.exportFailure?.(), user);
+    return json({
+      counts: survey.counts,
+      workloads,
+      leftByRestore,
+      volumes,
+      warnings,
+      problems,
+      omittedProblems,
+      telemetryFailure,
+    } satisfies HealthReport);
   },
 };

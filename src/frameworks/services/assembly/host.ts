@@ -123,7 +123,7 @@ export function servicesFramework(
     ],
     peerEndpoints: [...images.peerEndpoints, ...usageStore.peerEndpoints],
     acceptsDeployers: true,
-    async start(term, { log, count, principal, url, cluster }) {
+    async start(term, { log, count, principal, url, cluster, exportFailure }) {
       const { signal, session } = term;
       const dnsServer = dnsPort === 0 ? undefined : `${new URL(url).hostname}:${dnsPort}`;
       const dnsDomain = dnsPort === 0 ? undefined : domains[0];
@@ -160,6 +160,7 @@ export function servicesFramework(
         uploads: images.lead(url, services, jobImages, signal),
         usage,
         cluster,
+        exportFailure,
         tags: new TagResolver(operator, systemClock),
         url,
         principal,

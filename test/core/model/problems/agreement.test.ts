@@ -45,10 +45,10 @@ function after<T>(cluster: T, act: (cluster: T) => void): T {
 const SCENES = {
   "a healthy cluster": { kinds: [], cluster: () => routedCluster() },
   "troubled masters": {
-    kinds: ["master", "etcd", "etcd", "disk", "disk", "cluster", "backup", "certificate"],
+    kinds: ["master", "etcd", "etcd", "disk", "disk", "cluster", "backup", "certificate", "telemetry"],
     cluster: () => new SimulatedCluster(1),
     leader: {
-      peers: [peer(2, { fillingDisks: { disks: [disk("/var", 93)] } })],
+      peers: [peer(2, { fillingDisks: { disks: [disk("/var", 93)] }, telemetryFailure: "traces: the collector refuses connections" })],
       members: MEMBERS,
       usedBytes: 70,
       disks: () => [disk("/", 92), disk("/data", 50)],

@@ -1,5 +1,6 @@
 /** The problems of routing that belong to no single service. Only callers that may see all routes get them. */
 import { command, type Problem } from "../../../../core/model/problems/problem.ts";
+import { describeExportFailure, telemetryProblem } from "../../../../core/model/problems/telemetry.ts";
 import { restoreProblem } from "../../../../core/model/problems/workloads.ts";
 import type { IngressStatus } from "../../../routing/table.ts";
 import { liveIngresses } from "./machine/ingresses.ts";
@@ -17,6 +18,17 @@ export function routingProblems(state: State): Problem[] {
 }
 
 export function ingressProblems(state: State): Problem[] {
+  return [...outageProblems(state), ...exportProblems(state)];
+}
+
+function exportProblems(state: State): Problem[] {
+  const failing = liveIngresses(state).filter(({ telemetryFailure }) => telemetryFailure !== undefined);
+  const [first] = failing.sort((a, b) => (a.host < b.host ? -1 : 1));
+  if (first === undefined) return [];
+  return [telemetryProblem("ingresses", describeExportFailure("ingress", first.host, first.telemetryFailure!, failing.length))];
+}
+
+function outageProblems(state: State): Problem[] {
   const holding = holdingHosts(state);
   if (state.of(RoutingState).claimsByService.size + holding.size === 0) return [];
   const live = liveIngresses(state);

@@ -1,4 +1,5 @@
 /** The endpoint from which ingresses read the routing table. */
+import { MAX_FAILURE_LENGTH } from "../../../../core/model/problems/telemetry.ts";
 import { isIp } from "../../../../core/model/host-port.ts";
 import { type ApiRequest, type ApiResponse, MesarchError } from "../../../../sdk/index.ts";
 import { Field, type Fields } from "../../../common/documents/field.ts";
@@ -40,6 +41,7 @@ function readRequest(fields: Fields): FeedRequest {
     httpPort: fields.get("httpPort")?.integer(PORT_RANGE),
     httpsPort: fields.get("httpsPort")?.integer(PORT_RANGE),
     knowsPassthrough: fields.get("knowsPassthrough")?.boolean(),
+    telemetryFailure: fields.get("telemetryFailure")?.string(MAX_FAILURE_LENGTH),
     failedPorts: list("failedPorts").map((port) => port.integer(PORT_RANGE)),
     draining: list("draining").map((id) => id.string(64)),
     drainingBits: fields.get("drainingBits")?.string(BITMAP_DIGITS),

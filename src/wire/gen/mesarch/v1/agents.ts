@@ -205,7 +205,11 @@ export interface Pong {
     | boolean
     | undefined;
   /** Absent while no disk of its host is almost full. */
-  fillingDisks?: FillingDisks | undefined;
+  fillingDisks?:
+    | FillingDisks
+    | undefined;
+  /** Why its exports to OpenTelemetry fail. Absent while they succeed. */
+  telemetryFailure?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1522,6 +1526,7 @@ function createBasePong(): Pong {
     certificateDoubt: undefined,
     acceptsAnyIssuer: undefined,
     fillingDisks: undefined,
+    telemetryFailure: undefined,
   };
 }
 
@@ -1538,6 +1543,9 @@ export const Pong: MessageFns<Pong> = {
     }
     if (message.fillingDisks !== undefined) {
       FillingDisks.encode(message.fillingDisks, writer.uint32(34).fork()).join();
+    }
+    if (message.telemetryFailure !== undefined) {
+      writer.uint32(42).string(message.telemetryFailure);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1571,6 +1579,11 @@ export const Pong: MessageFns<Pong> = {
             message.fillingDisks = FillingDisks.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 42) break;
+            message.telemetryFailure = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1592,6 +1605,7 @@ export const Pong: MessageFns<Pong> = {
     message.fillingDisks = (object.fillingDisks !== undefined && object.fillingDisks !== null)
       ? FillingDisks.fromPartial(object.fillingDisks)
       : undefined;
+    message.telemetryFailure = object.telemetryFailure ?? undefined;
     return message;
   },
 };

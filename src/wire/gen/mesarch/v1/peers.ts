@@ -57,7 +57,11 @@ export interface PeerHeartbeat {
     | BackupStatus
     | undefined;
   /** Absent while no disk of the sender's host is almost full. */
-  fillingDisks?: FillingDisks | undefined;
+  fillingDisks?:
+    | FillingDisks
+    | undefined;
+  /** Why the sender's exports to OpenTelemetry fail. Absent while they succeed. */
+  telemetryFailure?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -124,6 +128,7 @@ function createBasePeerHeartbeat(): PeerHeartbeat {
     hostProbes: undefined,
     backup: undefined,
     fillingDisks: undefined,
+    telemetryFailure: undefined,
   };
 }
 
@@ -182,6 +187,9 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     }
     if (message.fillingDisks !== undefined) {
       FillingDisks.encode(message.fillingDisks, writer.uint32(146).fork()).join();
+    }
+    if (message.telemetryFailure !== undefined) {
+      writer.uint32(154).string(message.telemetryFailure);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -285,6 +293,11 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
             message.fillingDisks = FillingDisks.decode(reader, reader.uint32());
             continue;
           }
+          case 19: {
+            if (tag !== 154) break;
+            message.telemetryFailure = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -326,6 +339,7 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     message.fillingDisks = (object.fillingDisks !== undefined && object.fillingDisks !== null)
       ? FillingDisks.fromPartial(object.fillingDisks)
       : undefined;
+    message.telemetryFailure = object.telemetryFailure ?? undefined;
     return message;
   },
 };

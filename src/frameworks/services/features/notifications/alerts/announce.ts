@@ -42,6 +42,7 @@ const NAMES: Readonly<Partial<Record<ProblemKind, string>>> = {
   image: "the problem with the image for the copy of",
   diverged: "the retention of replaced data of",
   certificate: "the problem with the certificate of",
+  telemetry: "the failure to export the telemetry of",
 };
 
 /** While a class has no token, its incidents stay as they are. They share the next notification, also those that have ended by then. */

@@ -58,6 +58,7 @@ const DEFAULTS: Readonly<Record<ProblemKind, readonly [Source, graceMs: number] 
   diverged: ["volumes", 0],
   recovery: ["volumes", 0],
   certificate: ["services", 300_000],
+  telemetry: ["masters", 300_000],
 };
 /** For the certificates of masters and agents. */
 const UPKEEP_GRACE_MS = 60_000;

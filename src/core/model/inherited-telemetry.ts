@@ -1,0 +1,29 @@
+/** Decides which of its agent's OpenTelemetry variables a task gets, given the variables that its owner has set. */
+
+type Variables = Readonly<Record<string, string>>;
+
+const PREFIX = "OTEL_EXPORTER_OTLP_";
+const [ENDPOINT, PROTOCOL] = [`${PREFIX}ENDPOINT`, `${PREFIX}PROTOCOL`];
+const SIGNALS = ["TRACES", "METRICS", "LOGS"];
+
+/**
+ * `own` is the whole environment from the task's definition, its image and its environment files. Each of its variables wins. An
+ * inherited variable is also left out if it would defeat one of them:
+ *
+ * - An SDK prefers the variable of one signal to the general one, so the agent's `…_TRACES_ENDPOINT` would override the task's `…_ENDPOINT`.
+ * - The agent's protocol describes the agent's collector, so it must not apply to an endpoint of the task.
+ */
+export function withInheritedTelemetry(own: Variables, inherited: Variables | undefined): Variables {
+  if (inherited === undefined) return own;
+  const kept = new Map(Object.entries(inherited));
+  const ownSignals = SIGNALS.filter((signal) => ENDPOINT in own || `${PREFIX}${signal}_ENDPOINT` in own);
+  if (ownSignals.length > 0) kept.delete(PROTOCOL);
+  for (const signal of SIGNALS) {
+    const [endpoint, protocol] = [`${PREFIX}${signal}_ENDPOINT`, `${PREFIX}${signal}_PROTOCOL`];
+    const inheritedProtocol = inherited[protocol] ?? inherited[PROTOCOL];
+    if (ownSignals.includes(signal)) kept.delete(endpoint);
+    if (ownSignals.includes(signal) || PROTOCOL in own) kept.delete(protocol);
+    else if (ownSignals.length > 0 && inheritedProtocol !== undefined) kept.set(protocol, inheritedProtocol);
+  }
+  return { ...Object.fromEntries(kept), ...own };
+}

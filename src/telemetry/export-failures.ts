@@ -1,0 +1,71 @@
+/** Tracks why this process's exports fail, in plain words for the list of problems. It does not load OpenTelemetry. */
+import { describeConnectionError } from "../util/base/connection-errors.ts";
+import type { Protocol } from "./configuration.ts";
+
+export type Signal = "traces" | "metrics" | "logs";
+
+export const SIGNALS: readonly Signal[] = ["traces", "metrics", "logs"];
+const MAX_DETAIL_LENGTH = 120;
+
+export class ExportFailures {
+  readonly #causes = new Map<Signal, string>();
+
+  /** `cause` is undefined after a successful export. */
+  set(signal: Signal, cause: string | undefined): void {
+    if (cause === undefined) this.#causes.delete(signal);
+    else this.#causes.set(signal, cause);
+  }
+
+  /** Such as "traces and metrics: the collector at … refuses connections". Undefined while all exports succeed. */
+  describe(): string | undefined {
+    if (this.#causes.size === 0) return undefined;
+    const failing = SIGNALS.filter((signal) => this.#causes.has(signal));
+    const byCause = Map.groupBy(failing, (signal) => this.#causes.get(signal)!);
+    return Array.from(byCause, ([cause, signals]) => `${signals.join(" and ")}: ${cause}`).join("; ");
+  }
+}
+
+type Rules = readonly (readonly [error: RegExp, meaning: string])[];
+
+const CREDENTIALS = "refuses our credentials (check OTEL_EXPORTER_OTLP_HEADERS)";
+const TOO_LARGE = "refuses a batch as too large (lower OTEL_BSP_MAX_EXPORT_BATCH_SIZE, or raise its limit)";
+const NEEDS_TLS = "expects TLS (begin the endpoint with https://)";
+const USE_HTTP = "(if this is its HTTP port, set OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf, or use its gRPC port, usually 4317)";
+const USE_GRPC = "(if this is its gRPC port, set OTEL_EXPORTER_OTLP_PROTOCOL=grpc, or use its HTTP port, usually 4318)";
+
+const COMMON_RULES: Rules = [
+  [/key values mismatch/, "cannot be used, because our client certificate and its key do not match"],
+  [/wrong version number|packet length too long/, "does not use TLS (begin the endpoint with http://)"],
+];
+
+const HTTP_RULES: Rules = [
+  [/^HPE_|^415 /, `does not answer in HTTP ${USE_GRPC}`],
+  [/^40[13] /, CREDENTIALS],
+  [/^400 .*HTTPS/s, NEEDS_TLS],
+  [/^40[45] /, "does not accept this signal at this path (check the endpoint's path, and the collector's pipelines)"],
+  [/^413 /, TOO_LARGE],
+  [/^ERR_INVALID_PROTOCOL/, "cannot be used, because the endpoint does not begin with http:// or https://"],
+  [/retryable status/, "is overloaded or unavailable (HTTP status 429, 502, 503 or 504)"],
+  [/Request timed out/, "does not answer"],
+  [/^ECONNRESET|^EPIPE/, `closes the connection ${USE_GRPC}`],
+];
+
+const GRPC_RULES: Rules = [
+  [/UNAUTHENTICATED|PERMISSION_DENIED/, CREDENTIALS],
+  [/UNIMPLEMENTED/, "does not accept this signal over gRPC (check the port, and the collector's pipelines)"],
+  [/RESOURCE_EXHAUSTED.*larger than/, TOO_LARGE],
+  [/Protocol error/, `does not answer in gRPC ${USE_HTTP}`],
+];
+
+/** Returns a phrase to follow the collector's name. It never quotes a response, which could repeat a secret header. */
+export function describeExportError(error: unknown, protocol: Protocol): string {
+  const { code = "", message = "", data = "" } = (error ?? {}) as { code?: string | number; message?: string; data?: string };
+  // The code is needed too, because Node reports its attempts at several addresses as one error without a message.
+  const details = `${code} ${message}`.trim();
+  const rules = [...COMMON_RULES, ...(protocol === "grpc" ? GRPC_RULES : HTTP_RULES)];
+  const known = rules.find(([pattern]) => pattern.test(`${details} ${data.slice(0, MAX_DETAIL_LENGTH)}`))?.[1];
+  if (known !== undefined) return known;
+  if (typeof code === "number" && protocol !== "grpc") return `refuses the data with HTTP status ${code}`;
+  const fallback = typeof code === "number" ? `refuses the data with gRPC status ${code}` : `cannot be used (${code || "see the log"})`;
+  return describeConnectionError(details) ?? fallback;
+}

@@ -1,0 +1,61 @@
+/**
+ * Keeps the spans of failovers and handovers until the collector has them (5.7). The SDK drops a batch whose export has failed, and
+ * drops new spans while its queue is full. A failover is likely to coincide with that, because the collector may share the lost host.
+ */
+import { type ExportResult, ExportResultCode } from "@opentelemetry/core";
+import type { ReadableSpan, SpanExporter } from "@opentelemetry/sdk-trace";
+import { RETRY_MS } from "../collector-connection.ts";
+import { isAlwaysSampled } from "./spans.ts";
+
+/** About 25 changes of leader. The oldest spans are given up first. */
+const MAX_PENDING = 256;
+/** A collector that keeps refusing these spans is not sent them forever. */
+const MAX_AGE_MS = 3_600_000;
+
+export class Redelivery implements SpanExporter {
+  readonly #exporter: SpanExporter;
+  /** With the time at which each span ended, oldest first. */
+  readonly #pending = new Map<ReadableSpan, number>();
+  readonly #delivered = new WeakSet<ReadableSpan>();
+  #retry: NodeJS.Timeout | undefined;
+  #isClosed = false;
+
+  constructor(exporter: SpanExporter) {
+    this.#exporter = exporter;
+  }
+
+  ended(span: ReadableSpan): void {
+    if (!isAlwaysSampled(span.name)) return;
+    this.#pending.set(span, performance.now());
+    if (this.#pending.size > MAX_PENDING) this.#pending.delete(this.#pending.keys().next().value!);
+  }
+
+  export(spans: ReadableSpan[], done: (result: ExportResult) => void): void {
+    // A retry may have overtaken the SDK's queue.
+    const undelivered = spans.filter((span) => !this.#delivered.has(span));
+    this.#exporter.export(undelivered, (result) => {
+      const isSuccess = result.code === ExportResultCode.SUCCESS;
+      if (isSuccess) for (const span of undelivered) if (this.#pending.delete(span)) this.#delivered.add(span);
+      // The spans that are still pending after a success are usually in the queue, and are then delivered before the retry.
+      if (this.#pending.size > 0 && !this.#isClosed) this.#retry ??= setTimeout(() => this.#resend(), RETRY_MS).unref();
+      done(result);
+    });
+  }
+
+  async forceFlush(): Promise<void> {
+    await this.#exporter.forceFlush?.();
+  }
+
+  async shutdown(): Promise<void> {
+    this.#isClosed = true;
+    clearTimeout(this.#retry);
+    this.#resend();
+    await this.#exporter.shutdown();
+  }
+
+  #resend(): void {
+    this.#retry = undefined;
+    for (const [span, endedAt] of this.#pending) if (performance.now() - endedAt > MAX_AGE_MS) this.#pending.delete(span);
+    if (this.#pending.size > 0) this.export([...this.#pending.keys()], () => {});
+  }
+}
