@@ -21,6 +21,7 @@ export function addressReuse(evidence: Evidence): readonly Verdict[] {
       const table = tables.slice(Math.max(0, current)).find(({ value }) => Object.values(value.backends).flat().includes(earlierTask));
       if (table === undefined) continue;
       if (isOnNewAgent(evidence, reuse)) tally.exempted("I81: the holds were lost with the work directory of a gone agent");
+      else if (isOfGoneHost(evidence, reuse, table)) tally.exempted("I81: containers still run on a host that was declared gone");
       else if (isOfUnlistedIngress(evidence, reuse, table)) tally.exempted("I81: the restored list of ingresses lacks the ingress");
       else tally.violated(`${task} got ${address} while a table led there for ${earlierTask}`, reuse, table);
     }
@@ -36,6 +37,13 @@ function serviceOf(task: string): string {
 function isOnNewAgent(evidence: Evidence, { seq, value }: Reuse): boolean {
   const agent = evidence.registry.byTask.get(value.earlierTask)?.[0]?.agent;
   return evidence.of("agentSetUp").some((setUp) => setUp.seq < seq && setUp.value.agent === agent);
+}
+
+/** An operator has stated that the table's host will not return, so nothing is held for it (28.5). */
+function isOfGoneHost(evidence: Evidence, reuse: Reuse, table: Table): boolean {
+  if (table.op !== "stableTable") return false;
+  const agent = evidence.of("agentObeys").findLast(({ seq, actor }) => seq < table.seq && actor === `agent/${table.value.host}`)?.value.agent;
+  return evidence.registry.agents.get(agent ?? "")?.some(({ commit, standing }) => standing === "gone" && commit.seq < reuse.seq) === true;
 }
 
 /** The table is from before a restore, and the first term after that restore did not know that it had to wait for the ingress (28.5). */

@@ -13,6 +13,7 @@ export const EXEMPTIONS = [
   "I72: the last copy is no longer wanted",
   "I72: replaced writes go with a full set, or with copies that were switched off",
   "I81: the holds were lost with the work directory of a gone agent",
+  "I81: containers still run on a host that was declared gone",
   "I81: the restored list of ingresses lacks the ingress",
 ] as const;
 

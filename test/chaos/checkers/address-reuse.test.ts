@@ -33,8 +33,19 @@ test("I81: a hold is lost only if its own agent is gone, and its host was set up
     history.call("markGone", "operator/admin", { agent }).agent(agent, "gone").ok().observe("agentSetUp", `agent/h-${agent}`, { agent });
   excused(t, reused(setUp(stale(), "s1")), /I81: the holds were lost/);
   rejected(t, reused(stale().running("blog.b", { agent: "s2" })), "I81", FINDING);
-  rejected(t, reused(setUp(stale(), "s2")), "I81", FINDING);
+  rejected(t, reused(setUp(stale().joins("s3"), "s3")), "I81", FINDING);
   rejected(t, setUp(reused(stale()), "s1"), "I81", FINDING);
+});
+
+test("I81: the table of a host counts until its agent is declared gone", (t) => {
+  const gone = (history: Story, agent: string): Story => history.call("markGone", "operator/admin", { agent }).agent(agent, "gone").ok();
+  const stale = (): Story => onHost(ended(), "web.a");
+  excused(t, reused(gone(stale(), "s2")), /I81: containers still run/);
+  rejected(t, reused(stale().cutOff("s2")), "I81", FINDING);
+  rejected(t, reused(gone(stale(), "s1")), "I81", FINDING);
+  rejected(t, gone(reused(stale()), "s2"), "I81", FINDING);
+  const successor = gone(ended(), "s2").observe("agentObeys", "agent/h-s2", { agent: "s4" }, { epoch: "1-5" });
+  rejected(t, reused(onHost(successor, "web.a")), "I81", FINDING);
 });
 
 test("I81: a restore excuses only the earlier table of an ingress that the restored list lacks", (t) => {
