@@ -96,7 +96,7 @@ export class CronWorkload implements BuiltInWorkload {
   /** The checker identifies a run by its due time, so only one is requested in a millisecond. A frozen instance gets its requests together. */
   async #runParent(cron: Cron): Promise<void> {
     const now = Math.floor(this.#time.now);
-    if (now === this.#parentRequestedAt) return;
+    if (now === this.#parentRequestedAt) return this.framework.observe("mark", { name: "cron: two requests in one millisecond" });
     this.#parentRequestedAt = now;
     await cron.runNow("parent");
   }

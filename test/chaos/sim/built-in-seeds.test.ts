@@ -30,50 +30,6 @@ test.serial("I59 to I61: services and cron converge on a cluster that is full of
   for (const invariant of ["I59", "I60", "I61"]) t.true(tested[invariant] > 0, invariant);
 });
 
-test.serial("I59: seeds pass in which a hold begins and ends in one batch", async (t) => {
-  for (const seed of [920000121, 920000329]) t.deepEqual((await judge(planOfSeed(seed))).flaws, []);
-});
-
-test.serial("I52: a seed passes in which a kill waits for a slow commit", async (t) => {
-  t.deepEqual((await judge(planOfSeed(962000533))).flaws, []);
-});
-
-test.serial("I29: an instance that became healthy after a backup is ready after its restore", async (t) => {
-  t.deepEqual((await judge(planOfSeed(920000247))).flaws, []);
-});
-
-test.serial("I29: an instance that started after a backup is routed after its restore", async (t) => {
-  t.deepEqual((await judge(planOfSeed(940000047))).flaws, []);
-});
-
-for (const [seed, situation] of [
-  [501011, "a restore brings back a maintenance window of a machine that is not down"],
-  [501195, "a release step exceeds its time limit while its agent is frozen"],
-  [501315, "an agent with a full disk cannot report an orphan's address"],
-  [530751, "an agent returns to a framework that took over while it was unreachable"],
-  [15216140, "the host of a gone agent returns with the addresses that it held"],
-  [15216351, "a frozen cron instance gets two requests for a run"],
-  [15216671, "an update begins while a silent host is being drained"],
-  [15217063, "etcd is down for so long that a new copy cannot report its snapshots"],
-  [15217180, "a container starts with an old table, on an agent that has not yet found the new term"],
-  [16001117, "a new term learns of silent hosts before it serves discovery"],
-]) {
-  test.serial(`a seed passes in which ${situation}`, async (t) => {
-    t.deepEqual((await judge(planOfSeed(seed))).flaws, []);
-  });
-}
-
-for (const [seed, situation] of [
-  [15216224, "a replaced copy's host returns after the better copy has become the writer"],
-  [15216374, "an index switches back while an orphan writes to its later volume"],
-  [16000081, "a replaced writer and its old copy return at the same time"],
-  [16000274, "a service is purged while a restored backup takes its writer for a copy"],
-]) {
-  test.serial(`a seed with copies passes in which ${situation}`, async (t) => {
-    t.deepEqual((await judge(planOfSeed(seed, "copies"))).flaws, []);
-  });
-}
-
 test.serial("a seed with services and cron gives the same history twice", async (t) => {
   const run = async () => (await judge(planOfSeed(SEEDS[0], "builtIn"))).digest;
   t.is(await run(), digests.get(SEEDS[0]) ?? (await run()));

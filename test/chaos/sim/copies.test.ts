@@ -1,7 +1,6 @@
-/** Fixed plans and seeds in which services have standby copies. The planted bugs of copies use the same plans. */
+/** Fixed plans in which services have standby copies. The planted bugs of copies use the same plans. */
 import { readFileSync } from "node:fs";
 import test from "ava";
-import { planOfSeed } from "../../../chaos/sim/built-in/plan.ts";
 import { judge } from "../../../chaos/sim/judge.ts";
 import type { Plan } from "../../../chaos/sim/plan.ts";
 
@@ -21,7 +20,3 @@ for (const [name, title, invariants] of PLANS) {
     for (const invariant of invariants) t.true(tested[invariant]! > 0, invariant);
   });
 }
-
-test.serial("21.7: a seed passes in which the instance of a replaced writer appears to run after a restore", async (t) => {
-  t.deepEqual((await judge(planOfSeed(59, "copies"))).flaws, []);
-});

@@ -1,0 +1,121 @@
+/** Recognizes the situations that need no copies of volumes in a history. situations.ts describes each. */
+import type { Evidence } from "../../checkers/evidence.ts";
+import { HostTimeline } from "../../checkers/hosts/timeline.ts";
+import { at, type TaskRow } from "../../checkers/registry-log.ts";
+import type { Life } from "../../checkers/witnesses.ts";
+import { isUndone, restoreOf } from "./backups.ts";
+
+/** Longer than the lag with which discovery is recorded. */
+const SLOW_COMMIT_MS = 200;
+/** After a restore, the framework waits this long for the agents' reports. */
+const REPORTS_MS = 10_000;
+/** The tasks of the services that have a route, and of the one that has a health check. */
+const ROUTED = /^(web|db)\./;
+const CHECKED = /^surge\./;
+
+export function holdIsMerged(evidence: Evidence): boolean {
+  return evidence.of("commit").some(({ value: { atoms = [], rows } }) => {
+    const held = atoms.flat().flatMap((row) => (row.table === "agent" && row.hold !== undefined ? row.id : []));
+    return rows.some((row) => row.table === "agent" && row.hold === undefined && held.includes(row.id));
+  });
+}
+
+export function killIsLate(evidence: Evidence): boolean {
+  const listed = new Set(evidence.of("serviceDiscovery").flatMap(({ value }) => value.tasks));
+  return evidence.of("instanceStopping").some(({ t, value: { task } }) => {
+    const stored = evidence.of("commit").find((commit) => commit.t >= t && commit.value.rows.some(({ id }) => id.endsWith(`/instance/${task}`)));
+    return listed.has(task) && stored !== undefined && stored.t > t + SLOW_COMMIT_MS && evidence.kills(task).length > 0;
+  });
+}
+
+/** The first update of a task is its start, and the second has the result of its check. */
+export function backupLacksHealth(evidence: Evidence): boolean {
+  return survivors(evidence, CHECKED).some((life) => savedRow(evidence, life)?.seq === 1);
+}
+
+export function backupLacksStart(evidence: Evidence): boolean {
+  return survivors(evidence, ROUTED).some((life) => savedRow(evidence, life)?.state === "TASK_STAGING");
+}
+
+export function backupLacksVolume(evidence: Evidence): boolean {
+  const restore = restoreOf(evidence);
+  const indexes = Map.groupBy(evidence.of("volumeServed"), ({ value }) => `${value.service} ${value.index}`);
+  return indexes.values().some((uses) => {
+    const firstTimes = Array.from(Map.groupBy(uses, ({ value }) => value.volume).values(), ([first]) => first!.t);
+    return firstTimes.some((time) => isUndone(restore, time)) && firstTimes.some((time) => time > restore.restoredAt);
+  });
+}
+
+export function windowIsRestored(evidence: Evidence): boolean {
+  const restore = restoreOf(evidence);
+  return evidence.calls("schedule").some(({ endedAt, value: { host } }) => {
+    const down = evidence.calls("setDown").find(({ value }) => value.host === host && value.down);
+    return endedAt < restore.savedAt && down !== undefined && isUndone(restore, down.endedAt);
+  });
+}
+
+export function orphanHasFullDisk(evidence: Evidence): boolean {
+  const { restoredAt } = restoreOf(evidence);
+  const orphans = survivors(evidence, ROUTED).filter((life) => savedRow(evidence, life) === undefined);
+  return orphans.some((life) => hasFault(evidence, "fullDisk", life, restoredAt, restoredAt + REPORTS_MS));
+}
+
+export function stepIsOverdue(evidence: Evidence): boolean {
+  return evidence.witnesses.lives.some((life) => {
+    const overdueAt = evidence.overdueAt(life.task);
+    return overdueAt < (life.exit?.t ?? Infinity) && hasFault(evidence, "freezeAgent", life, overdueAt, overdueAt);
+  });
+}
+
+export function agentMissesTerm(evidence: Evidence): boolean {
+  const terms = evidence.of("frameworkTerm").filter(({ value }) => value.framework === "services");
+  return evidence.witnesses.lives.some(({ task }) => {
+    const updates = ROUTED.test(task) ? evidence.updates(task) : [];
+    const leftAt = updates.find(({ value }) => value.state === "TASK_UNREACHABLE")?.t ?? Infinity;
+    const returnedAt = updates.find(({ t, value }) => t > leftAt && value.state === "TASK_RUNNING")?.t ?? -Infinity;
+    return terms.some(({ t }) => leftAt < t && t < returnedAt);
+  });
+}
+
+export function updateMeetsSilentDrain(evidence: Evidence): boolean {
+  const timeline = new HostTimeline(evidence);
+  return evidence.of("serviceChange").some(({ t, value }) => {
+    const instances = evidence.witnesses.lives.filter((life) => life.task.startsWith(`${value.service.slice(1)}.`) && runsAt(life, t));
+    return instances.some(({ launch }) => {
+      const { agent } = evidence.registry.launches.get(launch)!;
+      const row = evidence.registry.agents.get(agent)?.findLast(({ commit }) => commit.t <= t);
+      return row?.drain === "draining" && timeline.suspected(evidence.hostOf(agent)).has(t);
+    });
+  });
+}
+
+/** The new term knows the agent only by its earlier containers, and those end before its first poll. */
+export function containerGetsOldTable(evidence: Evidence): boolean {
+  const contacts = evidence.of("stableFollower");
+  return contacts.some(({ t, value: { host, clients = [] } }) => {
+    const polledAt = contacts.find((next) => next.t > t && next.value.host === host && next.value.state === "polling")?.t ?? t;
+    const running = evidence.witnesses.lives.filter((life) => evidence.hostOf(life.agent) === host && runsAt(life, polledAt));
+    const hasSuccessor = running.some(({ task, start }) => ROUTED.test(task) && start.t > t);
+    return clients.length > 0 && hasSuccessor && !running.some(({ task }) => clients.includes(task));
+  });
+}
+
+/** The processes of these services that run when the framework has loaded the restored backup. */
+function survivors(evidence: Evidence, tasks: RegExp): Life[] {
+  const { restoredAt } = restoreOf(evidence);
+  return evidence.witnesses.lives.filter((life) => tasks.test(life.task) && runsAt(life, restoredAt) && runsAt(life, restoredAt + REPORTS_MS));
+}
+
+function savedRow(evidence: Evidence, { launch }: Life): TaskRow | undefined {
+  return at(evidence.registry.launches.get(launch)!.versions, restoreOf(evidence).revision)?.row;
+}
+
+function runsAt({ start, exit }: Life, time: number): boolean {
+  return start.t <= time && time < (exit?.t ?? Infinity);
+}
+
+/** Whether the agent of the process has this fault for the whole period. */
+function hasFault(evidence: Evidence, fault: string, { agent }: Life, start: number, end: number): boolean {
+  const own = `agent/${evidence.hostOf(agent)}`;
+  return evidence.faults.all.some(({ name, target, from, to }) => name === fault && target === own && from <= start && end <= to);
+}
