@@ -9,11 +9,11 @@ import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { ControlGroups } from "../../src/agent/containers/cgroups/control-groups.ts";
 import { identify, isRunning, type ProcessIdentity } from "../../src/agent/containers/host/process-identity.ts";
-import { endAll, endOne, tasksIn } from "./host/processes.ts";
+import { endAll, endOne, killGroup, tasksIn } from "./host/processes.ts";
 import { run } from "./host/tools.ts";
 
 export type Belonging =
-  | ({ readonly kind: "process" } & ProcessIdentity)
+  | ({ readonly kind: "process"; readonly isGroup?: true } & ProcessIdentity)
   /** Whatever runs for the agent with this work directory. */
   | { readonly kind: "tasks"; readonly workDirectory: string }
   | { readonly kind: "namespace"; readonly name: string }
@@ -103,6 +103,7 @@ async function undoBook(book: string): Promise<string[]> {
 async function undoOne(belonging: Belonging): Promise<void> {
   switch (belonging.kind) {
     case "process":
+      if (belonging.isGroup === true && isRunning(belonging)) killGroup(belonging.pid);
       if (!(await endOne(belonging, END_MS))) throw new Error("it does not end");
       for (const name of [`faketime_shm_${belonging.pid}`, `sem.faketime_sem_${belonging.pid}`]) await rm(join(MEMORY, name), { force: true });
       return;

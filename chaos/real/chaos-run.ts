@@ -1,5 +1,6 @@
 /** One run: quiet, faults by the seed, healing, rest, last readings. */
 import { setTimeout as delay } from "node:timers/promises";
+import { MesarchError } from "../../src/util/base/errors.ts";
 import type { Wants } from "./actors/player.ts";
 import { LAUNCH_MODES } from "./actors/launch-modes.ts";
 import { IMPATIENT, pacesOf } from "./expectations.ts";
@@ -48,14 +49,14 @@ const WITH_IMAGES = ["--containerd=own", "--cgroups-limit-swap"];
 /** Without these programs, every container fails to start and is retried as a new task, so the run would test none. */
 const NEEDED_TOOLS: { readonly [W in Workload]?: readonly Tool[] } = { containers: ["runc"], images: ["runc", "containerd"] };
 
-/** The faults of a run. Throws an Error for one that this machine cannot do. */
+/** The faults of a run. Throws for one that this machine cannot do. */
 function faultsOf({ nemesis }: ChaosOrder, abilities: Stage["abilities"]): FaultKind[] {
   const all = allFaults(IMPATIENT.agentPingTimeoutMs);
   if (nemesis === "all") return all.filter((kind) => obstacle(kind, abilities) === undefined);
   return nemesis.map((name) => {
     const kind = all.find((each) => each.name === name)!;
     const problem = obstacle(kind, abilities);
-    if (problem !== undefined) throw new Error(`${name} cannot be done here: ${problem}`);
+    if (problem !== undefined) throw new MesarchError("invalid", `${name} cannot be done here: ${problem}`);
     return kind;
   });
 }
@@ -77,6 +78,7 @@ export async function chaosRun(order: ChaosOrder, performance: Performance): Pro
     demanded,
     agentFlags: [USUAL_RESOURCES, ...(order.workload === "images" ? WITH_IMAGES : [])],
     previous: order.previous,
+    framework: order.framework,
     disks: needs.has("disk"),
     ownBoot: needs.has("ownBoot"),
     fakeTime: needs.has("fakeTime") ? findFakeTime() : undefined,

@@ -1,6 +1,6 @@
 /** The end of a run: one history of it, the verdicts, the report. */
 import { rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { check, isRed, type Verdict } from "../checkers/index.ts";
 import type { HistoryEvent } from "../history/event.ts";
 import { readWitnesses, withTheirLaunches } from "./actors/witness-reader.ts";
@@ -13,7 +13,11 @@ import { commandOf, type RunOrder, type Workload } from "./orders.ts";
 import { recoveriesOf } from "./recoveries.ts";
 import { byNumber } from "./report/page.ts";
 import { writeReport } from "./report/report.ts";
+import { summary } from "./report/summary.ts";
 import type { Stage } from "./stage.ts";
+import { assessFramework, FRAMEWORK_VERDICT } from "./user-framework/assessment.ts";
+import { withoutUserFramework } from "./user-framework/own-history.ts";
+import type { UserFrameworkRecord } from "./user-framework/user-framework.ts";
 
 /** What is kept beside a history, so that it can be judged again. */
 export interface RunRecord extends Judgement {
@@ -25,6 +29,7 @@ export interface RunRecord extends Judgement {
   readonly abilities: Stage["abilities"];
   /** The invariants that this history cannot decide. */
   readonly skipped?: readonly string[];
+  readonly userFramework?: UserFrameworkRecord | undefined;
 }
 
 export interface Ending {
@@ -39,7 +44,7 @@ export interface Ending {
   readonly demanded: Iterable<string>;
   /** Beside those of the faults: of recoveries that the run measures itself, in milliseconds. */
   readonly bounds?: Readonly<Record<string, number>>;
-  readonly tell: (line: string) => void;
+  readonly userFramework: UserFrameworkRecord | undefined;
 }
 
 /** These compare the registry with the calls and witnesses of all frameworks. Services and cron record no calls; I43 to I45 judge their tasks. */
@@ -47,7 +52,7 @@ const NEED_ALL_CALLS = ["I6", "I11", "I13", "I17", "I19"];
 
 const startedAt = new Date().toISOString();
 
-export function conclude({ order, stage, observed, endAt, kinds, settings, paces, workload, demanded, bounds, tell }: Ending): number {
+export function conclude({ order, stage, observed, endAt, kinds, settings, paces, workload, demanded, bounds, userFramework }: Ending): number {
   const offsetMs = uptimeOffsetMs();
   const written = gather(observed.histories);
   const witnesses = withTheirLaunches(readWitnesses(observed.cluster.witnesses, offsetMs, endAt), written.flat());
@@ -58,28 +63,35 @@ export function conclude({ order, stage, observed, endAt, kinds, settings, paces
   const boundsMs = { ...Object.fromEntries(kinds.flatMap(({ name, boundMs }) => (boundMs === undefined ? [] : [[name, boundMs]]))), ...bounds };
   const skipped = workload === "frameworks" ? NEED_ALL_CALLS : [];
   const judgement = { ...judgementOf(events, { settings, paces, boundsMs, demanded: [...demanded], workload }), skipped };
-  const record: RunRecord = { command: commandOf(order), seed: order.seed, startedAt, network: observed.cluster.network.kind, abilities: stage.abilities, ...judgement };
+  const expected = userFramework === undefined ? judgement.expected : [...judgement.expected, FRAMEWORK_VERDICT];
+  const record: RunRecord = { command: commandOf(order), seed: order.seed, startedAt, network: observed.cluster.network.kind, abilities: stage.abilities, ...judgement, expected, userFramework };
   writeFileSync(join(stage.report, RUN), `${JSON.stringify(record, undefined, 2)}\n`);
-  return judge(events, record, stage.report, tell);
+  return judge(events, record, stage.report, order.listsInvariants);
 }
 
 /** A history that was kept, by today's checkers. */
-export function judgeAgain(path: string, tell: (line: string) => void): number {
+export function judgeAgain(path: string, listsInvariants: boolean): number {
   const { directory, events, run } = openRun<RunRecord>(path);
-  return judge(events, run, directory, tell);
+  return judge(events, run, directory, listsInvariants);
 }
 
-function judge(events: readonly HistoryEvent[], record: RunRecord, directory: string, tell: (line: string) => void): number {
+function judge(events: readonly HistoryEvent[], record: RunRecord, directory: string, listsInvariants: boolean): number {
   const expected = new Set(record.expected);
-  const verdicts = check(events, record.options).filter(({ invariant }) => record.skipped?.includes(invariant) !== true);
+  const framework = record.userFramework && assessFramework(events, record.userFramework);
+  const checked = verdictsOf(events, record);
+  const verdicts = framework === undefined ? checked : [...checked, framework.verdict];
   const red = verdicts.filter((verdict) => isRed(verdict, expected));
-  writeReport({ directory, events, verdicts, red: red.map(({ invariant }) => invariant), record });
-  for (const verdict of verdicts.toSorted(byNumber)) console.log(lineOf(verdict, expected));
-  for (const { invariant, findings } of red) for (const { what, events: seqs } of findings.slice(0, 5)) console.log(`  ${invariant}: ${what}${seqs.length > 0 ? `  (events ${seqs.join(", ")})` : ""}`);
-  console.log(red.length === 0 ? `held: ${events.length} events` : `NOT held: ${red.map(({ invariant }) => invariant).join(", ")}`);
-  console.log(`again: ${record.command}`);
-  tell(`report: ${join(directory, "report.html")}`);
+  const facts = writeReport({ directory, events, verdicts, red: red.map(({ invariant }) => invariant), record, framework });
+  if (listsInvariants) for (const verdict of verdicts.toSorted(byNumber)) console.log(lineOf(verdict, expected));
+  console.log(`\n${summary({ facts, verdicts, red, framework, report: resolve(directory, "report.html"), command: record.command })}`);
   return red.length === 0 ? 0 : 1;
+}
+
+function verdictsOf(events: readonly HistoryEvent[], { options, skipped, userFramework }: RunRecord): Verdict[] {
+  const verdicts = check(events, options).filter(({ invariant }) => skipped?.includes(invariant) !== true);
+  if (userFramework === undefined) return verdicts;
+  const own = check(withoutUserFramework(events), options);
+  return verdicts.map((verdict) => (NEED_ALL_CALLS.includes(verdict.invariant) ? own.find(({ invariant }) => invariant === verdict.invariant)! : verdict));
 }
 
 function lineOf(verdict: Verdict, expected: ReadonlySet<string>): string {

@@ -1,4 +1,5 @@
 /** `npm run chaos`: see orders.ts for what it can be told. */
+import { MesarchError } from "../../src/util/base/errors.ts";
 import { Belongings } from "./belongings.ts";
 import { chaosRun } from "./chaos-run.ts";
 import { judgeAgain } from "./conclusion.ts";
@@ -34,7 +35,7 @@ async function main(args: readonly string[]): Promise<number> {
     case "probe":
       return tellProbe(order.json);
     case "check":
-      return judgeAgain(order.path, tell);
+      return judgeAgain(order.path, order.listsInvariants);
     default:
       return perform(order, args);
   }
@@ -69,7 +70,8 @@ async function perform(order: RunOrder, args: readonly string[]): Promise<number
 main(process.argv.slice(2)).then(
   (code) => process.exit(code),
   (error: unknown) => {
-    console.error(error instanceof Error ? (error.stack ?? error.message) : String(error));
+    const isExpected = error instanceof MesarchError && error.code === "invalid";
+    console.error(error instanceof Error ? ((isExpected ? undefined : error.stack) ?? error.message) : String(error));
     process.exit(FAILED);
   },
 );

@@ -32,6 +32,8 @@ export interface ObservedOptions {
   readonly ownBoot: boolean;
   readonly fakeTime: string | undefined;
   readonly startsStarved?: boolean;
+  /** Whether the masters serve the HTTP API. */
+  readonly servesHttp: boolean;
   readonly play: Pick<FrameworkPlan, "seed" | "wants" | "guests" | "failoverTimeoutSeconds">;
   /** Whether a daemon may end by itself now. */
   readonly mayFail: (daemon: string) => boolean;
@@ -89,6 +91,7 @@ export class ObservedCluster {
       previous: previous === undefined ? undefined : mesarch(built, previous),
       masterFlags: settings.masterFlags,
       agentFlags: [...settings.agentFlags, ...agentFlags],
+      servesHttp: options.servesHttp,
       quotaBytes: QUOTA_BYTES,
       hosts: { disk: disks, ownBoot },
       fakeTime,

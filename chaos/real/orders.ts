@@ -11,8 +11,10 @@ import { processFaults } from "./nemesis/faults/processes.ts";
 export const USAGE = `usage:
   npm run chaos -- [--time SECONDS] [--workload mixed|services|churn|executors|containers|images|volumes] [--nemesis all|NAME,NAME]
                    [--seed N] [--masters N] [--agents N] [--report DIR] [--loopback] [--dist] [--previous DIR]
+                   [--framework COMMAND]
       breaks a cluster of real processes for a while, heals it, and checks what everybody saw; with --previous, a
-      checkout of an earlier version, the cluster begins as that, and is upgraded and downgraded as it runs
+      checkout of an earlier version, the cluster begins as that, and is upgraded and downgraded as it runs; with
+      --framework, a shell command starts your own framework, which finds the masters in MESARCH_MASTERS
   npm run chaos -- run headline [--tasks N] [--for SECONDS] [--report DIR] [--loopback] [--dist]
       all masters are killed for a minute, then all of etcd: no task may notice
   npm run chaos -- run herd [--herd-agents N] [--herd-frameworks N] [--report DIR] [--loopback] [--dist]
@@ -28,6 +30,7 @@ export const USAGE = `usage:
   npm run chaos -- check FILE
       judges a history again, or the directory of a report
 
+A run ends with a summary. With --invariants, it also lists the verdict on each invariant.
 Exit code 0: all that was expected was tested, and held. 1: something did not. 2: usage. 3: the run itself failed.`;
 
 export type Workload = "mixed" | "services" | "churn" | "executors" | "containers" | "images" | "volumes";
@@ -40,6 +43,8 @@ interface Common {
   readonly report: string | undefined;
   readonly loopback: boolean;
   readonly built: boolean;
+  /** Whether the verdict on each invariant is printed. */
+  readonly listsInvariants: boolean;
 }
 
 export interface ChaosOrder extends Common {
@@ -50,6 +55,8 @@ export interface ChaosOrder extends Common {
   readonly nemesis: "all" | readonly string[];
   /** Checkout of an earlier version. */
   readonly previous: string | undefined;
+  /** The shell command that starts the user's framework. */
+  readonly framework: string | undefined;
 }
 
 export interface HeadlineOrder extends Common {
@@ -85,7 +92,7 @@ export type RunOrder = FrameworksOrder | ChaosOrder | HeadlineOrder | HerdOrder 
 export type Order =
   | RunOrder
   | { readonly kind: "probe"; readonly json: boolean }
-  | { readonly kind: "check"; readonly path: string }
+  | { readonly kind: "check"; readonly path: string; readonly listsInvariants: boolean }
   | { readonly kind: "help" };
 
 /** Throws an Error that says what is wrong. */
@@ -102,6 +109,8 @@ export function parseOrder(args: readonly string[]): Order {
       agents: { type: "string", default: "3" },
       report: { type: "string" },
       previous: { type: "string" },
+      framework: { type: "string" },
+      invariants: { type: "boolean", default: false },
       loopback: { type: "boolean", default: false },
       dist: { type: "boolean", default: false },
       tasks: { type: "string", default: "200" },
@@ -117,11 +126,13 @@ export function parseOrder(args: readonly string[]): Order {
   if (values.help) return { kind: "help" };
   const [command, name, ...rest] = positionals;
   if (rest.length > 0) throw new Error(`too many words: ${rest.join(" ")}`);
+  if (values.framework?.trim() === "") throw new Error("--framework: the command that starts your framework is needed");
+  if (values.framework !== undefined && command !== undefined) throw new Error(`--framework cannot be used with "${command}". Put its command in quotes`);
   if (command === "probe" && name === undefined) return { kind: "probe", json: oneOf("output", values.output, ["text", "json"]) === "json" };
   if (command === "check") {
     if (name === undefined) throw new Error("check: which history?");
     if (!existsSync(name)) throw new Error(`check: there is no ${name}`);
-    return { kind: "check", path: name };
+    return { kind: "check", path: name, listsInvariants: values.invariants };
   }
   const common: Common = {
     seed: values.seed === undefined ? Math.floor(Math.random() * 1_000_000) : whole("seed", values.seed, 0),
@@ -129,6 +140,7 @@ export function parseOrder(args: readonly string[]): Order {
     report: values.report,
     loopback: values.loopback,
     built: values.dist,
+    listsInvariants: values.invariants,
   };
   if (command === "run") {
     if (name === "herd") {
@@ -153,6 +165,7 @@ export function parseOrder(args: readonly string[]): Order {
     workload: oneOf("workload", values.workload, WORKLOADS),
     nemesis: values.nemesis === "all" ? "all" : values.nemesis.split(",").map(faultName),
     previous: values.previous === undefined ? undefined : resolve(values.previous),
+    framework: values.framework,
   };
 }
 
@@ -177,8 +190,9 @@ function ownOptions(order: RunOrder): string[] {
     case "restore":
       return ["run restore", `--lost ${order.lostMs / 1_000}`];
     case "chaos": {
-      const { timeMs, workload, nemesis, previous } = order;
-      return [`--time ${timeMs / 1_000}`, `--workload ${workload}`, `--nemesis ${nemesis === "all" ? "all" : nemesis.join(",")}`, ...(previous === undefined ? [] : [`--previous ${previous}`])];
+      const { timeMs, workload, nemesis, previous, framework } = order;
+      const ofFramework = framework === undefined ? [] : [`--framework '${framework.replaceAll("'", "'\\''")}'`];
+      return [`--time ${timeMs / 1_000}`, `--workload ${workload}`, `--nemesis ${nemesis === "all" ? "all" : nemesis.join(",")}`, ...(previous === undefined ? [] : [`--previous ${previous}`]), ...ofFramework];
     }
   }
 }

@@ -1,11 +1,14 @@
 /** The course of every run: the cluster comes up, rests, is broken, is healed, rests, is read a last time, and is judged. */
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Belongings } from "./belongings.ts";
 import { conclude, type Ending } from "./conclusion.ts";
 import type { Paces } from "./expectations.ts";
+import { LOGS } from "./history-files.ts";
 import { Nemesis } from "./nemesis/nemesis.ts";
 import { ObservedCluster, type ObservedOptions } from "./observed-cluster.ts";
 import { networkOf, type Stage } from "./stage.ts";
+import { UserFramework } from "./user-framework/user-framework.ts";
 
 /** Where a run takes place. */
 export interface Performance {
@@ -19,6 +22,8 @@ export interface Performance {
 export interface Piece
   extends Pick<Ending, "order" | "kinds" | "settings" | "paces" | "workload" | "demanded" | "bounds">,
     Pick<ObservedOptions, "agentFlags" | "previous" | "disks" | "ownBoot" | "fakeTime" | "startsStarved" | "play"> {
+  /** The shell command that starts the user's framework. */
+  readonly framework?: string | undefined;
   /** What is done to the cluster; `answersAgain` resolves when one more launch is durable, or it takes too long. */
   readonly chaos: (nemesis: Nemesis, answersAgain: () => Promise<void>, observed: ObservedCluster) => Promise<void>;
 }
@@ -44,6 +49,7 @@ export async function perform({ stage, belongings, tell, signal }: Performance, 
     ...piece,
     size: piece.order.size,
     built: piece.order.built,
+    servesHttp: piece.framework !== undefined,
     network: await networkOf(stage, piece.order.size),
     belongings,
     report: stage.report,
@@ -54,6 +60,9 @@ export async function perform({ stage, belongings, tell, signal }: Performance, 
   observed.phase("quiet");
   const missing = await observed.untilContent(piece.startsStarved === true ? STARVED_START_MS : START_MS, { underWay: true });
   if (missing.length > 0) throw new Error(`the cluster did not come up: ${missing.join("; ")}`);
+  const framework = piece.framework === undefined ? undefined : new UserFramework(piece.framework, observed, join(stage.report, LOGS));
+  if (framework !== undefined) tell("starting your framework");
+  await framework?.start(signal);
   await delay(piece.paces.quietMs, undefined, { signal }).catch(() => {});
   await observed.sampler.atRest();
   observed.phase("chaos");
@@ -61,9 +70,11 @@ export async function perform({ stage, belongings, tell, signal }: Performance, 
   const complain = (error: unknown): void => observed.complain("nemesis", error instanceof Error ? (error.stack ?? error.message) : String(error));
   await piece.chaos(nemesis, () => answersAgain(observed, signal), observed).catch(complain);
   await nemesis.healAll().catch(complain);
+  await framework?.awaitSubscription(signal);
   await rest(observed, piece.paces);
+  const userFramework = await framework?.finish();
   const endAt = await observed.close();
-  return conclude({ ...piece, stage, observed, endAt, tell });
+  return conclude({ ...piece, stage, observed, endAt, userFramework });
 }
 
 async function rest(observed: ObservedCluster, { settleMs, restMs }: Paces): Promise<void> {

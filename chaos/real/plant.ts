@@ -50,8 +50,8 @@ async function main(args: readonly string[]): Promise<number> {
 
 /** Returns the expected invariant that was violated. Otherwise it rejects with the run's output. */
 async function brokenIn(tree: string, { name, run, breaks }: PlantedBug): Promise<string> {
-  const output = await outputOf(tree, ["chaos/real/main.ts", ...run, "--report", join(tree, "report")]);
-  if (!/^(?:held|NOT held): /m.test(output)) throw new Error(`"${name}": the run failed:\n${output}`);
+  const output = await outputOf(tree, ["chaos/real/main.ts", ...run, "--invariants", "--report", join(tree, "report")]);
+  if (!/^Verdict /m.test(output)) throw new Error(`"${name}": the run failed:\n${output}`);
   const broken = breaks.find((invariant) => new RegExp(`^RED ${invariant} +violated`, "m").test(output));
   if (broken === undefined) throw new Error(`"${name}": the run did not violate ${breaks.join(" or ")}:\n${output}`);
   return broken;

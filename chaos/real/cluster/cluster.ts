@@ -37,6 +37,8 @@ export interface ClusterOptions {
   readonly previous: Program | undefined;
   readonly masterFlags: readonly string[];
   readonly agentFlags: readonly string[];
+  /** Whether the masters serve the HTTP API. */
+  readonly servesHttp: boolean;
   readonly quotaBytes: number;
   /** What disks are, of agents and of etcd, and whether hosts of agents can be started anew. */
   readonly hosts: Pick<AgentHostOptions, "disk" | "ownBoot">;
@@ -213,7 +215,7 @@ export class Cluster {
       belongings,
       logs,
       launch: () => {
-        const own = [...masterFlags(node, network.port(node, "grpc"), network.host(node)), `--etcd-endpoints=${this.etcd.endpoints.join(",")}`];
+        const own = [...masterFlags(node, network.port(node, "grpc"), network.host(node), options.servesHttp ? network.port(node, "http") : 0), `--etcd-endpoints=${this.etcd.endpoints.join(",")}`];
         const { masterCommand, watchedEnv } = this.#programOf(node);
         const recording = { ...watchedEnv, CHAOS_HISTORY: join(options.histories, `master-${node}`), CHAOS_ACTOR: `master/${node}` };
         return commandLine([...network.enter(node), ...masterCommand, ...own, ...more], { ...nodeEnv, ...this.#clockEnv(node, fakeTime), ...recording });

@@ -68,6 +68,15 @@ export async function endOne(identity: ProcessIdentity, timeoutMs: number): Prom
   return endAll(() => (isRunning(identity) ? [identity] : []), timeoutMs);
 }
 
+/** KILL to the process group that this process leads, or has led until now. */
+export function killGroup(pid: number): void {
+  try {
+    process.kill(-pid, "SIGKILL");
+  } catch {
+    // The group is empty.
+  }
+}
+
 export interface Consumption {
   readonly rssMb: number;
   readonly descriptors: number;

@@ -1,6 +1,7 @@
 /** The report as one page that needs nothing else: no script, no font, no picture from elsewhere. */
 import type { Finding, Verdict } from "../../checkers/index.ts";
 import type { HistoryEvent } from "../../history/event.ts";
+import type { Assessment } from "../user-framework/assessment.ts";
 import type { Facts } from "./facts.ts";
 import { lifeLines } from "./life-lines.ts";
 import { AMID_OTHERS } from "../nemesis/nemesis.ts";
@@ -12,6 +13,7 @@ import { timeline } from "./timeline.ts";
 export interface PageInput {
   readonly facts: Facts;
   readonly verdicts: readonly Verdict[];
+  readonly framework: Assessment | undefined;
   readonly expected: ReadonlySet<string>;
   readonly red: ReadonlySet<string>;
   /** Of findings, by number. */
@@ -46,6 +48,7 @@ export function page(input: PageInput): string {
 <p><code>${escape(command)}</code></p>
 </header>
 ${tiles(facts)}
+${userFramework(input.framework)}
 <section><h2>What happened</h2><p class="note">Seconds since the beginning. Bars of masters: from the first to the last batch each leadership wrote. Dots: launches, by how long their durable answers took.</p><div class="wide">${timeline(facts)}</div></section>
 ${findings(input)}
 <section><h2>Verdicts</h2>${verdictTable(input)}</section>
@@ -58,6 +61,12 @@ ${untried(input)}
 </body>
 </html>
 `;
+}
+
+function userFramework(assessment: Assessment | undefined): string {
+  if (assessment === undefined) return "";
+  const notJudged = `<p class="note">Not judged: ${escape(assessment.notJudged.join("; "))}. The tasks elsewhere on this page are those of the harness.</p>`;
+  return `<section><h2>Your framework</h2><p>${escape(assessment.lines.join(" "))}</p>${notJudged}</section>`;
 }
 
 function tiles(facts: Facts): string {

@@ -6,6 +6,7 @@ import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { UsageError } from "../config/usage-error.ts";
+import { tasksWithoutEndedCanaries } from "../drill/ended-canaries.ts";
 import { Exit } from "../exit-codes.ts";
 import { filterOptions, taskFilter } from "../find.ts";
 import { stopSignal } from "../io.ts";
@@ -30,13 +31,16 @@ export const define: Define = (command, io) => {
   const list = command.command("list").alias("ls").description("list tasks, newest first");
   clientCommand(list, undefined, listOptions)
     .option("-a, --all", "include finished tasks")
-    .action((flags: { all?: boolean }) =>
+    .option("--canaries", "with --all, also include the ended canaries of drills")
+    .action((flags: { all?: boolean; canaries?: boolean }) =>
       withClient(
         list,
         io,
         async (client, { limit = 0, ...named }) => {
           const filter = { ...(await taskFilter(client, named)), finished: flags.all ?? false, limit };
-          const { tasks: found, truncated } = await client.operator.tasks(filter);
+          const { tasks: found, truncated } = flags.all === true && flags.canaries !== true && named.framework === undefined
+            ? await tasksWithoutEndedCanaries(client.operator, filter)
+            : await client.operator.tasks(filter);
           await client.list(tasks, found.map(taskRow));
           if (truncated) client.note(`more tasks match than the ${found.length} shown: raise --limit, or filter with --framework or --agent`);
         },

@@ -2,7 +2,7 @@
 import { onAbort, withDeadline } from "../../util/async/abort.ts";
 import { compareEpochs, NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
 import { MesarchError } from "../../util/base/errors.ts";
-import { DRILL_LABEL } from "../../core/model/labels.ts";
+import { DRILL_FRAMEWORK, DRILL_LABEL } from "../../core/model/labels.ts";
 import { connectScheduler, type SchedulerOptions, type SchedulerSession } from "../../sdk/scheduler/scheduler.ts";
 import { commandTask, taskStateName } from "../../sdk/tasks/tasks.ts";
 import { TaskTracker } from "../../sdk/tracker/task-tracker.ts";
@@ -89,7 +89,7 @@ export class Canaries implements AsyncDisposable {
       trace: options.trace,
       connectTimeoutMs: options.timeoutMs,
       framework: {
-        name: "mesarch drill",
+        name: DRILL_FRAMEWORK,
         roles: [options.role],
         labels: { [DRILL_LABEL]: options.id },
         failoverTimeoutSeconds: FAILOVER_SECONDS,

@@ -1,5 +1,6 @@
 /** A drill: canaries, then round after round a fault, a measurement, and a count of what became of every task. */
 import { withDeadline } from "../../util/async/abort.ts";
+import { Scope } from "../../util/async/scope.ts";
 import { errorChain, MesarchError } from "../../util/base/errors.ts";
 import type { SchedulerOptions } from "../../sdk/scheduler/scheduler.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
@@ -8,6 +9,8 @@ import { version } from "../version.ts";
 import { Canaries, type Placed } from "./canaries.ts";
 import { Census } from "./census.ts";
 import { drillReport, type DrillFacts, type DrillKind, type DrillReport, type RoundReport } from "../../core/model/drill-report.ts";
+import { awaitResubscriptions, subscribedFrameworks } from "./resubscriptions.ts";
+import { describeFramework } from "./show.ts";
 import { whenWhole, strengthOf, type Strength } from "./strength.ts";
 import { chooseAgent, restartAgent, strikeLeader, type Struck } from "./strike.ts";
 import type { TraceHeaders } from "../../sdk/tracing.ts";
@@ -85,14 +88,21 @@ async function readiness({ kind, operator, signal }: DrillOptions): Promise<Stre
 async function oneRound(options: DrillOptions, canaries: Canaries, placed: readonly Placed[], strength: Strength, round: number): Promise<RoundReport> {
   const { kind, operator, note, signal } = options;
   await using census = await Census.begin({ operator, frameworkId: canaries.frameworkId, signal });
+  const subscribed = kind === "agent-restart" ? undefined : await subscribedFrameworks(operator, canaries.frameworkId, signal);
+  await using scope = new Scope("round");
+  const resubscriptions = subscribed && awaitResubscriptions(operator, subscribed, AbortSignal.any([signal, scope.signal]));
+  // It is not awaited if the round fails.
+  resubscriptions?.catch(() => {});
   const struck = await strike(options, canaries, placed);
   note(`round ${round}: ${struck.from} ${deed[kind]}; a new task was running after ${measured(struck.failover_ms)}; waiting for the cluster to recover`);
   await whenWhole(operator, strength, signal);
+  const frameworks = await resubscriptions;
+  for (const framework of frameworks ?? []) if (framework.outcome !== "subscribed") note(`round ${round}: the framework ${describeFramework(framework)}`);
   const { counts, findings } = await census.outcome();
   await canaries.retire(struck.canary, signal);
   for (const finding of findings) note(`round ${round}: ${finding}`);
   const { canary: _, ...times } = struck;
-  return { round, ...times, tasks: counts, findings };
+  return { round, ...times, tasks: counts, ...(frameworks && { frameworks }), findings };
 }
 
 const deed: { readonly [K in DrillKind]: string } = { handover: "handed over", crash: "crashed", hang: "hung", "agent-restart": "died" };

@@ -1,6 +1,9 @@
 /** Drills for people. */
 import { measured, table, type Column, type Kind } from "../output/render.ts";
-import type { DrillReport, RoundReport, TaskCounts } from "../../core/model/drill-report.ts";
+import { printable } from "../../util/base/printable.ts";
+import type { DrillReport, FrameworkReport, RoundReport, TaskCounts } from "../../core/model/drill-report.ts";
+
+const SHOWN_FRAMEWORKS = 20;
 
 export const drills: Kind<DrillReport> = {
   name: "Drill",
@@ -25,11 +28,22 @@ export function drillScreen(report: DrillReport): string {
     ["Cluster", report.cluster],
     ["Failover", `p50 ${time(failover_ms.p50) ?? "-"}, p99 ${time(failover_ms.p99) ?? "-"}, max ${time(failover_ms.max) ?? "-"}; objective ${time(report.objective_ms)}`],
     ["Tasks", `${tasks.running_before} were running; ${tasks.lost} lost, ${tasks.killed} killed, ${tasks.restarted} restarted, ${tasks.duplicated} duplicated`],
+    ...frameworkLines(report.frameworks ?? []),
     ...report.findings.map((finding): [string, string] => ["Finding", finding]),
     ["Verdict", report.verdict],
   ];
   const rounds = results.length === 0 ? "" : `${table(roundColumns(results), results)}\n`;
   return `${rounds}${lines.map(([name, value]) => `${name.padEnd(9)} ${value}\n`).join("")}`;
+}
+
+export function describeFramework({ id, name, outcome, after_ms }: FrameworkReport): string {
+  const outcomes = { subscribed: `subscribed again after ${time(after_ms)}`, removed: "was removed", absent: "did not subscribe again within a minute" };
+  return printable(`${name} ${outcome === "subscribed" ? "" : `(${id}) `}${outcomes[outcome]}`);
+}
+
+function frameworkLines(frameworks: readonly FrameworkReport[]): [string, string][] {
+  const lines = frameworks.slice(0, SHOWN_FRAMEWORKS).map((each): [string, string] => ["Framework", describeFramework(each)]);
+  return frameworks.length > lines.length ? [...lines, ["", `and ${frameworks.length - lines.length} more; -o json lists all`]] : lines;
 }
 
 /** Phases are those that were measured, since each kind has its own. */

@@ -22,6 +22,16 @@ export interface TaskCounts {
 /** Milliseconds since the first sign of the fault, by the name of what was reached, in order. */
 export type Phases = { readonly [phase: string]: number };
 
+/** What a framework that was subscribed before the fault did afterwards. */
+export interface FrameworkReport {
+  readonly id: string;
+  readonly name: string;
+  /** `absent`: it had not subscribed again when the drill stopped waiting. */
+  readonly outcome: "subscribed" | "removed" | "absent";
+  /** From the request of the fault until it had subscribed to the next leader. */
+  readonly after_ms: number | null;
+}
+
 export interface RoundReport {
   readonly round: number;
   /** From the order until a canary launched after it is told to run. */
@@ -33,6 +43,8 @@ export interface RoundReport {
   readonly cause: string;
   readonly phases_ms: Phases;
   readonly tasks: TaskCounts;
+  /** Absent if the leader does not change, and in the reports of releases up to 0.5.0. */
+  readonly frameworks?: readonly FrameworkReport[];
   /** What went wrong, one line each. */
   readonly findings: readonly string[];
 }
@@ -54,6 +66,8 @@ export interface DrillReport {
   readonly failover_ms: { readonly p50: number | null; readonly p99: number | null; readonly max: number | null };
   /** `running_before`: of the first round; the rest: of all rounds together. */
   readonly tasks: TaskCounts;
+  /** The worst round of each framework, the worst first. Absent as in a round. */
+  readonly frameworks?: readonly FrameworkReport[];
   /** The median of each phase. */
   readonly phases_ms: Phases;
   readonly findings: readonly string[];
@@ -82,6 +96,7 @@ export function drillReport(facts: DrillFacts, results: readonly RoundReport[], 
       restarted: sum(results.map(({ tasks }) => tasks.restarted)),
       duplicated: sum(results.map(({ tasks }) => tasks.duplicated)),
     },
+    ...(results.some(({ frameworks }) => frameworks !== undefined) && { frameworks: worstRounds(results) }),
     phases_ms: medians(results.map(({ phases_ms }) => phases_ms)),
     findings: [
       ...results.flatMap(({ round, findings }) => findings.map((finding) => `round ${round}: ${finding}`)),
@@ -95,6 +110,12 @@ export function drillReport(facts: DrillFacts, results: readonly RoundReport[], 
 export function percentile(values: readonly number[], share: number): number | null {
   const sorted = values.toSorted((a, b) => a - b);
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? null;
+}
+
+function worstRounds(results: readonly RoundReport[]): FrameworkReport[] {
+  const rank = ({ outcome, after_ms }: FrameworkReport): number => (outcome === "absent" ? Number.MAX_VALUE : (after_ms ?? Number.MAX_SAFE_INTEGER));
+  const all = results.flatMap(({ frameworks = [] }) => frameworks).sort((a, b) => rank(b) - rank(a));
+  return Array.from(Map.groupBy(all, ({ id }) => id).values(), ([worst]) => worst!);
 }
 
 function medians(rounds: readonly Phases[]): Phases {

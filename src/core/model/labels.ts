@@ -3,6 +3,8 @@ import { COPY_LABEL } from "./copy-tasks.ts";
 
 /** On the framework of a drill: its id. */
 export const DRILL_LABEL = "mesarch.drill";
+/** The name of that framework. */
+export const DRILL_FRAMEWORK = "mesarch drill";
 
 /** On a framework that nobody comes back for, with any value: it is over when its tasks are. */
 export const DETACHED_LABEL = "mesarch.detached";

@@ -20,3 +20,9 @@ test("the command that a report tells orders the same again", (t) => {
     t.deepEqual(parseOrder(again.join(" -- ").split(" ")), order);
   }
 });
+
+test("the command of a user's framework is quoted for the shell, and belongs to no scenario", (t) => {
+  t.true(commandOf(parseOrder(["--framework", "run 'a b' $X"])).includes(String.raw`--framework 'run '\''a b'\'' $X'`));
+  t.throws(() => parseOrder(["run", "headline", "--framework", "x"]), { message: /--framework cannot be used with "run"/ });
+  t.throws(() => parseOrder(["--framework", "python3", "main.py"]), { message: /Put its command in quotes/ });
+});

@@ -3,6 +3,7 @@ import test from "ava";
 import { check, isRed } from "../../../chaos/checkers/index.ts";
 import type { RunRecord } from "../../../chaos/real/conclusion.ts";
 import { report } from "../../../chaos/real/report/report.ts";
+import { summary } from "../../../chaos/real/report/summary.ts";
 import { calm, type Story } from "../history-builder.ts";
 import { OPTIONS } from "../verdicts.ts";
 
@@ -20,8 +21,10 @@ function reported(story: Story) {
   };
   const verdicts = check(story.events, OPTIONS);
   const red = verdicts.filter((verdict) => isRed(verdict, new Set(EXPECTED))).map(({ invariant }) => invariant);
-  const { json, html } = report({ directory: "", events: story.events, verdicts, red, record });
-  return { json: JSON.parse(json) as Record<string, any>, html };
+  const { json, html, facts } = report({ directory: "", events: story.events, verdicts, red, record });
+  const failed = verdicts.filter(({ invariant }) => red.includes(invariant));
+  const text = summary({ facts, verdicts, red: failed, framework: undefined, report: "/r/report.html", command: record.command });
+  return { json: JSON.parse(json) as Record<string, any>, html, text };
 }
 
 function failover(task = "t1"): Story {
@@ -46,6 +49,19 @@ test("a good run is held; a bad one names what is violated, with the events that
   t.regex(html, /<h1>Not held: I9<\/h1>/);
   t.regex(html, /t1 got TERM, and nobody had asked for it/);
   t.regex(html, /witnessSignal/);
+});
+
+test("the summary states what was killed, what became of the tasks, and where the report is", (t) => {
+  const lines = reported(failover()).text.split("\n");
+  t.deepEqual(lines.slice(0, 4), [
+    "Faults     kill-leader",
+    "Killed     1 master. The leader changed 1 time.",
+    "Tasks      1 ran, 1 through a fault.",
+    "           Lost: none; started twice: none; killed or stalled without a reason: none.",
+  ]);
+  t.regex(lines.slice(4).join("\n"), /^Verdict +held: .*\nReport +\/r\/report.html\nAgain +npm run chaos -- --seed 42$/);
+  const { text } = reported(failover().signal("t1"));
+  t.regex(text, /without a reason: 1 finding\.\nViolated +I9 \(Faults above a task.*\n +t1 got TERM.*\nVerdict +NOT held: I9\n/);
 });
 
 test("the page needs nothing else, and nothing of a history becomes markup", (t) => {

@@ -44,3 +44,10 @@ test("percentiles are times that were measured", (t) => {
   t.is(percentile([3], 0.5), 3);
   t.is(percentile([], 0.5), null);
 });
+
+test("the report has the worst round of each framework, which does not change the verdict", (t) => {
+  const back = (id, after_ms) => ({ id, name: id, outcome: after_ms === null ? "absent" : "subscribed", after_ms });
+  const rounds = [[back("a", 30), back("b", 90), back("c", null)], [back("a", 120), back("b", 10), back("c", 5)]];
+  const report = drillReport(facts, rounds.map((frameworks) => ({ ...round(1), frameworks })));
+  t.deepEqual([report.verdict, report.frameworks], ["held", [back("c", null), back("a", 120), back("b", 90)]]);
+});

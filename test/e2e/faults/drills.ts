@@ -60,7 +60,12 @@ for (const kind of ["handover", "crash", "hang"] as const) {
     t.not(round?.to, leader.name);
     t.true(report.failover_ms.max! > 0 && report.failover_ms.max === report.failover_ms.p50);
     t.true(report.phases_ms["elected"]! >= 0 && report.phases_ms["first_launch"]! > 0);
+    const framework = report.frameworks.find(({ id }) => id === scheduler.id);
+    t.true(framework.outcome === "subscribed" && framework.after_ms > 0);
     await noCanaries();
+    const listed = async (...flags: string[]) => (await cluster.command("task", "list", "--all", ...flags)).out;
+    t.notRegex(await listed(), /canary/);
+    t.regex(await listed("--canaries"), /canary/);
   });
 }
 
