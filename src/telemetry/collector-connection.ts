@@ -33,6 +33,8 @@ export const RETRY_MS = 5_000;
 
 export class CollectorConnection<Batch> implements BatchExporter<Batch> {
   readonly #options: ConnectionOptions<Batch>;
+  readonly #endpoint: string;
+  readonly #paths: readonly string[];
   #exporter: BatchExporter<Batch>;
   #certificates: Certificates;
   /** Resolves when all exports so far have been passed to an exporter. */
@@ -42,13 +44,15 @@ export class CollectorConnection<Batch> implements BatchExporter<Batch> {
 
   private constructor(options: ConnectionOptions<Batch>, certificates: Certificates, exporter: BatchExporter<Batch>) {
     this.#options = options;
+    this.#endpoint = endpointOf(process.env, options.signal);
+    this.#paths = certificatePaths(options.signal);
     this.#certificates = certificates;
     this.#exporter = exporter;
   }
 
   /** Rejects if the exporter rejects its settings. */
   static async open<Batch>(options: ConnectionOptions<Batch>): Promise<CollectorConnection<Batch>> {
-    return new CollectorConnection(options, await readCertificates(options.signal), await options.create());
+    return new CollectorConnection(options, await readCertificates(certificatePaths(options.signal)), await options.create());
   }
 
   /** The current exporter. Each has the same settings. */
@@ -81,7 +85,7 @@ export class CollectorConnection<Batch> implements BatchExporter<Batch> {
 
   /** A renewal may remove a file for a moment, so the old certificates stay in use until all files can be read. */
   async #renew(): Promise<void> {
-    const { contents, error } = await readCertificates(this.#options.signal);
+    const { contents, error } = await readCertificates(this.#paths);
     if (error === undefined && contents !== this.#certificates.contents) {
       const replaced = this.#exporter;
       this.#exporter = await this.#options.create();
@@ -94,15 +98,19 @@ export class CollectorConnection<Batch> implements BatchExporter<Batch> {
     const { signal, protocol, failures, emptyBatch } = this.#options;
     clearTimeout(this.#probe);
     if (code === ExportResultCode.SUCCESS) return failures.set(signal, undefined);
-    const cause = `the collector at ${endpointOf(process.env, signal)} ${describeExportError(error, protocol)}`;
+    const cause = `the collector at ${this.#endpoint} ${describeExportError(error, protocol)}`;
     failures.set(signal, this.#certificates.error === undefined ? cause : `${this.#certificates.error}, and ${cause}`);
     if (emptyBatch !== undefined && !this.#isClosed) this.#probe = setTimeout(() => this.export(emptyBatch, () => {}), RETRY_MS).unref();
   }
 }
 
-async function readCertificates(signal: Signal): Promise<Certificates> {
+function certificatePaths(signal: Signal): string[] {
+  return FILE_VARIABLES.flatMap((name) => connectionVariable(process.env, signal, name) ?? []);
+}
+
+async function readCertificates(paths: readonly string[]): Promise<Certificates> {
   const contents: string[] = [];
-  for (const path of FILE_VARIABLES.flatMap((name) => connectionVariable(process.env, signal, name) ?? [])) {
+  for (const path of paths) {
     try {
       contents.push(await readFile(path, "latin1"));
     } catch (error) {

@@ -56,6 +56,7 @@ export class UserFramework {
     this.#spawn();
     using operator = this.#observed.operator();
     if (!(await this.#until(async () => (await frameworksOf(operator)).length > 0, SUBSCRIBE_MS, signal))) {
+      signal.throwIfAborted();
       const how =
         this.#exit === undefined ? `did not subscribe within ${SUBSCRIBE_MS / 1_000} s` : `ended (${this.#exit.status}) before it subscribed`;
       if (this.#process.pid !== undefined) killGroup(this.#process.pid);

@@ -16,7 +16,8 @@ export class Redelivery implements SpanExporter {
   readonly #exporter: SpanExporter;
   /** With the time at which each span ended, oldest first. */
   readonly #pending = new Map<ReadableSpan, number>();
-  readonly #delivered = new WeakSet<ReadableSpan>();
+  /** The kept spans that are on their way or have arrived. A retry and the SDK's queue must not both send one. */
+  readonly #sent = new WeakSet<ReadableSpan>();
   #retry: NodeJS.Timeout | undefined;
   #isClosed = false;
 
@@ -31,12 +32,14 @@ export class Redelivery implements SpanExporter {
   }
 
   export(spans: ReadableSpan[], done: (result: ExportResult) => void): void {
-    // A retry may have overtaken the SDK's queue.
-    const undelivered = spans.filter((span) => !this.#delivered.has(span));
-    this.#exporter.export(undelivered, (result) => {
-      const isSuccess = result.code === ExportResultCode.SUCCESS;
-      if (isSuccess) for (const span of undelivered) if (this.#pending.delete(span)) this.#delivered.add(span);
-      // The spans that are still pending after a success are usually in the queue, and are then delivered before the retry.
+    const unsent = spans.filter((span) => !this.#sent.has(span));
+    const kept = unsent.filter((span) => this.#pending.has(span));
+    for (const span of kept) this.#sent.add(span);
+    this.#exporter.export(unsent, (result) => {
+      for (const span of kept) {
+        if (result.code === ExportResultCode.SUCCESS) this.#pending.delete(span);
+        else this.#sent.delete(span);
+      }
       if (this.#pending.size > 0 && !this.#isClosed) this.#retry ??= setTimeout(() => this.#resend(), RETRY_MS).unref();
       done(result);
     });
@@ -56,6 +59,7 @@ export class Redelivery implements SpanExporter {
   #resend(): void {
     this.#retry = undefined;
     for (const [span, endedAt] of this.#pending) if (performance.now() - endedAt > MAX_AGE_MS) this.#pending.delete(span);
-    if (this.#pending.size > 0) this.export([...this.#pending.keys()], () => {});
+    const unsent = [...this.#pending.keys()].filter((span) => !this.#sent.has(span));
+    if (unsent.length > 0) this.export(unsent, () => {});
   }
 }
