@@ -4,7 +4,10 @@ import { Redelivery } from "../../../src/telemetry/traces/redelivery.ts";
 
 test("5.7 a failover's span is sent again only after its export has failed", async (t) => {
   const exports = [];
-  const redelivery = new Redelivery({ export: (spans, done) => exports.push({ names: spans.map(({ name }) => name), done }), shutdown: async () => {} });
+  const redelivery = new Redelivery({
+    export: (spans, done) => exports.push({ names: spans.map(({ name }) => name), done }),
+    shutdown: async () => {},
+  });
   const spans = [{ name: "mesarch.failover" }, { name: "mesarch.accept" }];
   for (const span of spans) redelivery.ended(span);
   redelivery.export(spans, () => {});
@@ -15,5 +18,8 @@ test("5.7 a failover's span is sent again only after its export has failed", asy
   await redelivery.shutdown();
   exports[1].done({ code: ExportResultCode.SUCCESS });
   await redelivery.shutdown();
-  t.deepEqual(exports.map(({ names }) => names), [["mesarch.failover", "mesarch.accept"], ["mesarch.failover"]]);
+  t.deepEqual(
+    exports.map(({ names }) => names),
+    [["mesarch.failover", "mesarch.accept"], ["mesarch.failover"]],
+  );
 });
