@@ -14,7 +14,7 @@ import { killGroup, monitorsIn } from "../host/processes.ts";
 import { monotonicMs } from "../monotonic.ts";
 import type { ObservedCluster } from "../observed-cluster.ts";
 
-/** What the history lacks about the framework. It is kept in `run.json`. */
+/** The facts about the framework that the history lacks. They are kept in `run.json`. */
 export interface UserFrameworkRecord {
   readonly command: string;
   readonly log: string;

@@ -22,7 +22,7 @@ export interface TaskCounts {
 /** Milliseconds since the first sign of the fault, by the name of what was reached, in order. */
 export type Phases = { readonly [phase: string]: number };
 
-/** What a framework that was subscribed before the fault did afterwards. */
+/** The outcome for a framework that was subscribed before the fault. */
 export interface FrameworkReport {
   readonly id: string;
   readonly name: string;
