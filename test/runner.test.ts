@@ -26,7 +26,8 @@ test("each file is in one tier, and the first has the core, the frameworks, seed
   t.deepEqual([first.leftOut, rest.leftOut, all.leftOut], [rest.files.length, 0, 0]);
   t.deepEqual(toolsFor(first.files), []);
   t.notRegex(rest.files.join("\n"), /^test\/(core|frameworks|sdk|chaos\/sim|e2e\/faults)/m);
-  const outdated = TIER_ENTRIES.filter((entry) => !all.files.some((file) => file.startsWith(`test/${entry}`)));
+  const candidates = plan("--all", "--budget", "1").files;
+  const outdated = TIER_ENTRIES.filter((entry) => !candidates.some((file) => file.startsWith(`test/${entry}`)));
   t.deepEqual(outdated, []);
 });
 

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs the programs that some tests need into .tools, on a best-effort basis. Tests whose programs are missing are skipped.
-#   scripts/install/test-tools.sh [programs] [browser] [clients]
-# The default is all three sets. scripts/runner/tiers.ts lists the tests that need each.
+#   scripts/install/test-tools.sh [programs] [browser] [clients] [django]
+# The default is the first three sets. scripts/runner/tiers.ts lists the tests that need each.
 set -u
 cd "$(dirname "$0")/../.." || exit
 
@@ -29,6 +29,10 @@ install_clients() {
   if command -v javac >/dev/null; then scripts/install/mesos-jars.sh --with-old; fi
   # With an empty cache, Go first compiles its standard library, which takes minutes while tests are running.
   if command -v go >/dev/null; then go build -o /dev/null examples/hello-framework.go; fi
+}
+
+install_django() {
+  examples/deploy --fetch-only django
 }
 
 [ $# -gt 0 ] || set -- programs browser clients

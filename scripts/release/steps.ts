@@ -41,6 +41,7 @@ export function parseReleaseCheck(
   const npm = (script: string, ...more: readonly string[]): Step["command"] => ["npm", "run", "--silent", script, "--", ...more];
   const bugFilter = values.bugs === undefined ? [] : ["--only", values.bugs];
   const all: readonly Step[] = [
+    { name: "tests", command: ["scripts/test", "--all", "--allowed-skips", ".ci/allowed-skips"] },
     { name: "seeds", command: npm("sim", "--seeds", values.seeds, "--seed-base", String(seed)) },
     { name: "copy-seeds", command: npm("sim", "--seeds", String(Math.ceil(Number(values.seeds) / 4)), "--seed-base", String(seed), "--copies") },
     { name: "sim-bugs", command: npm("sim:bugs", ...bugFilter) },

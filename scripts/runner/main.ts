@@ -4,13 +4,15 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../install/tools.ts";
+import { Budget } from "./budget.ts";
 import { type Costs, formatCosts, parseCosts } from "./costs.ts";
 import { idleCores } from "./idle-cores.ts";
 import { type Job, jobOf, parseOptions, planRun } from "./plan.ts";
+import { recentChanges } from "./recent-changes.ts";
 import { type Results, summarize, titlePrefix, totals } from "./results.ts";
 import { OTHER_JOBS, runJob } from "./run-job.ts";
-import { runScheduled } from "./schedule.ts";
-import { toolsFor } from "./tiers.ts";
+import { nextJob, runScheduled } from "./schedule.ts";
+import { DJANGO_FILE, toolsFor } from "./tiers.ts";
 
 /** Faster files are not listed. */
 const SLOW_SECONDS = 10;
@@ -27,7 +29,9 @@ async function main(): Promise<number> {
   const options = parseOptions(process.argv.slice(2));
   const allowedSkips = options.allowedSkipsFile === undefined ? undefined : readFileSync(options.allowedSkipsFile, "utf8");
   const recorded = parseCosts(readFileSync(join(root, "test/times.tsv"), "utf8"));
-  const plan = planRun(options, recorded);
+  const hasBudget = options.budgetSeconds !== undefined;
+  const budget = new Budget(options.budgetSeconds ?? Infinity, () => performance.now() / 1_000);
+  const plan = planRun(options, recorded, hasBudget ? recentChanges(root) : undefined);
   if (plan.jobs.length === 0) {
     console.log(`  FAILED  no test file matches ${options.patterns.join(" ")}\n0 passed, 1 failed`);
     return 1;
@@ -40,25 +44,34 @@ async function main(): Promise<number> {
   const table = join(directory, "times");
   const results = new Map<Job, Results>();
   const run = async (job: Job): Promise<void> => {
+    const endMeasurement = budget.measure(job);
     results.set(job, await runJob(job, table, allowedSkips));
+    endMeasurement();
     if (plan.jobs.length > 1) console.log(`# ${results.size} of ${plan.jobs.length} jobs have ended`);
   };
-  await runScheduled(plan.jobs, availableParallelism(), run, idleCores);
+  const choose: typeof nextJob = hasBudget ? (waiting, running, cores) => budget.next(plan.jobs, waiting, running, cores) : nextJob;
+  const notRun = await runScheduled(plan.jobs, availableParallelism(), run, idleCores, choose);
   const measured: Costs = new Map([...parseCosts(readFileSync(table, "utf8"))].filter(([name]) => name !== OTHER_JOBS));
   if (options.timesFile !== undefined) writeFileSync(options.timesFile, formatCosts(measured));
 
   // A file that was the only one has already run alone.
   const failed = plan.files.length > 1 ? [...results].flatMap(([job, result]) => failedFiles(job, result)) : [];
   const repeats: string[] = [];
-  for (const file of failed.slice(0, MAX_REPEATS)) {
+  const notRepeated: string[] = [];
+  for (const file of failed) {
+    const job = jobOf([file], recorded);
+    if (repeats.length === MAX_REPEATS || !budget.fits(job)) {
+      notRepeated.push(file);
+      continue;
+    }
     console.log(`# ${file} failed, and now runs alone`);
-    const again = await runJob(jobOf([file], recorded), table, allowedSkips);
+    const again = await runJob(job, table, allowedSkips);
     repeats.push(`${file} failed beside other files. Alone it ${again.failures.length > 0 ? "failed again" : "passed"}: ${totals([again])}`);
   }
-  if (failed.length > MAX_REPEATS) repeats.push(`These failed files were not run again: ${failed.slice(MAX_REPEATS).join(" ")}`);
+  if (notRepeated.length > 0) repeats.push(`These failed files were not run again: ${notRepeated.join(" ")}`);
 
   const all = [...results.values()];
-  for (const line of [...slowest(measured), ...summarize(all), ...repeats]) console.log(line);
+  for (const line of [...slowest(measured), ...describeNotRun(notRun), ...summarize(all), ...repeats]) console.log(line);
   if (plan.leftOut > 0) console.log(`This was the first tier. scripts/test --all adds ${plan.leftOut} files that are slow or need more tools.`);
   console.log(totals(all));
   return all.some(({ failures }) => failures.length > 0) ? 1 : 0;
@@ -67,6 +80,17 @@ async function main(): Promise<number> {
 /** A crash of a shared process has no test's title, and so belongs to no file. */
 function failedFiles({ files }: Job, { failures }: Results): string[] {
   return files.filter((file) => failures.some(({ title }) => title.startsWith(titlePrefix(file))));
+}
+
+function describeNotRun(jobs: readonly Job[]): string[] {
+  const files = jobs.flatMap((job) => job.files).sort();
+  if (files.length === 0) return [];
+  const ordinary = files.filter((file) => file !== DJANGO_FILE);
+  return [
+    `left out: ${files.length} of the files did not fit into the budget, and are not counted below. To run them:`,
+    ...(ordinary.length > 0 ? [`  scripts/test ${ordinary.join(" ")}`] : []),
+    ...(files.includes(DJANGO_FILE) ? ["  scripts/interop django"] : []),
+  ];
 }
 
 function slowest(costs: Costs): string[] {

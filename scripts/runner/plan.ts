@@ -3,10 +3,11 @@ import { globSync, readFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { root } from "../install/tools.ts";
 import { type Cost, type Costs, totalCost } from "./costs.ts";
-import { isFirstTier } from "./tiers.ts";
+import { filesOfShard, RANKS, rankBy, type RecentChanges, type Shard, shuffled } from "./selection.ts";
+import { DJANGO_FILE, isFirstTier } from "./tiers.ts";
 
 /** Files that start whole clusters of real processes. Each runs in its own process. */
-const CLUSTERS = /^test\/(drivers|e2e|hostile\/volume|released|ui\/browser)/;
+const CLUSTERS = /^test\/(drivers|e2e|hostile\/volume|interop|released|ui\/browser)/;
 /** Other files that need their own process: they leave global state behind, measure CPU time, or modify the process. */
 const ISOLATED =
   /^test\/(api\/http\/browser\/session|chaos\/sim\/seeds|agent\/containers\/inheritance|core\/master\/short-steps|cost|sdk\/tracing|util\/net)/;
@@ -14,6 +15,14 @@ const ISOLATED =
 const SHARED_SECONDS = 180;
 /** Applies to a file that is not in the table yet. */
 const DEFAULT_COST: Cost = { seconds: 1, busySeconds: 1 };
+/** The one suite of `scripts/interop` that a run of everything with a budget can choose. */
+const DJANGO_JOB: Job = {
+  files: [DJANGO_FILE],
+  args: ["--config", "interop.config.js", DJANGO_FILE],
+  cost: { seconds: 180, busySeconds: 150 },
+  hasCluster: true,
+};
+const NO_CHANGES: RecentChanges = { commit: "", paths: [] };
 const LINE_NUMBERS = /:[\d,-]+$/;
 const AVA_FLAG_WITH_VALUE = /^(-[cmT]|--(concurrency|config|match|node-arguments|timeout))$/;
 
@@ -22,6 +31,8 @@ export interface Options {
   tier: "first" | "rest" | "all";
   timesFile?: string;
   allowedSkipsFile?: string;
+  budgetSeconds?: number;
+  shard?: Shard;
   readonly patterns: string[];
   readonly avaFlags: string[];
 }
@@ -34,6 +45,8 @@ export interface Job {
   readonly args?: readonly string[];
   readonly cost: Cost;
   readonly hasCluster: boolean;
+  /** It runs only if the budget has time for it. */
+  readonly isOptional?: boolean;
 }
 
 export interface Plan {
@@ -43,7 +56,7 @@ export interface Plan {
   readonly jobs: readonly Job[];
 }
 
-/** Throws if a flag lacks its value. */
+/** Throws if a flag lacks a valid value. */
 export function parseOptions(args: readonly string[]): Options {
   const options: Options = { tier: "first", patterns: [], avaFlags: [] };
   const remaining = args.values();
@@ -57,32 +70,67 @@ export function parseOptions(args: readonly string[]): Options {
     else if (arg === "--rest") options.tier = "rest";
     else if (arg === "--times") options.timesFile = valueOf(arg);
     else if (arg === "--allowed-skips") options.allowedSkipsFile = valueOf(arg);
+    else if (arg === "--budget") options.budgetSeconds = parseSeconds(valueOf(arg));
+    else if (arg === "--shard") options.shard = parseShard(valueOf(arg));
     else if (AVA_FLAG_WITH_VALUE.test(arg)) options.avaFlags.push(arg, valueOf(arg));
     else if (arg.startsWith("-")) options.avaFlags.push(arg);
     else options.patterns.push(arg);
   }
+  const isLeftToAva = options.avaFlags.length > 0 || options.patterns.some((pattern) => LINE_NUMBERS.test(pattern));
+  if (isLeftToAva && (options.budgetSeconds !== undefined || options.shard !== undefined)) {
+    throw new Error("--budget and --shard select whole files, so they cannot be combined with line numbers or with flags for AVA");
+  }
   return options;
 }
 
+function parseSeconds(text: string): number {
+  if (!/^\d+$/.test(text)) throw new Error(`--budget needs a number of seconds, not "${text}"`);
+  return Number(text);
+}
+
+function parseShard(text: string): Shard {
+  const [, number = 0, count = 0] = /^(\d{1,3})\/(\d{1,3})$/.exec(text)?.map(Number) ?? [];
+  if (number < 1 || number > count) throw new Error(`--shard needs K/N with K from 1 to N, such as 2/3, not "${text}"`);
+  return { number, count };
+}
+
 /** With flags for AVA or with line numbers, there is one job, in which AVA gives each file its own process. */
-export function planRun({ tier, patterns, avaFlags }: Options, costs: Costs): Plan {
+export function planRun({ tier, patterns, avaFlags, shard, budgetSeconds }: Options, costs: Costs, changes: RecentChanges = NO_CHANGES): Plan {
   const leftToAva = (args: readonly string[]): Job[] => [{ files: [], args, cost: DEFAULT_COST, hasCluster: true }];
   // Another configuration has its own files.
   if (avaFlags.includes("--config")) return { files: [], leftOut: 0, jobs: leftToAva([...avaFlags, ...patterns]) };
   const hasPatterns = patterns.length > 0;
   const found = findFiles(hasPatterns ? patterns : ["test"]);
-  const files = hasPatterns || tier === "all" ? found : found.filter((file) => isFirstTier(file) === (tier === "first"));
-  const leftOut = tier === "first" ? found.length - files.length : 0;
+  const ofTier = hasPatterns || tier === "all" ? found : found.filter((file) => isFirstTier(file) === (tier === "first"));
+  const leftOut = tier === "first" ? found.length - ofTier.length : 0;
+  const files = shard === undefined ? ofTier : filesOfShard(ofTier, (file) => (costs.get(file) ?? DEFAULT_COST).busySeconds, shard);
   if (avaFlags.length > 0 || patterns.some((pattern) => LINE_NUMBERS.test(pattern))) {
     return { files, leftOut, jobs: leftToAva([...(hasPatterns ? patterns : files), ...avaFlags]) };
   }
+  if (budgetSeconds === undefined) return { files, leftOut, jobs: jobsOf(files, costs) };
+  const hasDjango = tier === "all" && !hasPatterns && (shard?.number ?? 1) === 1;
+  const candidates = hasDjango ? [...files, DJANGO_FILE] : files;
+  return { files: candidates, leftOut, jobs: rankedJobs(candidates, costs, changes) };
+}
+
+/** The preferred jobs come first. Files of different ranks share no process. */
+function rankedJobs(files: readonly string[], costs: Costs, changes: RecentChanges): Job[] {
+  const byRank = Object.groupBy(files, rankBy(changes));
+  return RANKS.flatMap((rank) => {
+    const jobs = jobsOf(byRank[rank] ?? [], costs).map((job) => ({ ...job, isOptional: rank !== "gate" }));
+    return shuffled(jobs, (job) => job.files[0]!, changes.commit);
+  });
+}
+
+function jobsOf(files: readonly string[], costs: Costs): Job[] {
   const { isolated = [], shared = [] } = Object.groupBy(files, (file) => (isIsolated(file) ? "isolated" : "shared"));
   const lists = [...isolated.map((file) => [file]), ...fillProcesses(shared, costs)];
-  return { files, leftOut, jobs: lists.map((list) => jobOf(list, costs)) };
+  return lists.map((list) => jobOf(list, costs));
 }
 
 /** `files` is one file, or several that can share a process. */
 export function jobOf(files: readonly string[], costs: Costs): Job {
+  if (files[0] === DJANGO_FILE) return DJANGO_JOB;
   const cost = totalCost(files.map((file) => costs.get(file) ?? DEFAULT_COST));
   return { files, cost, hasCluster: CLUSTERS.test(files[0]!), ...(isIsolated(files[0]!) && { args: files }) };
 }

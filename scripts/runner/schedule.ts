@@ -33,7 +33,7 @@ function demandOf({ cost }: Job): number {
 }
 
 /**
- * Runs all jobs. `run` must not reject.
+ * Runs the jobs, and returns those that `choose` has left out. `run` must not reject.
  *
  * The recorded demands are too low on a slower machine. So beyond one job for each core, the next one also waits for idle time.
  */
@@ -42,11 +42,13 @@ export async function runScheduled(
   cores: number,
   run: (job: Job) => Promise<void>,
   idleCores: () => Promise<number>,
-): Promise<void> {
+  choose: typeof nextJob = nextJob,
+): Promise<Job[]> {
   const waiting = new Set(jobs);
   const running = new Map<Job, Promise<unknown>>();
   while (waiting.size + running.size > 0) {
-    const job = nextJob([...waiting], [...running.keys()], cores);
+    const job = choose([...waiting], [...running.keys()], cores);
+    if (job === undefined && running.size === 0) break;
     if (job === undefined) {
       await Promise.race(running.values());
       continue;
@@ -61,4 +63,5 @@ export async function runScheduled(
       run(job).finally(() => running.delete(job)),
     );
   }
+  return [...waiting];
 }

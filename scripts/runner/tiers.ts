@@ -1,5 +1,7 @@
 /** The two tiers of tests. The first needs only Node and etcd, and is quick. Each entry below is the start of a path in `test`. */
 
+export const DJANGO_FILE = "test/interop/django.interop.ts";
+
 /** The second tier's files that need a set of tools from scripts/install/test-tools.sh. */
 const NEED_TOOLS: Readonly<Record<string, readonly string[]>> = {
   programs: [
@@ -27,6 +29,7 @@ const NEED_TOOLS: Readonly<Record<string, readonly string[]>> = {
   ],
   browser: ["ui/browser/"],
   clients: ["drivers/", "e2e/example-frameworks", "e2e/on-one-cluster"],
+  django: ["interop/django.interop.ts"],
 };
 
 /** The second tier's other files. They are slow, or need root or more programs than a minimal host has. */
