@@ -9,7 +9,6 @@ export const EXEMPTIONS = [
   "I70: the clock has jumped on the host that took the snapshot",
   "I71: a replaced writer serves a copy, and neither knows of the recovery",
   "I72: a request after a restore covers a writer that the backup has as a copy",
-  "I72: a better copy has replaced the last one",
   "I72: the last copy is no longer wanted",
   "I72: replaced writes go with a full set, or with copies that were switched off",
   "I81: the holds were lost with the work directory of a gone agent",

@@ -152,7 +152,7 @@ groups:
           summary: "The latest rollout of {{ $labels.service }} has failed"
           runbook_url: docs/recover/troubleshooting.md#unhealthy-workloads
       - alert: MesarchVolumeCopyLate
-        expr: sum by (job, service) (max by (job, service, reason) (mesarch_service_volume_warnings{reason=~"copy_missing|copy_old"})) > 0
+        expr: sum by (job, service) (max by (job, service, reason) (mesarch_service_volume_warnings{reason=~"copy_missing|copy_old|copy_unreachable"})) > 0
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -159,7 +159,7 @@ export const layers: readonly Layer[] = [
   { path: "frameworks/common", imports: FRAMEWORK },
   { path: "frameworks/routing", imports: [...FRAMEWORK, "frameworks/common"] },
   { path: "frameworks/cron/schedules", imports: FRAMEWORK },
-  { path: "frameworks/services", imports: SERVICES_CORE },
+  { path: "frameworks/services", imports: [...SERVICES_CORE, "core/copies"] },
   ...Object.entries(SERVICE_FEATURES).map(([name, others]) => ({
     path: featurePath(name),
     imports: [...SERVICES_CORE, "frameworks/services", ...others.map(featurePath)],

@@ -11,7 +11,7 @@ const HAPROXY_SUITES = ["bookworm", "trixie", "unstable", "experimental"];
 
 export const USAGE = `usage: scripts/release-check [--only STEP,...] [--seeds N] [--chaos-seconds N] [--bugs TEXT] [--list]
   --only STEP,...     run only these steps
-  --seeds N           the number of fresh simulation seeds (default 1200); a quarter as many more run with copies
+  --seeds N           the number of fresh simulation seeds (default 1200); a quarter as many more run with copies, and five times as many stories
   --chaos-seconds N   how long to inject faults into real processes (default 600)
   --bugs TEXT         plant only the bugs with TEXT in their names
   --list              print the steps and their commands, and run nothing
@@ -44,6 +44,8 @@ export function parseReleaseCheck(
     { name: "tests", command: ["scripts/test", "--all", "--allowed-skips", ".ci/allowed-skips"] },
     { name: "seeds", command: npm("sim", "--seeds", values.seeds, "--seed-base", String(seed)) },
     { name: "copy-seeds", command: npm("sim", "--seeds", String(Math.ceil(Number(values.seeds) / 4)), "--seed-base", String(seed), "--copies") },
+    { name: "stories", command: npm("sim:volumes", "--stories", String(5 * Number(values.seeds)), "--seed-base", String(seed)) },
+    { name: "story-bugs", command: npm("sim:volumes", "--bugs", "--stories", "6000", ...bugFilter) },
     { name: "sim-bugs", command: npm("sim:bugs", ...bugFilter) },
     { name: "chaos", command: npm("chaos", "--time", values["chaos-seconds"], "--seed", String(seed)) },
     { name: "chaos-bugs", command: npm("chaos:bugs", ...bugFilter) },

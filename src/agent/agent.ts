@@ -40,6 +40,7 @@ import type { TaskAccepted } from "../wire/gen/mesarch/v1/checkpoint.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import { runLogFields } from "./reporting/run-log-fields.ts";
 import { Copies, type CopyPorts } from "./copies/copies.ts";
+import { inventoryAnswer } from "./copies/inventory.ts";
 import { Durability } from "./durability.ts";
 import { MasterLinks } from "./links.ts";
 import { MesosReport, type AgentProcessInfo } from "./reporting/mesos-report.ts";
@@ -468,6 +469,8 @@ export class Agent implements Component {
         return void this.#changeVolumes(output).catch(() => {});
       case "acknowledged":
         return this.#copies?.acknowledged(output.runId, output.seq);
+      case "listSets":
+        return this.#links.send(output.link, inventoryAnswer(this.state, this.#ports.copies?.store, output));
       case "alarm":
         return this.#alarm(output);
       case "leave":

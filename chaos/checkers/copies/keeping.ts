@@ -100,22 +100,11 @@ function deletions(evidence: Evidence, writers: Writers): Verdict {
       tally.exempted("I72: replaced writes go with a full set, or with copies that were switched off");
     } else if (isUnwanted(evidence, writers, event)) {
       tally.exempted("I72: the last copy is no longer wanted");
-    } else if (wasSuperseded(evidence, family, event)) {
-      tally.exempted("I72: a better copy has replaced the last one");
     } else {
       tally.violated(`${change} on volume ${volume} removed the last copy of its data, without a request`, before, event);
     }
   }
   return tally.verdict();
-}
-
-/** Another copy has fetched since this one last did. This one is then given up, but destroyed only when its host is offered again. */
-function wasSuperseded(evidence: Evidence, family: readonly string[], { seq, value }: Change): boolean {
-  const changes = evidence.of("setChanged").filter((change) => change.seq < seq && family.includes(change.value.volume));
-  const last = changes.findLast(
-    (change) => change.value.change === "receive" || (change.value.volume === value.volume && change.value.change === "send"),
-  );
-  return value.change === "destroy" && last !== undefined && last.value.volume !== value.volume;
 }
 
 /** A set that is being filled for a new service has the generation 0. */

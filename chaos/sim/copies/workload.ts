@@ -3,10 +3,8 @@ import type { IndexCopiesView } from "../../../src/frameworks/services/copy-view
 import { wantsCopy } from "../../../src/frameworks/services/definitions/durability.ts";
 import type { Queries } from "../../../src/frameworks/services/machine/views/queries.ts";
 import type { Services } from "../../../src/frameworks/services/services.ts";
-import type { VolumeView } from "../../../src/frameworks/services/views.ts";
 import type { CopyObservations } from "../../history/copy-events.ts";
 import type { Instances } from "../built-in/instances.ts";
-import { tokenOf } from "../built-in/service-commands.ts";
 import type { ServicesWorkload } from "../built-in/services-workload.ts";
 import type { BuiltInWorkload } from "../built-in/workload.ts";
 import type { SimCluster } from "../cluster.ts";
@@ -21,7 +19,7 @@ interface Index extends IndexCopiesView {
 
 type Handler = (services: Services, target: number) => Promise<unknown> | undefined;
 
-/** After healing, the user waits this long for the report of a copy. */
+/** After healing, the user waits this long for the report of a host. */
 const REPORT_WAIT_MS = 20_000;
 const STAGING = "/staging";
 
@@ -88,9 +86,9 @@ export class CopiesWorkload implements BuiltInWorkload {
     if (queries === undefined) return [];
     return this.#copiedIndexes(queries).flatMap(({ service, index, copies, transfer }) => {
       const isAtRest = transfer === undefined || transfer.stage === "done" || transfer.stage === "failed";
-      // A second copy stays only for the data that a recovery has replaced.
-      const snapshots = queries.copies(service).find((each) => each.index === index)?.snapshots ?? [];
-      const ordinary = copies.filter(({ host }) => !snapshots.some((each) => each.host === host && each.kind === "replaced"));
+      // A second copy stays only for data that the first lacks, and the status must say so.
+      const notices = queries.service(service)?.notices ?? [];
+      const ordinary = copies.filter(({ host }) => !notices.some(({ message }) => message.includes(`--copy ${host} --index ${index}`)));
       const isCurrent = copies.length > 0 && ordinary.length <= 1 && copies.every(({ state }) => state === "current");
       return isAtRest && isCurrent ? [] : [`instance ${index} of ${service} has ${JSON.stringify({ copies, transfer })}`];
     });
@@ -107,35 +105,18 @@ export class CopiesWorkload implements BuiltInWorkload {
   }
 
   #repair(services: Services, subject: Index): Promise<unknown> | undefined {
-    const { time, plan, history } = this.#cluster;
-    const { service, index, host, hostState, copies } = subject;
+    const { time, plan } = this.#cluster;
+    const { service, index, hostState, copies, doubt } = subject;
     const { queries } = services;
-    const waits = queries.service(service)?.waiting.filter(({ indexes }) => indexes.includes(index)) ?? [];
-    const messages = [...waits.map(({ message }) => message), ...copies.map(({ problem }) => problem ?? "")];
-    if (messages.some((message) => message.startsWith("etcd was restored"))) {
-      if (time.now < healAt(plan) + REPORT_WAIT_MS) return undefined;
-      // The user knows whether another host has begun to write to this data since.
-      const volume = queries.volumes(service).find((each) => each.index === index)!;
-      const changes = history.flatMap((event) => (event.op === "setChanged" && event.value.state?.role === "writer" ? event.value : []));
-      const lineage = changes.findLast((change) => change.volume === tokenOf(volume))?.state?.lineage;
-      const writers = changes.filter(({ state }) => state?.lineage === lineage).sort((a, b) => b.state!.generation - a.state!.generation);
-      if ((writers[0]?.host ?? host) !== host) return this.#services.commands.wipe(services, service, volume, true);
-      return services.accept(service, index);
+    if (doubt !== undefined) {
+      if (time.now < healAt(plan) + REPORT_WAIT_MS || !doubt.includes("mesarch data accept")) return undefined;
+      // Each host that has not returned by now is off for good.
+      this.framework.observe("recoveryRequested", { service, index });
+      return services.accept(service, index, { isHostOff: true });
     }
-    const waiting = waits.length === 0 ? undefined : queries.volumes(service).find((each) => each.index === index);
-    if (waiting !== undefined && this.#isForgottenCopy(services, waiting)) return this.#services.commands.wipe(services, service, waiting, true);
     if (hostState === "gone" && copies.some(({ state }) => state !== "missing")) return this.#recover(services, subject);
     const isPlain = copies.some(({ problem }) => problem?.includes("takes no snapshots") === true);
     return isPlain && queries.service(service)?.deploymentId === undefined ? services.restart(service) : undefined;
-  }
-
-  /** Whether a restored backup predates the volume's set, which is no longer the writer (21.7). */
-  #isForgottenCopy({ machine }: Services, volume: VolumeView): boolean {
-    const { history } = this.#cluster;
-    const token = tokenOf(volume);
-    const state = history.flatMap((event) => (event.op === "setChanged" && event.value.volume === token ? event.value : [])).at(-1)?.state;
-    if (state === undefined || state.role === "writer" || !history.some(({ op }) => op === "restored")) return false;
-    return machine.read(({ copies }) => copies.writers.get(token)?.set.lineage) !== state.lineage;
   }
 
   #copiedIndexes(queries: Queries): Index[] {

@@ -2,7 +2,7 @@
 import type { Input } from "../../core/agent/input.ts";
 import { type AgentTask, latestUpdate } from "../../core/agent/state.ts";
 import { ownershipOf } from "../../core/copies/ownership.ts";
-import { historyOf, stateOf, type VolumeSet } from "../../core/copies/set-record.ts";
+import { historyOf, replacedOf, stateOf, type VolumeSet } from "../../core/copies/set-record.ts";
 import type { Ownership } from "../../core/interfaces/copy-transport.ts";
 import type { SetKey } from "../../core/interfaces/snapshot-store.ts";
 import { reportIn } from "../../core/model/copy-labels.ts";
@@ -122,7 +122,7 @@ export class CopyTask {
     if (set === undefined || set.state.isSeeding === true) return { address, snapshots: [], ...this.findings };
     const { source, began } = set.state;
     const snapshots = historyOf(set);
-    const replaced = snapshots.filter((id) => set.state.replaced?.includes(id) === true);
+    const replaced = replacedOf(set);
     return {
       address,
       state: stateOf(set.state),

@@ -1,5 +1,5 @@
 /** Fetches one snapshot from another agent into a set of this one (21.3). */
-import { expendableAfterFailure, leftBehindBy, withReplaced } from "../../core/copies/retention.ts";
+import { beforeReceiving, expendableAfterFailure } from "../../core/copies/retention.ts";
 import { checkOffer } from "../../core/copies/serving.ts";
 import { historyOf } from "../../core/copies/set-record.ts";
 import type { CopyTransport, FetchAnswer, FetchRequest, RenewRequest, SourceSet } from "../../core/interfaces/copy-transport.ts";
@@ -92,7 +92,7 @@ export class SnapshotFetcher {
     if (problem !== undefined) throw new CopyError(ofSource(request.source, problem));
     const snapshot = answer.snapshot!;
     if (request.snapshots.includes(snapshot)) return snapshot;
-    if (request.purpose !== "seed") await this.#keepLeftBehind(key, answer.set!);
+    if (request.purpose !== "seed") await this.#prepareReceipt(key, answer.set!);
     await store.matchSource?.(key, answer.set!.growingBytes);
     try {
       const chunks = await task.reportingWait(answer.waitsFor && { side: "source", cause: answer.waitsFor }, data.begin());
@@ -106,18 +106,14 @@ export class SnapshotFetcher {
     return snapshot;
   }
 
-  /** The mark is stored before the first snapshot of a new generation, after which the copy would delete its previous one. */
-  async #keepLeftBehind(key: SetKey, source: SourceSet): Promise<void> {
+  /** Stores the ancestry, and marks the newest snapshot if the writer lacks its writes (21.12). */
+  async #prepareReceipt(key: SetKey, source: SourceSet): Promise<void> {
     const { sets } = this.#options;
-    if (leftBehindBy(source, sets.get(key)) === undefined) return;
-    await sets.exclusively(key, async () => {
-      const set = sets.get(key);
-      const id = leftBehindBy(source, set);
-      if (id !== undefined) await sets.update(key, { replaced: withReplaced(set.state.replaced, id) });
-    });
+    if (sameContent(beforeReceiving(sets.get(key), source), sets.get(key).state)) return;
+    await sets.exclusively(key, () => sets.update(key, beforeReceiving(sets.get(key), source)));
   }
 
-  /** Also after a refusal, which may show that the source has a newer generation (21.7). */
+  /** Also after a refusal. The inventory names that agent (21.7). */
   async #rememberSource(key: SetKey, { purpose, lineage, generation, source: address }: FetchRequest, { set }: FetchAnswer): Promise<void> {
     const { sets } = this.#options;
     if (purpose === "seed" || set?.state.lineage !== lineage || set.state.generation < generation) return;

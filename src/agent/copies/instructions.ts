@@ -2,7 +2,7 @@
 import { admitReceiver, admitSeal, admitWrite, requireWriter } from "../../core/copies/admission.ts";
 import { isSameOwnership, mayRead } from "../../core/copies/ownership.ts";
 import { isShort, withReplaced } from "../../core/copies/retention.ts";
-import { historyOf, nextSnapshotId, outdated, type SetRecord, type VolumeSet } from "../../core/copies/set-record.ts";
+import { ancestryAfter, historyOf, nextSnapshotId, outdated, type SetRecord, type VolumeSet } from "../../core/copies/set-record.ts";
 import type { Ownership } from "../../core/interfaces/copy-transport.ts";
 import type { SetKey } from "../../core/interfaces/snapshot-store.ts";
 import type { SnapshotId } from "../../core/model/copy-tasks.ts";
@@ -36,8 +36,8 @@ export class Instructions {
   /** Afterwards the set is the writer of the instruction's generation, or the volumes are plain directories. */
   async write(task: CopyTask, instruction: Instructed<"write">, signal: AbortSignal): Promise<void> {
     const { store } = this.#sets;
-    const { lineage, generation, keep, seed, dissolve = false } = instruction;
-    const writer: SetRecord = { lineage, generation, role: "writer", keep };
+    const { lineage, generation, name, keep, seed, dissolve = false } = instruction;
+    const writer: SetRecord = { lineage, generation, role: "writer", name, keep };
     const needsSeed = await this.#withSet(task, signal, async (set) => {
       const admission = admitWrite(set, instruction);
       if (admission.kind === "refuse") throw new CopyError(admission.problem);
@@ -49,8 +49,8 @@ export class Instructions {
         this.#requireAlone(task);
         await this.#restore(set!, admission.snapshot, writer);
       } else if (admission.kind === "raise") {
-        await this.#sets.update(set!.key, { ...writer, began: undefined, leaseSerial: undefined });
-      } else if (!sameContent(set!.state.keep, keep)) await this.#sets.update(set!.key, { keep });
+        await this.#sets.update(set!.key, { ...writer, began: undefined, leaseSerial: undefined, ancestry: ancestryAfter(set!.state, generation) });
+      } else if (!sameContent([set!.state.name, set!.state.keep], [name, keep])) await this.#sets.update(set!.key, { name, keep });
       return admission.kind === "seed";
     });
     if (needsSeed) await this.#seed(task, seed!, writer, signal);
@@ -68,9 +68,10 @@ export class Instructions {
       throwIfRefused(admitReceiver(set, instruction));
       this.#requireAlone(task);
       const keep = instruction.action === "follow" ? instruction.keep : set?.state.keep;
-      if (set === undefined) return this.#create(task, { lineage, generation, role: "copy", keep }, signal);
+      const name = instruction.name ?? set?.state.name;
+      if (set === undefined) return this.#create(task, { lineage, generation, role: "copy", name, keep }, signal);
       const handedOver = set.state.generation === generation ? set.state.handedOver : undefined;
-      await this.#sets.update(set.key, { generation, keep, handedOver });
+      await this.#sets.update(set.key, { generation, name, keep, handedOver });
       if (set.hasLiveFiles) await this.#sets.store.deleteLiveFiles(set.key);
     });
   }
@@ -152,9 +153,10 @@ export class Instructions {
     const { key, state } = set;
     const newest = state.role === "writer" ? await this.#sets.takeSnapshot(key, { isIdle: true }) : historyOf(set).at(-1)!;
     const replaced = newest === snapshot ? state.replaced : withReplaced(state.replaced, newest);
+    const ancestry = ancestryAfter(state, writer.generation, snapshot);
     if (state.role === "writer") await this.#sets.update(key, { role: "copy", replaced });
     await this.#sets.store.restore(key, snapshot);
-    await this.#sets.store.saveState(key, { ...writer, replaced, readers: state.readers, began: snapshot });
+    await this.#sets.store.saveState(key, { ...writer, replaced, readers: state.readers, began: snapshot, ancestry });
   }
 
   async #seed(task: CopyTask, seed: NonNullable<Instructed<"write">["seed"]>, writer: SetRecord, signal: AbortSignal): Promise<void> {

@@ -3,7 +3,7 @@ import { requireWriter } from "../../core/copies/admission.ts";
 import { isSameOwnership } from "../../core/copies/ownership.ts";
 import { isShort } from "../../core/copies/retention.ts";
 import { afterRound, followerId, parentFor, serviceFor } from "../../core/copies/serving.ts";
-import { historyOf, stateOf, type VolumeSet } from "../../core/copies/set-record.ts";
+import { ancestryOf, historyOf, stateOf, type VolumeSet } from "../../core/copies/set-record.ts";
 import type {
   CheckFetch,
   CopySource,
@@ -135,7 +135,8 @@ export class SnapshotSource implements CopySource {
     const parent = parentFor(sets.get(key), request);
     const snapshot = await sets.takeSnapshot(key, { others: request.snapshots, isIdle: service.kind === "handover" });
     if (service.kind === "handover") {
-      await sets.update(key, { role: "copy", handedOver: snapshot, followers: undefined, began: undefined });
+      const ancestry = ancestryOf(sets.get(key).state);
+      await sets.update(key, { role: "copy", handedOver: snapshot, followers: undefined, began: undefined, ancestry });
       await sets.store.deleteLiveFiles(key);
     } else {
       await sets.update(key, afterRound(sets.get(key).state, request, snapshot, parent));
@@ -166,7 +167,7 @@ export class SnapshotSource implements CopySource {
 }
 
 function describe(set: VolumeSet): SourceSet {
-  return { state: stateOf(set.state), snapshots: historyOf(set), began: set.state.began };
+  return { state: stateOf(set.state), snapshots: historyOf(set), began: set.state.began, ancestry: ancestryOf(set.state) };
 }
 
 /** Yields empty chunks until the promise settles, and returns its value. */

@@ -14,8 +14,9 @@ To choose a way to get data back, see mesarch data restore --help.
 These commands are for the files in volumes. For backups of the cluster's state, see mesarch snapshot.`;
 
 const RESTORE_HELP = `
-If a host is only out of contact, waiting for it loses nothing. If you cannot wait, switch the host off first,
-because it may still run the instance. Then take the first source that you have:
+If a host is only out of contact, waiting for it loses nothing, unless the service has onHostLoss: recover.
+If you cannot wait, switch the host off first, because it may still run the instance.
+Then take the first source that you have:
 
   copy        Use it if the host is lost, or with --from to undo recent damage.
               Needs:  durability.copies. mesarch data copies ID lists the copy and the snapshots.

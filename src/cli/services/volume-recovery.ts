@@ -20,15 +20,17 @@ const STOP_TIMEOUT_MS = 120_000;
 
 export function defineAccept(command: Command, io: Io): void {
   command.arguments("<id> [index]").description("let instances whose volumes were lost serve clients with the data they have now");
-  clientCommand(command).action((id: string, index: string | undefined) =>
-    withClient(command, io, async (client) => {
-      const accepted = await acceptData(client, id, index === undefined ? undefined : parseIndex(index));
-      const none =
-        index === undefined ? `no instance of ${id} is held; to end an import, name its index` : `no instance of ${id} was waiting for that`;
-      const message = accepted.length === 0 ? none : `accepted the data of ${id}, instance ${accepted.join(", ")}`;
-      await client.done("accept", id, message);
-    }),
-  );
+  clientCommand(command)
+    .option("--host-is-off", "after a restore of etcd: state that the hosts which have not reported are off")
+    .action((id: string, index: string | undefined, { hostIsOff }: { hostIsOff?: boolean }) =>
+      withClient(command, io, async (client) => {
+        const accepted = await acceptData(client, id, index === undefined ? undefined : parseIndex(index), hostIsOff);
+        const none =
+          index === undefined ? `no instance of ${id} is held; to end an import, name its index` : `no instance of ${id} was waiting for that`;
+        const message = accepted.length === 0 ? none : `accepted the data of ${id}, instance ${accepted.join(", ")}`;
+        await client.done("accept", id, message);
+      }),
+    );
 }
 
 export function defineRestoreKept(command: Command, io: Io): void {
@@ -100,7 +102,7 @@ async function awaitStop(client: Client, id: string, index: number): Promise<voi
   }
 }
 
-async function acceptData(client: Client, id: string, index: number | undefined): Promise<number[]> {
-  const path = `${pathOf("accept", id)}${index === undefined ? "" : `?index=${index}`}`;
+async function acceptData(client: Client, id: string, index: number | undefined, isHostOff: boolean = false): Promise<number[]> {
+  const path = `${pathOf("accept", id)}${index === undefined ? "" : `?index=${index}${isHostOff ? "&hostIsOff=true" : ""}`}`;
   return ((await call(client, { method: "POST", path })) as { accepted: number[] }).accepted;
 }

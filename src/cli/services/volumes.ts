@@ -38,9 +38,13 @@ export function defineKept(command: Command, io: Io): void {
 export function definePurge(command: Command, io: Io): void {
   command.arguments("<id> [removed]").description("destroy the kept volumes of a service now");
   clientCommand(command)
+    .option("--copy <host>", "in place of kept volumes: destroy the copy on this host, which is kept beside a current one")
+    .option("--index <index>", "the instance whose copy is destroyed", "0")
     .option("-y, --yes", YES_HELP)
-    .action((id: string, version: string | undefined, { yes }: { yes?: boolean }) =>
+    .action((id: string, version: string | undefined, { yes, copy, index }: { yes?: boolean; copy?: string; index: string }) =>
       withClient(command, io, async (client) => {
+        if (copy !== undefined && version !== undefined) throw new UsageError("give either the time of kept volumes, or --copy");
+        if (copy !== undefined) return purgeCopy(client, id, parseIndex(index), copy, yes === true);
         const send = (query: Record<string, string>): Promise<unknown> =>
           call(client, { method: "DELETE", path: `${pathOf("removed", id)}?${new URLSearchParams(query)}` });
         const found = (await send({ dryRun: "true", ...(version !== undefined && { version }) })) as RemovalView;
@@ -49,6 +53,13 @@ export function definePurge(command: Command, io: Io): void {
         await client.done("purge", found.id, `the kept volumes of ${found.id} are being destroyed`);
       }),
     );
+}
+
+async function purgeCopy(client: Client, id: string, index: number, host: string, isConfirmed: boolean): Promise<void> {
+  const volumes = (await volumesOfIndex(client, id, index)).map((volume) => ({ ...volume, host }));
+  if (!isConfirmed) await confirmDestruction(client.io, `the copy of ${id}`, volumes);
+  await call(client, { method: "DELETE", path: `${pathOf("copies", id)}?${new URLSearchParams({ index: String(index), host })}` });
+  await client.done("purge", id, printable(`the copy of instance ${index} of ${id} on ${host} is being destroyed`));
 }
 
 export function defineWipe(command: Command, io: Io): void {

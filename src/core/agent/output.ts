@@ -3,6 +3,7 @@ import type { AgentMessage } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import type { Event } from "../../wire/gen/mesos/v1/executor/executor.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import type { InventoryRequest } from "../model/set-inventory.ts";
 import type { LinkId } from "./input.ts";
 import type { VolumeChanges } from "./reservations.ts";
 import type { CheckKind, ConnectionId } from "./state.ts";
@@ -38,6 +39,15 @@ export type Output =
   | ({ readonly kind: "changeVolumes"; readonly uuid: string } & VolumeChanges)
   /** The framework has received this update of a task with a copy instruction, which renews its lease (21.6). */
   | { readonly kind: "acknowledged"; readonly runId: string; readonly seq: number }
+  /** Sends the framework a page of the volume sets that are reserved for its principal (21.7). */
+  | {
+      readonly kind: "listSets";
+      readonly link: LinkId;
+      readonly session: number;
+      readonly frameworkId: string;
+      readonly principal: string;
+      readonly request: InventoryRequest;
+    }
   /** Something an operator must know; logged once per cause. */
   | { readonly kind: "alarm"; readonly cause: string; readonly message: string; readonly traceparent?: string }
   /** The agent's process has to end. It touches no task any more. */

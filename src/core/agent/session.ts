@@ -4,6 +4,7 @@
  */
 import { type Epoch, NO_EPOCH, compareEpochs, epochText } from "../../util/base/epoch.ts";
 import { RecentFrameworks } from "../model/recent-frameworks.ts";
+import { INVENTORY_EXECUTOR } from "../model/set-inventory.ts";
 import type { Confirm, ListWanted, MasterBatch, MasterMessage, Refusal } from "../../wire/gen/mesarch/v1/agents.ts";
 import { Refusal_Kind as Kind } from "../../wire/gen/mesarch/v1/agents.ts";
 import { endHold, repeatStatuses } from "./checks.ts";
@@ -14,8 +15,8 @@ import { receiveOperation } from "./operations.ts";
 import { reportPreemption } from "./preemption.ts";
 import { epochId, greetingOf, isOlder, reportOf } from "./report.ts";
 import { killAll } from "./runs.ts";
-import type { AgentState, Leader } from "./state.ts";
-import { acknowledgeAndReport } from "./copy-reports.ts";
+import { type AgentState, executorKey, type Leader } from "./state.ts";
+import { acknowledgeAndReport, listSets } from "./copy-reports.ts";
 import { sayHeads } from "./status-stream.ts";
 import type { Step } from "./step.ts";
 
@@ -45,7 +46,9 @@ const orders: { readonly [C in Order["$case"]]: Obey<C> } = {
   },
   resendUpdates: (state, step, { frameworkId }) => sayHeads(state, step, frameworkId),
   executorMessage: (state, step, message, leader) => {
-    if (!endHold(state, step, message)) deliverFrameworkMessage(state, step, message, leader);
+    const isInventory = message.executorId === INVENTORY_EXECUTOR && !state.executors.has(executorKey(message.frameworkId, message.executorId));
+    if (isInventory) listSets(step, message, leader);
+    else if (!endHold(state, step, message)) deliverFrameworkMessage(state, step, message, leader);
   },
 };
 

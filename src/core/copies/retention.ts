@@ -1,8 +1,9 @@
 /** Decides which snapshots a set keeps, and which it gives up when it is short of space (21.3). */
 import type { SourceSet } from "../interfaces/copy-transport.ts";
 import type { Space } from "../interfaces/snapshot-store.ts";
-import { compareSnapshots, generationOf, type Retention, type SnapshotId, takenAtOf } from "../model/copy-tasks.ts";
-import { historyOf, type VolumeSet } from "./set-record.ts";
+import { generationOf, type Retention, type SnapshotId, takenAtOf } from "../model/copy-tasks.ts";
+import { ancestryOfWriter, contains } from "./ancestry.ts";
+import { historyOf, type SetRecord, type VolumeSet } from "./set-record.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -48,16 +49,22 @@ export function withReplaced(replaced: readonly SnapshotId[] = [], id: SnapshotI
 }
 
 /**
- * Returns the copy's newest snapshot if it has writes that a recovery left behind, and that the writer does not keep.
+ * Returns the copy's newest snapshot, unless the writer provably has its writes: in its data, or in a snapshot that it keeps (21.12).
  *
  * Example: the copy has 1-30, but was out of contact, so generation 2 began with 1-10 on another copy. The writer has nothing between
  * 1-10 and generation 2, so 1-30 is returned.
  */
-export function leftBehindBy({ state, snapshots, began }: SourceSet, copy: VolumeSet): SnapshotId | undefined {
+export function leftBehindBy({ state, snapshots, began, ancestry }: SourceSet, copy: VolumeSet): SnapshotId | undefined {
   const newest = historyOf(copy).at(-1);
-  if (began === undefined || newest === undefined || generationOf(newest) >= state.generation) return undefined;
-  const inherited = [began, ...snapshots].filter((id) => generationOf(id) < state.generation);
-  return inherited.every((id) => compareSnapshots(id, newest) < 0) ? newest : undefined;
+  if (newest === undefined) return undefined;
+  return contains([...ancestryOfWriter(state.generation, ancestry, began), ...snapshots], newest) ? undefined : newest;
+}
+
+/** The record of a copy that is about to receive a snapshot of this writer. Afterwards it would delete its previous one. */
+export function beforeReceiving(copy: VolumeSet, source: SourceSet): SetRecord {
+  const id = leftBehindBy(source, copy);
+  const replaced = id === undefined ? copy.state.replaced : withReplaced(copy.state.replaced, id);
+  return { ...copy.state, replaced, ancestry: ancestryOfWriter(source.state.generation, source.ancestry, source.began) };
 }
 
 export function isShort(space: Space): boolean {

@@ -11,6 +11,7 @@ import {
   snapshotId,
   takenAtOf,
 } from "../model/copy-tasks.ts";
+import { type Ancestry, ancestryOfWriter, branch, endOfGeneration } from "./ancestry.ts";
 
 /** Far enough below the largest valid id that another agent cannot use up the rest. */
 const MAX_TIME = 1e14;
@@ -24,9 +25,12 @@ export interface Follower {
 }
 
 export interface SetRecord extends SetState {
+  readonly name?: string | undefined;
   readonly keep?: Retention | undefined;
   /** The snapshots with data that a recovery replaced, oldest first. */
   readonly replaced?: readonly SnapshotId[] | undefined;
+  /** Where the data of a writer comes from. A copy has that of the writer from which it last fetched (21.12). */
+  readonly ancestry?: Ancestry | undefined;
   /** The snapshots of `read` tasks, by run id. */
   readonly readers?: Readonly<Record<string, SnapshotId>> | undefined;
   /** The set was created for a seed that has not been restored yet. */
@@ -64,6 +68,20 @@ export function stateOf({ lineage, generation, role }: SetState): SetState {
 export function historyOf({ snapshots, state }: VolumeSet): SnapshotId[] {
   const read = new Set(Object.values(state.readers ?? {}));
   return snapshots.filter((id) => !read.has(id)).sort(compareSnapshots);
+}
+
+/** Those of its snapshots that keep replaced data. */
+export function replacedOf(set: VolumeSet): SnapshotId[] {
+  return historyOf(set).filter((id) => set.state.replaced?.includes(id) === true);
+}
+
+export function ancestryOf({ role, generation, ancestry, began }: SetRecord): Ancestry {
+  return role === "writer" ? ancestryOfWriter(generation, ancestry, began) : (ancestry ?? []);
+}
+
+/** The ancestry of a generation that begins with a snapshot of this set, or with the live files of this writer. */
+export function ancestryAfter(state: SetRecord, generation: number, from: SnapshotId = endOfGeneration(state.generation)): Ancestry {
+  return branch(ancestryOf(state), from, generation);
 }
 
 /** Returns an id that follows those of the set and `others`, even if the clock was set back. */

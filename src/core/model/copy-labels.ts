@@ -19,6 +19,7 @@ export const COPY_LIMITS = {
   images: 16,
   referenceLength: 1_024,
   messageLength: 1_000,
+  nameLength: 1_024,
 } as const;
 
 /** Returns the path of the first invalid field, which is empty for the value itself, or undefined if the value is valid. */
@@ -63,6 +64,7 @@ const state = fields({ lineage: id, generation: count, role: oneOf("writer", "co
 const flag = oneOf(true, false);
 const message = text((value) => value.length <= COPY_LIMITS.messageLength);
 const shortText = text((value) => value.length <= 1024);
+const setName = text((value) => value.length <= COPY_LIMITS.nameLength);
 const image = fields({
   reference: text((value) => value.length <= COPY_LIMITS.referenceLength),
   isCached: flag,
@@ -99,7 +101,7 @@ const ACTIONS: Readonly<Record<CopyInstruction["action"], Check>> = {
   }),
 };
 
-const INSTRUCTION = fields({ action: oneOf(...Object.keys(ACTIONS)), lineage: id, generation: count });
+const INSTRUCTION = fields({ action: oneOf(...Object.keys(ACTIONS)), lineage: id, generation: count, name: optional(setName) });
 
 const problem = fields({
   code: oneOf("unsupported", "outdated", "expired", "unreachable", "full", "failed"),
@@ -130,8 +132,29 @@ const request = {
   generation: count,
 };
 
-/** The messages between agents. Each check returns the path of an invalid field, or undefined. */
-export const COPY_MESSAGES: Readonly<Record<"fetchRequest" | "fetchAnswer" | "renewRequest" | "renewAnswer", Check>> = {
+const inventoryRequest = { id: shortText, from: optional(shortText) };
+
+const listedSet = fields({
+  volumeId: id,
+  name: optional(setName),
+  role: shortText,
+  owner: shortText,
+  sizes: listOf(when(Number.isFinite), COPY_LIMITS.snapshots),
+  state,
+  snapshots,
+  replaced: snapshots,
+  peer: optional(shortText),
+  isHandedOver: flag,
+  writer: optional(fields({ taskId: shortText, isRunning: flag })),
+  isChanging: flag,
+});
+
+type CopyMessage = "fetchRequest" | "fetchAnswer" | "renewRequest" | "renewAnswer" | "inventoryRequest" | "inventoryPage";
+
+/** The messages between agents, and those of an inventory. Each check returns the path of an invalid field, or undefined. */
+export const COPY_MESSAGES: Readonly<Record<CopyMessage, Check>> = {
+  inventoryRequest: fields(inventoryRequest),
+  inventoryPage: fields({ ...inventoryRequest, address, sets: listOf(listedSet, COPY_LIMITS.snapshots), next: optional(shortText) }),
   fetchRequest: fields({
     ...request,
     purpose: oneOf("round", "handover", "seed"),
@@ -141,7 +164,7 @@ export const COPY_MESSAGES: Readonly<Record<"fetchRequest" | "fetchAnswer" | "re
     project: optional(shortText),
   }),
   fetchAnswer: fields({
-    set: optional(fields({ state, snapshots, began: optional(snapshot), growingBytes: optional(count) })),
+    set: optional(fields({ state, snapshots, began: optional(snapshot), ancestry: optional(snapshots), growingBytes: optional(count) })),
     problem: optional(problem),
     snapshot: optional(snapshot),
     parent: optional(snapshot),

@@ -105,13 +105,14 @@ export interface ReadInstruction {
   readonly paths: readonly string[];
 }
 
-export type CopyInstruction = { readonly lineage: string; readonly generation: number } & (
-  | WriteInstruction
-  | FollowInstruction
-  | HandoverInstruction
-  | SealInstruction
-  | ReadInstruction
-);
+interface Expectation {
+  readonly lineage: string;
+  readonly generation: number;
+  /** For `write` and `follow`: the framework's own name for the set, which the agent stores and lists (21.7). */
+  readonly name?: string | undefined;
+}
+
+export type CopyInstruction = Expectation & (WriteInstruction | FollowInstruction | HandoverInstruction | SealInstruction | ReadInstruction);
 
 export interface CopyProblem {
   /**

@@ -1,6 +1,6 @@
 /** How well the volumes of services are protected by copies and backups. services/protection.ts decides, and everything else displays it. */
 
-export const PROTECTION_WARNINGS = ["copy_missing", "copy_old", "backup_failed", "backup_old", "diverged"] as const;
+export const PROTECTION_WARNINGS = ["copy_missing", "copy_old", "copy_unreachable", "backup_failed", "backup_old", "diverged"] as const;
 
 export interface ProtectionWarning {
   readonly code: (typeof PROTECTION_WARNINGS)[number];

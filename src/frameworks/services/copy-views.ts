@@ -18,6 +18,8 @@ export interface CopyView {
   readonly progress?: { readonly bytes: number; readonly totalBytes?: number | undefined } | undefined;
   /** Why it is not current, with a remedy. */
   readonly problem?: string | undefined;
+  /** Its host is out of contact or not active, so no instance can be recovered from it now. */
+  readonly isUnreachable?: true | undefined;
   /** Absent if neither the service nor its guests have an image, and in the responses of releases up to 0.4.0. */
   readonly image?: CopyImageView | undefined;
 }
@@ -56,13 +58,17 @@ export interface IndexCopiesView {
   /** The host of the live files, and whether the cluster is in contact with it. */
   readonly host: string;
   readonly hostState: "up" | "silent" | "gone";
-  /** The best one first. Empty if the definition asks for none. There are two only while one replaces the other. */
+  /** The best one first. Empty if the definition asks for none. The others are stand-ins, or have data that the first lacks. */
   readonly copies: readonly CopyView[];
   /** Oldest first. Only in the response of `GET /mesarch/v1/copies/ID`. */
   readonly snapshots?: readonly SnapshotView[] | undefined;
   /** The hosts that keep the data of an instance that a recovery replaced, until it is purged. */
   readonly divergedOn?: readonly string[] | undefined;
   readonly transfer?: TransferView | undefined;
+  /** Set while its host is silent, if a recovery will follow without a command. */
+  readonly recoversAutomatically?: true | undefined;
+  /** Set after a restore of etcd, until its newest data is known: what it waits for, and what its owner can do. */
+  readonly doubt?: string | undefined;
 }
 
 export interface MoveRequest {

@@ -6,7 +6,6 @@ import { systemClock } from "../../sdk/index.ts";
 import { formatDuration } from "../../util/base/units.ts";
 import { pacer } from "../common/machine-runner.ts";
 import type { IndexCopiesView } from "./copy-views.ts";
-import { leaseSecondsOf } from "./definitions/durability.ts";
 import { hasEndedBehindRoutes, needsBackends } from "./health.ts";
 import { protectionOf } from "./protection.ts";
 import type { RouteProblem, ServiceView } from "./views.ts";
@@ -118,6 +117,12 @@ function isStoppedOnPurpose({ copies = [], volumeBackups = [], notices = [] }: S
 /** Undefined if only a look at the service can show what to do. */
 function nextStepOf(view: ServiceView): NextStep | undefined {
   const { id, copies = [], waiting, lastFailure, health } = view;
+  if (copies.some(({ doubt }) => doubt !== undefined)) {
+    return {
+      remedy: "Its status names the hosts that it waits for, and the data that it can continue with.",
+      commands: [command("service status", id)],
+    };
+  }
   const stranded = copies.find(({ hostState }) => hostState !== "up");
   if (stranded !== undefined) return recoveryStep(view, stranded);
   if (hasEndedBehindRoutes(view)) {
@@ -128,20 +133,26 @@ function nextStepOf(view: ServiceView): NextStep | undefined {
   return remedy === undefined ? undefined : { remedy, commands: [command("service status", id)] };
 }
 
-function recoveryStep({ id, app }: ServiceView, { index, host, hostState, copies: [best], transfer }: IndexCopiesView): NextStep {
+function recoveryStep({ id }: ServiceView, { index, host, hostState, copies: [best], transfer, recoversAutomatically }: IndexCopiesView): NextStep {
   const look = [command("service status", id)];
-  if (transfer?.kind === "recovery" && transfer.stage !== "done" && transfer.stage !== "failed")
+  const isRecovering = transfer?.kind === "recovery" && transfer.stage !== "done" && transfer.stage !== "failed";
+  if (isRecovering && (transfer.cause !== "automatic" || transfer.stage === "starting"))
     return { remedy: "A recovery is in progress.", commands: look };
-  if (best?.takenAt === undefined)
-    return { remedy: `Instance ${index} has no copy, so bring ${host} back. docs/recover/losing-a-host.md has the other choices.`, commands: look };
-  const flags = hostState === "gone" ? [] : ["--host-is-off"];
-  const wait = leaseSecondsOf(app) === undefined ? `Wait for ${host}, which loses nothing` : `Wait for ${host} or for an automatic recovery`;
-  const first = hostState === "gone" ? "Continue" : `${wait}. Or switch ${host} off, and continue`;
+  const choices = "docs/recover/losing-a-host.md has the other choices.";
+  if (best?.takenAt === undefined) return { remedy: `Instance ${index} has no copy, so bring ${host} back. ${choices}`, commands: look };
+  if (best.isUnreachable === true) {
+    const hosts = hostState === "gone" ? best.host : `${host} or ${best.host}`;
+    return { remedy: `Instance ${index} has no reachable copy, so bring ${hosts} back. ${choices}`, commands: look };
+  }
   const source = `the copy of ${new Date(best.takenAt).toISOString()} on ${best.host}`;
-  return {
-    remedy: `${first} from ${source}, for this instance or for all that ${host} held.`,
-    commands: [command("data restore copy", id, index, ...flags), command("data restore copy --host", host, ...flags)],
-  };
+  const flags = hostState === "gone" ? [] : ["--host-is-off"];
+  const commands = [command("data restore copy", id, index, ...flags), command("data restore copy --host", host, ...flags)];
+  if (recoversAutomatically === true) {
+    const remedy = `Unless ${host} returns first, instance ${index} is recovered automatically from ${source}, which discards the later writes.`;
+    return { remedy: `${remedy} To do that now, switch ${host} off first.`, commands };
+  }
+  const first = hostState === "gone" ? "Continue" : `Wait for ${host}, which loses nothing. Or switch ${host} off, and continue`;
+  return { remedy: `${first} from ${source} without the later writes, for this instance or for all that ${host} held.`, commands };
 }
 
 function rolloutProblem(view: ServiceView): Problem[] {

@@ -17,7 +17,7 @@ const NO_COPY: CopyView = { host: undefined, state: "missing", takenAt: undefine
 export function protectionOf({ id, app, copies = [], volumeBackups = [], volumeUsage = [] }: Facts): VolumeProtection[] {
   const usages = Map.groupBy(volumeUsage, ({ index }) => index);
   const backups = new Map(volumeBackups.map((backup) => [backup.index, backup]));
-  return copies.map(({ index, host, copies: [best = NO_COPY], divergedOn = [] }) => {
+  return copies.map(({ index, host, hostState, copies: [best = NO_COPY], divergedOn = [] }) => {
     const copy = wantsCopy(app) ? best : undefined;
     const backup = backups.get(index);
     return {
@@ -30,12 +30,15 @@ export function protectionOf({ id, app, copies = [], volumeBackups = [], volumeU
         ?.map((usage) => `${usage.containerPath} holds ${usage.grows ? mebibytesText(usage.usedBytes) : usageText(usage)}`)
         .join(", "),
       backup: backup && { state: backup.state, takenAt: backup.lastSuccessAt },
-      warnings: [copy && copyWarning(copy), backup && backupWarning(backup), divergedWarning(id, divergedOn)].filter((each) => each !== undefined),
+      warnings: [copy && copyWarning(copy), backup && backupWarning(backup), divergedWarning(id, divergedOn, hostState === "up")].filter(
+        (each) => each !== undefined,
+      ),
     };
   });
 }
 
-function copyWarning({ state, problem, progress }: CopyView): ProtectionWarning | undefined {
+function copyWarning({ state, problem, progress, isUnreachable }: CopyView): ProtectionWarning | undefined {
+  if (state === "current" && isUnreachable === true) return { code: "copy_unreachable", message: `it has no reachable copy: ${problem}` };
   if (state === "current") return undefined;
   const share = progress?.totalBytes ? ` (${Math.min(99, Math.floor((100 * progress.bytes) / progress.totalBytes))} %)` : "";
   return state === "old"
@@ -51,9 +54,10 @@ function backupWarning({ state, problem, damage }: IndexBackupsView): Protection
   return { code: "backup_failed", message: `${state === "missing" ? "it has no backup" : "its latest backup failed"}: ${problem}` };
 }
 
-function divergedWarning(id: string, hosts: readonly string[]): ProtectionWarning | undefined {
+function divergedWarning(id: string, hosts: readonly string[], isInContact: boolean): ProtectionWarning | undefined {
   if (hosts.length === 0) return undefined;
-  const remedy = `See mesarch data copies ${id}. To delete them, run mesarch data purge ${id}`;
+  const step = isInContact ? `To delete them, run mesarch data purge ${id}` : "Keep them while the instance's own host is out of contact";
+  const remedy = `See mesarch data copies ${id}. ${step}`;
   return { code: "diverged", message: `the volumes on ${hosts.join(", ")} may have writes that its recovery lacks. ${remedy}` };
 }
 

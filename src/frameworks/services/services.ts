@@ -1,7 +1,7 @@
 /** Runs the services machine during one term. It knows no transport and checks no permissions: the APIs on top of it do. */
 import type { MoveRequest, RecoverRequest, TransferView } from "./copy-views.ts";
 import { type MachineAccess, notifyWatchers } from "./machine-access.ts";
-import { move, recover } from "./machine/commands/copy-commands.ts";
+import { move, purgeCopy, recover } from "./machine/commands/copy-commands.ts";
 import { randomUUID } from "node:crypto";
 import { type Clock, type PipelineChange, type SchedulerEvent, systemClock, type TaskView, type Term } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
@@ -23,6 +23,7 @@ import { putSecret, removeSecret } from "./machine/secrets/secrets.ts";
 import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { State } from "./machine/state.ts";
 import { describeOrphan } from "./machine/instances/orphans.ts";
+import type { AcceptOptions } from "./machine/commands/accept-writer.ts";
 import { accept, beginImport, purge, restore, switchVolumes, wipe } from "./machine/commands/volume-commands.ts";
 import { TaskLookups } from "./task-lookups.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, OneOffView, RemovalView, ServicesEvent } from "./views.ts";
@@ -208,13 +209,18 @@ export class Services {
     return this.#command((state) => recover(state, id, request, options), request.as !== undefined);
   }
 
+  /** Destroys a copy that is kept beside a current one. */
+  purgeCopy(id: string, index: number, host: string): Promise<void> {
+    return this.#command((state) => purgeCopy(state, id, index, host));
+  }
+
   /** Stops the instance of the index that has this volume, until `accept`. */
   beginImport(id: string, volumeId: string): Promise<void> {
     return this.#command((state) => beginImport(state, id, volumeId));
   }
 
   /** Lets an index, or all, serve clients after a loss or an import. Returns the indexes that were waiting for this. */
-  accept(id: string, index?: number, options: ChangeOptions = {}): Promise<number[]> {
+  accept(id: string, index?: number, options: AcceptOptions = {}): Promise<number[]> {
     return this.#command((state) => accept(state, id, index, options));
   }
 

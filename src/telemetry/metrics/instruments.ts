@@ -209,7 +209,7 @@ export const frameworkMetrics = Object.freeze({
   serviceLastCopy: gauge("mesarch.service.last_copy.timestamp", "s", "Time of the data in the least recent standby copy, since 1970; 0 if an instance has none", { service: [] }),
   serviceLastBackup: gauge("mesarch.service.last_backup.timestamp", "s", "Time of the data in the least recent volume backup, since 1970; 0 if an instance has none", { service: [] }),
   serviceVolumeWarnings: gauge(
-    "mesarch.service.volume.warnings", "{instance}", "Instances with the warning `copy_missing`, `copy_old`, `backup_failed`, `backup_old` or `diverged`",
+    "mesarch.service.volume.warnings", "{instance}", "Instances with the warning `copy_missing`, `copy_old`, `copy_unreachable`, `backup_failed`, `backup_old` or `diverged`",
     { service: [], reason: [] },
   ),
   serviceImageAtRisk: gauge("mesarch.service.image.at_risk", "{service}", "1 while an uploaded image of the service is on too few hosts", { service: [] }),

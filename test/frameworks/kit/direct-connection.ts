@@ -15,6 +15,7 @@ const UNAVAILABLE = 503;
 export class DirectConnection extends FrameworkDouble {
   /** The events that the framework has not handled yet. */
   inbox: SchedulerEvent[] = [];
+  watchesHosts = false;
   readonly #wantedRoles = new Set(["*"]);
   #suppressedRoles = new Set<string>();
   readonly #outbox: SchedulerCall[] = [];
@@ -30,7 +31,8 @@ export class DirectConnection extends FrameworkDouble {
   /** Undelivered events are lost. */
   override subscribe(): void {
     this.inbox = this.session === 0 ? [] : [{ type: "disconnected", leader: undefined as never, reason: "failover" }];
-    super.subscribe({ principal: this.info.principal!, watchAgents: this.info.name === "services", suppressedRoles: [...this.#suppressedRoles] });
+    const watches = { watchAgents: this.info.name === "services", ...(this.watchesHosts && { watchHosts: true }) };
+    super.subscribe({ principal: this.info.principal!, ...watches, suppressedRoles: [...this.#suppressedRoles] });
   }
 
   override hear(event: Event): void {

@@ -59,6 +59,10 @@ export abstract class Harness<Value> implements TaskScript {
     this.live.add(task);
   }
 
+  listSets(_agent: ScriptedAgent): ReturnType<TaskScript["listSets"]> {
+    return [];
+  }
+
   get monotonic(): number {
     return this.scenario.now;
   }
@@ -174,6 +178,7 @@ export abstract class Harness<Value> implements TaskScript {
 
   #startInstance(): void {
     this.connection = new DirectConnection(this.scenario, frameworkInfo(this.#framework));
+    this.connection.watchesHosts = this.#framework.watchHosts === true;
     this.connection.subscribe();
     this.startMachine();
   }

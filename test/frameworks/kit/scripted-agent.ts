@@ -4,9 +4,10 @@ import { SESSION_PROTOCOL } from "../../../src/core/agent/report.ts";
 import { AgentReservations } from "../../../src/core/agent/reservations.ts";
 import { HELD_LABEL, labelOf } from "../../../src/core/model/labels.ts";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
+import { encodeInventory, INVENTORY_EXECUTOR, type ListedSet, parseInventoryRequest } from "../../../src/core/model/set-inventory.ts";
 import { isTerminal, type TaskInfo, TaskState, type TaskStatus, Value_Type } from "../../../src/sdk/index.ts";
 import { sameContent } from "../../../src/util/base/same-content.ts";
-import type { Acknowledge, HeldTask, Launch, MasterMessage, Report } from "../../../src/wire/gen/mesarch/v1/agents.ts";
+import type { Acknowledge, ExecutorMessage, HeldTask, Launch, MasterMessage, Report } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import type { OperationRecord } from "../../../src/wire/gen/mesarch/v1/operations.ts";
 import { type DomainInfo, TaskStatus_Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentDouble } from "../../core/master/kit/agent-double.ts";
@@ -40,6 +41,8 @@ export interface SimulatedTask {
 export interface TaskScript {
   onLaunch(task: SimulatedTask): void;
   onKill(task: SimulatedTask): void;
+  /** Undefined for an agent that does not answer. */
+  listSets(agent: ScriptedAgent): ListedSet[] | undefined;
 }
 
 export class ScriptedAgent extends AgentDouble {
@@ -120,6 +123,7 @@ export class ScriptedAgent extends AgentDouble {
     if (body.$case === "acknowledge") return this.#acknowledged(body.value);
     if (body.$case === "kill") return this.#kill(body.value.launchId);
     if (body.$case === "operation") return this.#operate(body.value);
+    if (body.$case === "executorMessage" && body.value.executorId === INVENTORY_EXECUTOR) return this.#listSets(body.value);
     if (body.$case === "executorMessage") return this.#endHold(body.value.executorId);
     super.hear(message);
     if (body.$case === "launch" && !this.#tasks.has(body.value.launchId)) this.#launch(body.value);
@@ -141,6 +145,13 @@ export class ScriptedAgent extends AgentDouble {
     if (labelOf(info, HELD_LABEL) !== undefined) task.status.labels = { labels: [{ key: HELD_LABEL, value: "true" }] };
     this.#tasks.set(task.launchId, task);
     this.#script.onLaunch(task);
+  }
+
+  #listSets({ frameworkId, executorId, data }: ExecutorMessage): void {
+    const sets = this.#script.listSets(this);
+    if (sets === undefined) return;
+    const page = encodeInventory({ ...parseInventoryRequest(data)!, address: `${this.id}:5051`, sets });
+    this.#scenario.step({ kind: "agentMessage", session: this.session, frameworkId, executorId, data: page });
   }
 
   #endHold(taskId: string): void {

@@ -37,8 +37,9 @@ export class SimulatedCluster extends Harness<Uint8Array> {
   /** The framework crashes after this many more writes and calls. */
   #crashAfter = Infinity;
 
-  constructor(agents: number | readonly AgentOptions[] = 3, settings: Partial<Settings> = {}) {
-    super({ name: "services", labels: { "mesarch.moves_tasks": "true" } }, typeof agents === "number" ? Array(agents).fill({}) : agents);
+  constructor(agents: number | readonly AgentOptions[] = 3, settings: Partial<Settings> = {}, { watchHosts = false } = {}) {
+    const framework = { name: "services", labels: { "mesarch.moves_tasks": "true" }, watchHosts };
+    super(framework, typeof agents === "number" ? Array(agents).fill({}) : agents);
     this.#settings = settings;
     this.takeOver();
   }

@@ -1,6 +1,7 @@
 /** Messages between frameworks and executors: best effort both ways, as in Mesos. */
 import { type Call_Message, Event_Type as EventType } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { limits } from "../../model/limits.ts";
+import { INVENTORY_EXECUTOR } from "../../model/set-inventory.ts";
 import { inSteps, ITEMS_AT_ONCE } from "../state/in-steps.ts";
 import type { Input } from "../step/input.ts";
 import { type Subscription, type MasterState, confirmedStream } from "../state/state.ts";
@@ -19,6 +20,7 @@ export function toExecutor(state: MasterState, tx: Tx, { frameworkId }: Subscrip
   if (session === undefined || data.length > limits.callBytes) return;
   const number = data.length > PART_BYTES ? (state.counters.message += 1) : undefined;
   const starts = Array.from({ length: Math.max(1, Math.ceil(data.length / PART_BYTES)) }, (_, at) => at * PART_BYTES);
+  const caller = executorId === INVENTORY_EXECUTOR ? { principal: state.tables.frameworks.get(frameworkId)?.info?.principal ?? "" } : {};
   const cost = number === undefined ? 1 : ITEMS_AT_ONCE;
   inSteps(
     state,
@@ -28,7 +30,10 @@ export function toExecutor(state: MasterState, tx: Tx, { frameworkId }: Subscrip
       const agent = confirmedStream(state, agentId);
       if (agent?.session !== session) return;
       const part = number === undefined ? {} : { part: { number, goesOn: at + PART_BYTES < data.length } };
-      tell(next, agent, { $case: "executorMessage", value: { frameworkId, executorId, data: data.subarray(at, at + PART_BYTES), ...part } });
+      tell(next, agent, {
+        $case: "executorMessage",
+        value: { frameworkId, executorId, data: data.subarray(at, at + PART_BYTES), ...part, ...caller },
+      });
     },
     cost,
   );

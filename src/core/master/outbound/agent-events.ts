@@ -77,7 +77,7 @@ function nextPage(state: MasterState, watcher: AgentWatcher): Event_Agents {
 function describe({ tables, agentWatch }: MasterState, id: string): Event_Agents_Agent {
   const agentId = { value: id };
   const agent = tables.agents.get(id);
-  if (agent?.standing?.$case !== "in") return { agentId, state: AgentState.REMOVED, attributes: [] };
+  if (agent?.standing?.$case !== "in") return { agentId, state: AgentState.REMOVED, hostname: agent?.info?.hostname, attributes: [] };
   const inactive = agent.drain !== undefined && agentWatch.emptied.has(id) ? AgentState.EMPTIED : AgentState.INACTIVE;
   const { hostname, domain } = agent.info ?? {};
   return { agentId, state: agent.deactivated ? inactive : AgentState.ACTIVE, hostname, attributes: offeredAttributes(agent), domain };

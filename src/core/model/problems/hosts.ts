@@ -32,7 +32,9 @@ export function hostProblem(name: string, isSilent: boolean): Problem {
     severity: "warning",
     title: `Host ${name} is lost`,
     cause: isSilent ? `neither ${name} nor its agent answers` : `the agent on ${name} is unreachable`,
-    remedy: "Check its power, its network and its agent. Waiting loses no data. Read docs/recover/losing-a-host.md before you give it up.",
+    remedy:
+      "Check its power, its network and its agent. Its volumes wait for it, except those of services with onHostLoss: recover. " +
+      "Read docs/recover/losing-a-host.md before you give it up.",
     commands: [],
   };
 }

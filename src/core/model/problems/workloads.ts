@@ -15,6 +15,7 @@ export interface ProblemList {
 const VOLUME_RULES: Readonly<Record<ProtectionWarning["code"], readonly [kind: ProblemKind, title: (id: string) => string]>> = {
   copy_missing: ["copy", (id) => `The copy of ${id} is overdue`],
   copy_old: ["copy", (id) => `The copy of ${id} is overdue`],
+  copy_unreachable: ["copy", (id) => `The copy of ${id} is out of reach`],
   backup_failed: ["backup", (id) => `The backup of ${id} has failed`],
   backup_old: ["backup", (id) => `The backup of ${id} is overdue`],
   diverged: ["diverged", (id) => `Replaced data of ${id} is still kept`],

@@ -1,4 +1,4 @@
-/** The endpoints for the standby copies of a service's volumes. A move or a recovery needs the right to change the service. */
+/** The endpoints for the standby copies of a service's volumes. A move, a recovery or a purge needs the right to change the service. */
 import { randomUUID } from "node:crypto";
 import { type ApiRequest, MesarchError, type User } from "../../../sdk/index.ts";
 import { documentOf } from "../../common/documents/document.ts";
@@ -16,6 +16,13 @@ export const copyRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/copies/*": async (context, { user }, name) => {
     const { id } = await visibleService(context, user, name);
     return jsonList(context.services.queries.copies(id));
+  },
+  "DELETE /mesarch/v1/copies/*": async (context, request, name) => {
+    const [{ index }, host = ""] = [readTarget(request), textOf(request, "host")];
+    const { id, confirm } = await authorize(context, request.user, name, undefined);
+    confirm();
+    await context.services.purgeCopy(id, index, host);
+    return { status: 204 };
   },
   "POST /mesarch/v1/move/*": async (context, request, name) => {
     const wanted = { ...readTarget(request), to: textOf(request, "to") };

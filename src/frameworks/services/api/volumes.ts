@@ -34,12 +34,13 @@ export const volumeRoutes: Routes<ApiContext> = {
     await context.services.beginImport(await changeable(context, user, name), query.get("volume") ?? "");
     return { status: 204 };
   },
-  "POST /mesarch/v1/accept/*": async (context, { user, query }, name) => {
+  "POST /mesarch/v1/accept/*": async (context, request, name) => {
+    const { user, query } = request;
     const index = query.get("index");
     if (index !== null && !/^\d{1,9}$/.test(index)) throw new MesarchError("invalid", "the index must be a whole number");
     const id = await changeable(context, user, name);
-    const author = user.principal || undefined;
-    return json({ accepted: await context.services.accept(id, index === null ? undefined : Number(index), { author }) });
+    const options = { author: user.principal || undefined, isHostOff: flag(request, "hostIsOff") };
+    return json({ accepted: await context.services.accept(id, index === null ? undefined : Number(index), options) });
   },
 };
 

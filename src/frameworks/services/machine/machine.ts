@@ -5,6 +5,7 @@ import { drainTracker } from "../../common/tracking.ts";
 import type { ServicesEvent } from "../views.ts";
 import { prepareCopies } from "./volumes/copies/copy-offers.ts";
 import { holdDrains } from "./volumes/copies/drains.ts";
+import { followInventory, repeatQuestion } from "./volumes/copies/inventory.ts";
 import { requestSeal } from "./volumes/copies/kept-sets.ts";
 import { noteRenewal } from "./volumes/copies/leases.ts";
 import { followSetHosts } from "./volumes/copies/review.ts";
@@ -77,6 +78,7 @@ const deadlineHandlers: Readonly<Record<string, DeadlineHandler>> = {
   rebalance,
   oneOff: expireOneOff,
   seal: requestSeal,
+  inventory: repeatQuestion,
   hold: reviewHold,
   holdSweep: sweepHolds,
 };
@@ -144,6 +146,7 @@ export class ServicesMachine {
     if (event.type === "update") beginHold(state, event.status);
     for (const feature of state.features) feature.handle?.(state, event);
     followSetHosts(state, event);
+    followInventory(state, event);
     if (event.type === "inverseOffers") for (const offer of event.offers) receiveInverseOffer(state, offer);
     else if (event.type === "inverseOfferRescinded") rescindInverseOffer(state, event.offerId);
     else if (event.type === "offers")

@@ -237,8 +237,8 @@ export interface OrphanRecord {
   readonly hasKeptRoute?: true | undefined;
   /** Its volume was recorded as lost, which must not be repeated after the owner has accepted that. */
   readonly isLossRecorded?: true | undefined;
-  /** Its index has switched back to an earlier volume of the same data, which is not written until the orphan has ended. */
-  readonly isAwaited?: true | undefined;
+  /** An operator has stated that its host is off, so other instances of its data do not wait for its end. */
+  readonly isOff?: true | undefined;
   /** The record only remembers its volume. A release up to 0.4.0 reconciles the task, and then deletes the record. */
   readonly hasEnded?: true | undefined;
 }
@@ -260,7 +260,7 @@ export interface OrphanLaunch {
   /** Set if it has persistent volumes. */
   readonly volumeToken?: string;
   /** From its `write` instruction, if it has one. */
-  readonly set?: Pick<SetRecord, "lineage" | "generation" | "from">;
+  readonly set?: Pick<SetRecord, "lineage">;
 }
 
 export type OrphanPort = Omit<InstancePort, "servicePort">;

@@ -1,4 +1,4 @@
-/** The commands that move and recover an instance. Each throws `MesarchError` before it changes anything. The caller checks permissions. */
+/** The commands that move and recover an instance, and that free a copy. Each throws `MesarchError` before it changes anything. The caller checks permissions. */
 import type { SnapshotId } from "../../../../core/model/copy-tasks.ts";
 import { MesarchError } from "../../../../sdk/index.ts";
 import type { MoveRequest, RecoverRequest, TransferView } from "../../copy-views.ts";
@@ -9,23 +9,28 @@ import { change } from "../changes/commit.ts";
 import { liveService } from "./commands.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
 import { isWriter } from "../volumes/copies/copy-state.ts";
+import { requireInventory } from "../volumes/copies/gate.ts";
 import { divergedOf, recoveryStep, transferView } from "../volumes/copies/index-views.ts";
 import { lostSince } from "../volumes/copies/promotion.ts";
 import { pinSeed } from "../volumes/copies/seeds.ts";
 import type { CopyRecord, Transfer, Writer } from "../volumes/copies/set-records.ts";
+import { dropCopy } from "../volumes/copies/set-updates.ts";
 import {
   addressOf,
   byNewest,
+  isAgentAway,
   isCopyAvailable,
   isCopyAway,
   isTransferring,
-  isVerified,
+  isGood,
+  isSound,
   isWriterAway,
   newestOf,
   volumeOf,
 } from "../volumes/copies/sets.ts";
-import { beginTransfer, endTransfer } from "../volumes/copies/transfer-log.ts";
+import { beginTransfer, endTransfer, recordTransferEvent } from "../volumes/copies/transfer-log.ts";
 import { forgetWaiting } from "../volumes/copies/transfers.ts";
+import { MAX_RECORDED_COPIES } from "../volumes/copies/upkeep.ts";
 
 /** Each failed move to a new host can leave a copy behind until a good one is known. */
 const MAX_COPIES = 3;
@@ -76,10 +81,30 @@ export function recover(state: State, id: string, request: RecoverRequest, optio
   return transferView(transfer);
 }
 
+/** Destroys a copy that is kept beside a current one. */
+export function purgeCopy(state: State, id: string, index: number, host: string): void {
+  const service = liveService(state, id);
+  const writer = writerAt(service, index);
+  checkIdle(state, writer);
+  const copy = writer.set.copies.find((each) => each.host === host || each.agentId === host);
+  const remedy = `See mesarch data copies ${id}.`;
+  if (copy === undefined) throw new MesarchError("not_found", `instance ${index} of ${id} has no copy on ${host.slice(0, 256)}`, { remedy });
+  if (copy.isUnlisted === true && isAgentAway(state, copy.agentId)) {
+    throw conflict(`${copy.host} has not reported since etcd was restored, so it may have newer data`, "Wait for that host.");
+  }
+  const hasOther = !wantsCopy(currentVersion(service).app) || writer.set.copies.some((other) => other !== copy && isGood(state, writer, other));
+  const blocksStandIn = writer.set.copies.length >= MAX_RECORDED_COPIES;
+  if (!(hasOther || blocksStandIn) || !isSound(state, service, writer)) {
+    throw conflict(`the copy on ${copy.host} is still needed, because the instance or its other copy is out of service`, remedy);
+  }
+  recordTransferEvent(state, dropCopy(state, writer, copy), `the copy on ${copy.host} was purged`);
+}
+
 function moveCourse(state: State, writer: Writer, to: string | undefined): Course {
   const isNamed = ({ host, agentId }: Pick<CopyRecord, "host" | "agentId">): boolean => to === host || to === agentId;
   if (isNamed(writer)) throw conflict(`the instance is on ${writer.host} already`, "Name another host.");
   const { copies } = writer.set;
+  const present = copies.filter((each) => isCopyAvailable(state, each));
   const [copy] = copies.filter((each) => (to === undefined ? isCopyAvailable(state, each) : isNamed(each))).sort(byNewest);
   if (copy !== undefined) {
     if (!isCopyAvailable(state, copy)) throw unavailable(copy);
@@ -92,8 +117,11 @@ function moveCourse(state: State, writer: Writer, to: string | undefined): Cours
     throw new MesarchError("not_found", `there is no agent ${JSON.stringify(to.slice(0, 256))}`, { remedy: "See mesarch agent list." });
   const host = agent.hostname ?? to;
   if (agent.state !== "active") throw unavailable({ host });
-  if (copies.length >= MAX_COPIES)
-    throw conflict(`the instance has ${copies.length} copies already`, "Move it to one of them, or wait until one is current.");
+  if (present.length >= MAX_COPIES || copies.length >= MAX_RECORDED_COPIES)
+    throw conflict(
+      `the instance has ${copies.length} copies already`,
+      `Move it to one of them, or free one; see mesarch service status ${writer.serviceId}.`,
+    );
   return { reason: "move", stage: "copying", toHost: host, toAgentId: agent.agentId };
 }
 
@@ -128,6 +156,7 @@ function recoverAs(
   if (earlier?.id === requestId && existing!.record.owner.principal === owner.principal) return transferView(earlier);
   if (state.tree.has(id)) throw conflict(`${id} already exists`, "Use another id.");
   const writer = service.volumes.get(index);
+  requireInventory(state, writer);
   const copies = isWriter(writer) ? writer.set.copies.filter((copy) => !isCopyAway(state, copy)).sort(byNewest) : [];
   const writers = [...(isWriter(writer) && !isWriterAway(state, writer) ? [writer] : []), ...divergedOf(state, service, index)];
   const sources = [
@@ -171,12 +200,7 @@ function writerAt(service: Service, index: number): Writer {
 
 function checkIdle(state: State, writer: Writer, supersedes: boolean = false): void {
   const { serviceId: id, index } = writer;
-  if (!isVerified(state, writer)) {
-    throw conflict(
-      `etcd was restored, and no copy has confirmed that instance ${index} of ${id} still belongs on ${writer.host}`,
-      `Wait for the copy's host. If you know that it does, run mesarch data accept ${id} ${index}.`,
-    );
-  }
+  requireInventory(state, writer);
   if (writer.isImporting === true)
     throw conflict(`instance ${index} of ${id} is stopped for an import`, `Finish it with mesarch data accept ${id} ${index}.`);
   if (isTransferring(writer) && !supersedes)

@@ -4,10 +4,12 @@ import type { ChangeOptions, ChangeResult, RemovalView } from "../../views.ts";
 import { change } from "../changes/commit.ts";
 import { liveService, resetBackoff } from "./commands.ts";
 import { isWriter } from "../volumes/copies/copy-state.ts";
+import { requireInventory, requireUnused } from "../volumes/copies/gate.ts";
 import { awaySuccessorOf } from "../volumes/copies/kept-sets.ts";
-import { markVerified, stopWritingOrphans } from "../volumes/copies/restored-sets.ts";
-import { isLaunchHeld, isTransferring, isVerified, isWriterAway, launchedAt } from "../volumes/copies/sets.ts";
-import { forgetInstance, reviewInstance } from "../instances/instances.ts";
+import { type AcceptOptions, acceptWriter } from "./accept-writer.ts";
+import { isLaunchHeld, isTransferring, isWriterAway } from "../volumes/copies/sets.ts";
+import { declareOff } from "../volumes/copies/unrecorded-writers.ts";
+import { reviewInstance } from "../instances/instances.ts";
 import { keys } from "../records.ts";
 import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
@@ -45,7 +47,9 @@ export function restore(state: State, id: string, version: string, options: Chan
 
 /** Destroys the volumes of a removed service before they expire. */
 export function purge(state: State, id: string, version: string): void {
-  purgeRemoval(state, findRemoval(state, id, version));
+  const removal = findRemoval(state, id, version);
+  requireUnused(state, removal);
+  purgeRemoval(state, removal);
 }
 
 /**
@@ -55,7 +59,9 @@ export function purge(state: State, id: string, version: string): void {
  */
 export function wipe(state: State, id: string, volumeId: string, { keeps = false }: { readonly keeps?: boolean } = {}): RemovalView | undefined {
   const service = liveService(state, id);
-  const removal = giveUpVolume(state, service, indexOfVolume(service, volumeId), keeps);
+  const index = indexOfVolume(service, volumeId);
+  requireInventory(state, service.volumes.get(index));
+  const removal = giveUpVolume(state, service, index, keeps);
   resetBackoff(state, id);
   return removal && removalView(state, removal);
 }
@@ -77,14 +83,14 @@ export function switchVolumes(state: State, id: string, version: string, { force
     });
   }
   const current = service.volumes.get(setAside.index);
+  requireInventory(state, current);
   const isSuccessor = isWriter(current) && current.set.lineage === earlier.volumes.get(setAside.index)?.set?.lineage;
   if (isSuccessor && current.set.isGone !== true && isWriterAway(state, current) && force !== true) {
     throw new MesarchError("conflict", `${current.host} is out of contact, so instance ${setAside.index} of ${id} may still be running there`, {
       remedy: "Switch that host off, and add --force.",
     });
   }
-  if (isSuccessor && isWriterAway(state, current)) for (const instance of launchedAt(service, current.index)) forgetInstance(state, instance);
-  if (isSuccessor) stopWritingOrphans(state, current);
+  if (isSuccessor && isWriterAway(state, current)) declareOff(state, service, current, ({ agentId }) => agentId === current.agentId);
   const newer = switchBack(state, service, earlier);
   recordEvent(state, service, { kind: "move", message: "switched back to an earlier volume", indexes: [setAside.index] });
   return newer && removalView(state, newer);
@@ -94,6 +100,7 @@ export function switchVolumes(state: State, id: string, version: string, { force
 export function beginImport(state: State, id: string, volumeId: string): void {
   const service = liveService(state, id);
   const volume = service.volumes.get(indexOfVolume(service, volumeId))!;
+  requireInventory(state, volume);
   if (!isCreated(volume)) {
     throw new MesarchError("conflict", `the volume of ${id} is still being created`, { remedy: "Wait until its instance has started." });
   }
@@ -110,16 +117,12 @@ export function beginImport(state: State, id: string, volumeId: string): void {
  *
  * @param index default: all but those with an import, whose files may be incomplete.
  */
-export function accept(state: State, id: string, index: number | undefined, { author }: ChangeOptions): number[] {
+export function accept(state: State, id: string, index: number | undefined, { author, isHostOff }: AcceptOptions): number[] {
   const service = liveService(state, id);
   const candidates = index === undefined ? service.lostVolumes.keys().filter((each) => !isImporting(service, each)) : [index];
-  // After a restore of etcd, starting without the copy's report must be asked for by index.
-  const volume = index === undefined ? undefined : service.volumes.get(index);
-  const isUnverified = isWriter(volume) && !isVerified(state, volume);
-  if (isUnverified) markVerified(state, service, volume);
-  const accepted = [...candidates]
-    .filter((each) => isUnverified || service.lostVolumes.has(each) || isImporting(service, each))
-    .sort((a, b) => a - b);
+  // After a restore of etcd, starting without the report of a host must be asked for by index.
+  const wasInDoubt = index !== undefined && acceptWriter(state, service, index, { author, isHostOff });
+  const accepted = [...candidates].filter((each) => wasInDoubt || service.lostVolumes.has(each) || isImporting(service, each)).sort((a, b) => a - b);
   for (const each of accepted) {
     forgetLoss(state, service, each);
     if (isImporting(service, each)) saveVolume(state, service, { ...service.volumes.get(each)!, isImporting: undefined });

@@ -27,7 +27,7 @@ export function orphanLaunchOf({ record, agentAddress }: Pick<TaskView, "record"
     ...(labelOf(task, IMAGE_HEALTH_CHECK_LABEL) !== undefined && { usesImageCheck: true }),
     ...(labelOf(task, HELD_LABEL) !== undefined && { wasHeld: true }),
     ...(volumeId !== undefined && { volumeToken: volumeId.slice(0, volumeId.lastIndexOf("-")) }),
-    ...(write && { set: { lineage: write.lineage, generation: write.generation, from: write.from } }),
+    ...(write && { set: { lineage: write.lineage } }),
   };
 }
 

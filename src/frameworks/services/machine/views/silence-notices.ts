@@ -40,14 +40,15 @@ export function silenceNotices(state: State, service: Service): Notice[] {
   return notices;
 }
 
-function outlookOf({ settings, isStoreFull, now, instances }: State, { service, record, silence }: Instance, isBeyondLimit: boolean): string {
+function outlookOf(state: State, { service, record, silence }: Instance, isBeyondLimit: boolean): string {
+  const { settings, isStoreFull, now, instances } = state;
   if (record.stopReason !== undefined) return "the instance stops when the agent returns";
   if (record.isReplaced === true) return "another instance takes over the index";
   const holder = instances.byTaskId.get(record.holderTaskId ?? "");
-  if (holder !== undefined) return `no replacement starts, because ${outlookOfHolder(holder.service)}`;
+  if (holder !== undefined) return `no replacement starts, because ${outlookOfHolder(state, holder.service)}`;
   const exclusivity = exclusivityOf(service);
   const volume = service.volumes.get(record.index);
-  const advice = volume && recoveryAdvice(service, volume);
+  const advice = volume && recoveryAdvice(state, service, volume);
   if (advice !== undefined) return `the instance continues with all its data if the host returns. ${advice}`;
   if (exclusivity !== undefined) return NOT_REPLACED[exclusivity];
   if (isBeyondLimit) {

@@ -12,6 +12,7 @@ import { uncountLocations } from "../placement/placement.ts";
 import { keys, type VolumeRecord } from "../records.ts";
 import type { State } from "../state.ts";
 import { recordEvent } from "../history/history.ts";
+import { askAboutAgent, probedAgentOf } from "./agent-probes.ts";
 import { hasData } from "./lifecycle.ts";
 import { recordLoss } from "./losses.ts";
 import { purgeRemoval } from "./removals.ts";
@@ -19,8 +20,6 @@ import { endRetentions } from "./retention.ts";
 import { persistenceId } from "./volume-resources.ts";
 import { detachVolume, endRelease, retireCopies } from "./volumes.ts";
 
-/** No instance has such an id, because the id of a service has no capitals. */
-const PROBE_PREFIX = "AgentProbe.";
 /** Most instances get their offer before this. */
 const FIRST_PROBE_MS = 1_000;
 const PROBE_INTERVAL_MS = 10_000;
@@ -48,15 +47,15 @@ export function probeWhileWaiting(state: State, agentId: string): void {
 export function probeAgent(state: State, agentId: string): void {
   if (state.volumes.byAgent.get(agentId).size + state.volumes.releasesByAgent.get(agentId).size + state.copies.byAgent.get(agentId).size === 0)
     return;
-  state.calls.push({ type: "reconcile", tasks: [{ taskId: `${PROBE_PREFIX}${agentId}`, agentId }] });
+  askAboutAgent(state, agentId);
 }
 
-export function isProbeAnswer({ taskId }: TaskStatus): boolean {
-  return taskId?.value?.startsWith(PROBE_PREFIX) === true;
+export function isProbeAnswer(status: TaskStatus): boolean {
+  return probedAgentOf(status) !== undefined;
 }
 
 export function receiveProbeAnswer(state: State, status: TaskStatus): void {
-  const agentId = status.taskId!.value!.slice(PROBE_PREFIX.length);
+  const agentId = probedAgentOf(status)!;
   if (status.state === TaskState.TASK_GONE_BY_OPERATOR) return forgetVolumesOn(state, agentId);
   const agent = status.state === TaskState.TASK_UNREACHABLE ? "unreachable" : status.state === TaskState.TASK_UNKNOWN ? "unknown" : undefined;
   for (const { volumeWait } of waitingOn(state, agentId)) volumeWait!.agent = agent;

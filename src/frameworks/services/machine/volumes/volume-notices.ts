@@ -1,6 +1,8 @@
 /** Explains what the owner of a service must know or decide about its volumes. */
 import type { Notice } from "../../views.ts";
 import { currentVersion, type Service, type State } from "../state.ts";
+import { extraCopyNotices } from "./copies/extra-copies.ts";
+import { isDiverged } from "./copies/index-views.ts";
 import { indexesAwaitingOwner, isImporting } from "./losses.ts";
 import { expiryOf } from "./removals.ts";
 import { unmetConstraints } from "./volume-constraints.ts";
@@ -9,7 +11,12 @@ import { persistenceId } from "./volume-resources.ts";
 const MAX_KEPT_NOTICES = 10;
 
 export function volumeNotices(state: State, service: Service): Notice[] {
-  return [...ownerNotices(service), ...keptNotices(state, service), ...unmetConstraints(service, currentVersion(service).app)];
+  return [
+    ...ownerNotices(service),
+    ...keptNotices(state, service),
+    ...extraCopyNotices(state, service),
+    ...unmetConstraints(service, currentVersion(service).app),
+  ];
 }
 
 function ownerNotices(service: Service): Notice[] {
@@ -40,7 +47,7 @@ function keptNotices(state: State, { record: { id, owner } }: Service): Notice[]
   const removals = state.volumes.removalsById.get(id).values();
   const own = removals.filter(({ record }) => record.setAside !== undefined && record.owner.principal === owner.principal);
   // protection.ts warns of diverged data.
-  const others = own.filter(({ record, volumes }) => volumes.get(record.setAside!.index)?.set?.isSealed !== true);
+  const others = own.filter(({ record, volumes }) => !isDiverged(state, volumes.get(record.setAside!.index)));
   return Array.from(others.take(MAX_KEPT_NOTICES), ({ record, volumes }): Notice => {
     const { index, awaitsHost, untilPurged } = record.setAside!;
     const expiry = expiryOf(state, record);

@@ -26,6 +26,10 @@ export function persistenceId({ token }: VolumeRecord, position: number): string
   return `${token}-${position}`;
 }
 
+export function tokenOf(volumeId: string): string {
+  return volumeId.slice(0, volumeId.lastIndexOf("-"));
+}
+
 /** The volumes as a task of `app` mounts them. */
 export function volumeResources(record: VolumeRecord, app: App): Resource[] {
   const modes = new Map(persistentVolumes(app).map(({ containerPath, mode }) => [containerPath, mode]));

@@ -1,6 +1,7 @@
 /** Compares offers with the volumes that instances wait for. The offers decide, because operators can resize and destroy volumes too. */
 import { type Offer, sameContent } from "../../../../sdk/index.ts";
 import { recoveryAdvice } from "./copies/index-views.ts";
+import { orphansOn } from "./copies/sets.ts";
 import type { Instance } from "../instances/instance-state.ts";
 import { requestOffer } from "../tasks/launches.ts";
 import type { State } from "../state.ts";
@@ -45,10 +46,13 @@ export function volumeProblem(state: State, { service, record, phase, volumeWait
   if (host === undefined || (phase !== "waiting" && phase !== "unreachable")) return undefined;
   const wipe = `mesarch data wipe ${record.serviceId} ${record.index}`;
   const advice =
-    recoveryAdvice(service, service.volumes.get(record.index)!) ?? `To keep that volume, but start empty elsewhere now, run ${wipe} --keep`;
+    recoveryAdvice(state, service, service.volumes.get(record.index)!) ?? `To keep that volume, but start empty elsewhere now, run ${wipe} --keep`;
   const remedy = `It continues with its data when that host returns. ${advice}`;
   if (phase === "unreachable" || volumeWait?.agent === "unreachable") return `waiting for its volume on ${host}, which is unreachable. ${remedy}`;
   if (volumeWait?.agent === "unknown") return `its volume is on ${host}, whose agent the masters no longer know. ${remedy}`;
   if (state.now - (volumeWait?.absentSince ?? Infinity) < ABSENCE_MS) return undefined;
-  return `its volume on ${host} was destroyed, or another task is using it; see mesarch volume list. Wait for that task, or start empty with ${wipe}`;
+  if (orphansOn(state, service.volumes.get(record.index)!).length > 0) {
+    return `an instance from before the restore of etcd still runs on its volume on ${host}. That instance is replaced, and its data is kept`;
+  }
+  return `its volume on ${host} was destroyed, or another task is using it; see mesarch volume list. Wait for that task, or start empty with ${wipe} --keep`;
 }

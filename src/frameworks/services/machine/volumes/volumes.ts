@@ -2,7 +2,7 @@
  * The life of the volumes of an index: stored, then created with the first launch, confirmed when a task starts, kept for a time after
  * its service is removed, and finally retired and destroyed.
  *
- * Only a retired record leads to a DESTROY. An unknown volume is left alone, because a restored backup may lack its record.
+ * Only a retired record, or the proof that a copy is surplus, leads to a DESTROY. An unknown volume is left alone, because a restored backup may lack its record.
  */
 import type { Offer } from "../../../../sdk/index.ts";
 import { isWriter } from "./copies/copy-state.ts";
@@ -162,6 +162,9 @@ export function endRelease(state: State, token: string): void {
 /** Call it before the writer itself is retired. */
 export function retireCopies(state: State, volume: VolumeRecord): void {
   if (!isWriter(volume)) return;
-  for (const each of [volume, ...volume.set.copies]) endWatch(state, each);
+  for (const each of [volume, ...volume.set.copies]) {
+    endWatch(state, each);
+    state.copies.inventory.forget(volume.set.lineage, each.token);
+  }
   for (const copy of copyVolumes(volume)) retireRecord(state, copy);
 }

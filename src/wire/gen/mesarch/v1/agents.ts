@@ -419,7 +419,11 @@ export interface ExecutorMessage {
   executorId: string;
   data: Uint8Array;
   /** Present in all parts of a message that one of these does not hold. */
-  part?: Part | undefined;
+  part?:
+    | Part
+    | undefined;
+  /** The framework's principal, which is empty if it has none. Only in a request for the agent's volume sets (21.7). */
+  principal?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2894,7 +2898,13 @@ export const ResendUpdates: MessageFns<ResendUpdates> = {
 };
 
 function createBaseExecutorMessage(): ExecutorMessage {
-  return { frameworkId: "", executorId: "", data: NO_BYTES, part: undefined };
+  return {
+    frameworkId: "",
+    executorId: "",
+    data: NO_BYTES,
+    part: undefined,
+    principal: undefined,
+  };
 }
 
 export const ExecutorMessage: MessageFns<ExecutorMessage> = {
@@ -2910,6 +2920,9 @@ export const ExecutorMessage: MessageFns<ExecutorMessage> = {
     }
     if (message.part !== undefined) {
       Part.encode(message.part, writer.uint32(34).fork()).join();
+    }
+    if (message.principal !== undefined) {
+      writer.uint32(42).string(message.principal);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2943,6 +2956,11 @@ export const ExecutorMessage: MessageFns<ExecutorMessage> = {
             message.part = Part.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 42) break;
+            message.principal = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2962,6 +2980,7 @@ export const ExecutorMessage: MessageFns<ExecutorMessage> = {
     message.executorId = object.executorId ?? "";
     message.data = object.data ?? NO_BYTES;
     message.part = (object.part !== undefined && object.part !== null) ? Part.fromPartial(object.part) : undefined;
+    message.principal = object.principal ?? undefined;
     return message;
   },
 };

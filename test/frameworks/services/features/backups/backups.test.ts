@@ -157,6 +157,18 @@ test("a failure is explained and retried with a backoff, and a request does not 
   t.like(cluster.backups, { state: "current", problem: undefined, activity: undefined });
 });
 
+test("an unrelated change of the definition does not hide a failed backup, which is repeated immediately", (t) => {
+  const cluster = BackupCluster.backedUp();
+  cluster.finish("backup", 1);
+  const { problem } = cluster.backups;
+  cluster.apply(definition({}, { labels: { unrelated: "change" } }), { force: true });
+  t.deepEqual([cluster.backups.problem, protectionOf(cluster.service())[0].warnings[0].code], [problem, "backup_failed"]);
+  cluster.run(2 * SECOND);
+  t.is(cluster.restic("backup").length, 1);
+  cluster.finish("backup");
+  t.is(cluster.backups.problem, undefined);
+});
+
 test("a backup whose retention has failed counts, is reported, and is not repeated", (t) => {
   const cluster = new BackupCluster();
   cluster.apply(definition());

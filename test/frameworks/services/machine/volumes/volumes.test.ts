@@ -168,7 +168,7 @@ test("the status names the command for a destroyed volume, and repeating it dest
   const volume = idleVolume(cluster);
   cluster.operate(cluster.agents[0]!, destroyVolumeOperation(volume));
   act(cluster, commands.scale, 1);
-  t.regex(cluster.service().waiting[0]!.message, /was destroyed.*mesarch data wipe \/web 0$/);
+  t.regex(cluster.service().waiting[0]!.message, /was destroyed.*mesarch data wipe \/web 0 --keep$/);
   act(cluster, wipe, volume.disk.persistence.id);
   t.is(cluster.service().status, "running");
   t.throws(() => act(cluster, wipe, volume.disk.persistence.id), { code: "not_found" });

@@ -67,6 +67,8 @@ export interface BackupTask {
 
 /** The latest task that has ended. */
 export interface Attempt extends BackupAttemptView, Pick<BackupTask, "token" | "version"> {
+  /** Releases up to 0.5.0 do not store it. */
+  readonly repository?: string | undefined;
   /** How many in a row have failed. */
   readonly failures: number;
 }

@@ -168,7 +168,7 @@ export function endTask(state: State, entry: IndexBackups, { isSuccess, problem,
   if (action === "restore" && !isWanted) return updateBackups(state, entry, { task: undefined });
   const failures = isSuccess ? 0 : (record.attempt?.failures ?? 0) + 1;
   const launched = waiting === undefined ? taskId : undefined;
-  const attempt = { action, taskId: launched, token, version, startedAt, endedAt: state.now, isSuccess, problem, failures };
+  const attempt = { action, taskId: launched, token, version, repository, startedAt, endedAt: state.now, isSuccess, problem, failures };
   const note = (message: string): void => recordEvent(state, service, { kind: "move", message, indexes: [index], taskId: launched });
   if (problem !== undefined) note(isSuccess ? problem : `the ${action} failed: ${problem}`);
   if (action === "backup") {

@@ -40,7 +40,7 @@ function indexView(state: State, entry: IndexBackups): IndexBackupsView {
   const isLongWait = entry.waiting !== undefined && state.now - entry.waiting.startedAt >= QUIET_WAIT_MS;
   const check = checkOf(entry);
   const damage = check?.isDamaged === true ? backupProblemOf(EXIT.damaged) : undefined;
-  const { token: _token, version: _version, failures: _failures, ...lastAttempt } = attempt ?? {};
+  const { token: _token, version: _version, repository: _repository, failures: _failures, ...lastAttempt } = attempt ?? {};
   return {
     index,
     state: success === undefined ? "missing" : isOld ? "old" : "current",

@@ -30,7 +30,7 @@ export function obstacleOf(state: State, { service, record }: IndexBackups): Obs
   if (volume.set.isGone === true || isWriterAway(state, volume)) return { message: `its host ${volume.host} is out of contact` };
   if (isTransferring(volume) || volume.set.from !== undefined) return { message: "it is being moved or recovered", isBrief: true };
   if (state.placement.vacatedAgents.has(volume.agentId)) return { message: `its host ${volume.host} is being drained` };
-  if (!isVerified(state, volume)) return { message: "its copy has not reported since the restore of etcd", isBrief: true };
+  if (!isVerified(state, volume)) return { message: "its newest data has not been found since the restore of etcd" };
   if (volume.set.address !== undefined) return undefined;
   if (volume.set.problem !== undefined) return { message: volume.set.problem.message };
   return service.instances.get(volume.set.launch?.taskId ?? "")?.phase === "running"
@@ -44,16 +44,17 @@ export function successOf({ service, record: { index, success } }: IndexBackups)
   return isCurrent ? success : undefined;
 }
 
-/** The latest attempt, unless the volumes have changed since. A new definition may have corrected a failure, so it hides that too. */
+/** The latest attempt, unless the volumes or the repository have changed since. */
 export function attemptOf({ service, record: { index, attempt } }: IndexBackups): Attempt | undefined {
-  const isCurrent = attempt?.token === service.volumes.get(index)?.token && attempt?.version === service.record.version;
-  return isCurrent ? attempt : undefined;
+  const isOtherRepository = attempt?.repository !== undefined && attempt.repository !== backupOf(service)?.repository;
+  return attempt?.token === service.volumes.get(index)?.token && !isOtherRepository ? attempt : undefined;
 }
 
-/** When the latest attempt is repeated, if it has failed. */
+/** When the latest attempt is repeated, if it has failed. A new definition may have corrected the failure, so it is tried immediately. */
 export function retryAt(entry: IndexBackups): number | undefined {
   const attempt = attemptOf(entry);
   if (attempt?.isSuccess !== false) return undefined;
+  if (attempt.version !== entry.service.record.version) return attempt.endedAt;
   return attempt.endedAt + backoffMs(attempt.failures - 1, FIRST_RETRY_MS, MAX_RETRY_MS[attempt.action]);
 }
 

@@ -6,6 +6,7 @@ import { isStateful } from "../../../definitions/app.ts";
 import { predatesRestore } from "../../../machine/instances/task-ids.ts";
 import { currentVersion, type Service, type State } from "../../../machine/state.ts";
 import { recordEvent } from "../../../machine/history/history.ts";
+import { awaitsInventory } from "../../../machine/volumes/copies/sets.ts";
 import { hasData, stageOf } from "../../../machine/volumes/lifecycle.ts";
 import { giveUpVolume } from "../../../machine/volumes/set-aside.ts";
 import { BackupState, type IndexBackups } from "./backup-state.ts";
@@ -33,6 +34,7 @@ export function advanceRestore(state: State, entry: IndexBackups, isWanted: bool
   // The restore may have finished after etcd was backed up, and the instance may have written since. Only the owner can know.
   if (predatesRestore(state, restore.id)) return;
   const volume = service.volumes.get(index);
+  if (volume !== undefined && awaitsInventory(state, volume)) return;
   if (restore.replaces !== undefined) {
     if (volume?.token === restore.replaces) giveUpVolume(state, service, index, hasData(volume) || predatesRestore(state, volume.token));
     return updateBackups(state, entry, { restore: { ...restore, replaces: undefined } });

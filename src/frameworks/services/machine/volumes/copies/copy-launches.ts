@@ -1,4 +1,5 @@
 /** Keeps the task of each copy equal to the one that is wanted. */
+import { MAX_FOLLOWERS } from "../../../../../core/copies/serving.ts";
 import type { CopyInstruction } from "../../../../../core/model/copy-tasks.ts";
 import { forOwner, type LaunchContext, type LaunchPlan, type Resource } from "../../../../../sdk/index.ts";
 import { forOffers } from "../../../../common/placement/rule.ts";
@@ -16,16 +17,31 @@ import { imageRequestFor, imagesKeyOf, needsOtherImages } from "./copy-images.ts
 import { isPinned } from "./seeds.ts";
 import type { CopyRecord, CopyTask, SetRecord, Writer } from "./set-records.ts";
 import { updateCopy } from "./set-updates.ts";
-import { addressOf, COPY_AMOUNTS, historyStart, isCopyAway, isDue, isTransferring, isVerified, numberAfter, targetOf, volumeOf } from "./sets.ts";
+import {
+  addressOf,
+  byHistory,
+  COPY_AMOUNTS,
+  copyOf,
+  historyStart,
+  isCopyAway,
+  isDue,
+  isGood,
+  isTransferring,
+  isVerified,
+  numberAfter,
+  setNameOf,
+  targetOf,
+  volumeOf,
+} from "./sets.ts";
 import { wasLeftBehind } from "./snapshot-times.ts";
 import { dropWaiting, requestCopyTask } from "./task-slots.ts";
 
-/** `offers` launches nothing. It keeps the offers coming, with which copy-offers.ts reserves room. `renew` follows without rounds. */
+/** `offers` launches nothing. It keeps the offers coming, with which copy-offers.ts reserves room or destroys the copy. `renew` follows without rounds. */
 type Purpose = "follow" | "renew" | "sync" | "handover" | "offers";
 
 /** The interval while a move waits for a recent round. */
 const SYNC_SECONDS = 5;
-/** For a copy that only has to report after a restore of etcd. */
+/** For a handover that is still running when the definition drops its copy. */
 const FALLBACK_SETTINGS = { everySeconds: 60, keep: { hourly: 168, daily: 366 } } as const;
 
 export function reviewCopyTask(state: State, service: Service, writer: Writer, copy: CopyRecord): void {
@@ -65,7 +81,9 @@ export function reviewCopyTask(state: State, service: Service, writer: Writer, c
   /** An offer can arrive between a change and the next review. */
   function isStillWanted(): boolean {
     const [current, latest] = [state.copies.writers.get(copy.token)!, currentVersion(service).app];
-    return purposeOf(state, latest, current, copy) === purpose && signatureOf(state, latest, current, copy.token, purpose!) === signature;
+    const recorded = copyOf(current, copy.token)!;
+    if (!isVerified(state, current)) return false;
+    return purposeOf(state, latest, current, recorded) === purpose && signatureOf(state, latest, current, copy.token, purpose!) === signature;
   }
 }
 
@@ -90,7 +108,7 @@ export function newTask(
   const instruction: CopyInstruction =
     purpose === "handover"
       ? { ...common, action: "handover" }
-      : { ...common, action: "follow", everySeconds: seconds, keep, leaseSerial, isPaused, images };
+      : { ...common, action: "follow", name: setNameOf(writer), everySeconds: seconds, keep, leaseSerial, isPaused, images };
   const signature = signatureOf(state, app, writer, token, purpose);
   const task = { taskId, action: instruction.action, signature, generation, leaseSerial, launchedAt: state.now, origin: originOf(offer), rounds: 0 };
   return { task: { ...task, imagesKey }, instruction, credentials, serials: { lastSerial: leaseSerial ?? lastSerial } };
@@ -118,7 +136,8 @@ function taskResources(volume: VolumeRecord, app: App): Resource[] {
 function purposeOf(state: State, app: App, writer: Writer, copy: CopyRecord): Purpose | undefined {
   const { transfer, address, from, isGone } = writer.set;
   if (state.placement.vacatedAgents.has(copy.agentId) || address === undefined) return undefined;
-  if (!isVerified(state, writer)) return "follow";
+  if (copy.isUnlisted === true) return undefined;
+  if (copy.isSurplus === true) return "offers";
   if (isTransferring(writer)) {
     const isTarget = copy.token === targetOf(writer)?.token;
     if (isTarget && transfer!.stage === "reserving") return "offers";
@@ -127,6 +146,9 @@ function purposeOf(state: State, app: App, writer: Writer, copy: CopyRecord): Pu
     if (["fencing", "stopping", "handover"].includes(transfer!.stage)) return undefined;
   }
   if (!wantsCopy(app) || from !== undefined || isGone === true || writer.isImporting === true) return undefined;
+  // The writer keeps a common snapshot only for so many copies, and would send the others everything in each round.
+  const better = writer.set.copies.filter((other) => other.token !== copy.token && isGood(state, writer, other) && byHistory(other, copy) < 0);
+  if (better.length >= MAX_FOLLOWERS) return undefined;
   if (!isPinned(state, writer)) return "follow";
   return isRenewer(state, writer, copy.token) ? "renew" : undefined;
 }
@@ -134,7 +156,7 @@ function purposeOf(state: State, app: App, writer: Writer, copy: CopyRecord): Pu
 /** The writer refuses a task whose serial is not the highest, so only one copy gets serials: the one that stays if there are two. */
 function isRenewer(state: State, { set }: Writer, token: string): boolean {
   const present = set.copies.filter((copy) => !isCopyAway(state, copy));
-  // A copy that is kept for its replaced data may be out of service for ever.
+  // A copy that is kept for its data may be out of service for ever.
   const [first] = present.sort((a, b) => Number(wasLeftBehind(a)) - Number(wasLeftBehind(b)) || historyStart(a) - historyStart(b));
   return set.launch?.leaseSeconds !== undefined && (first ?? set.copies[0] ?? { token }).token === token;
 }
@@ -145,6 +167,6 @@ function signatureOf(state: State, app: App, writer: Writer, token: string, purp
   const { everySeconds, keep } = app.durability ?? FALLBACK_SETTINGS;
   const sizes = persistentVolumes(app).map(({ persistent }) => persistent.size);
   const details =
-    purpose === "follow" || purpose === "renew" ? [everySeconds, keep.hourly, keep.daily, isRenewer(state, writer, token), ...sizes] : [transfer!.id];
+    purpose === "follow" || purpose === "renew" ? [everySeconds, keep.hourly, keep.daily, isRenewer(state, writer, token), ...sizes] : [transfer?.id];
   return [purpose, currentLineage(state), generation, writer.token, address, ...details].join(" ");
 }

@@ -1,4 +1,4 @@
-/** Adjusts the reservation of a copy between two of its tasks: it grows the volumes, reserves room for the instance, or releases that room. */
+/** Adjusts the reservation of a copy between two of its tasks: it grows the volumes, reserves or releases room for the instance, or destroys them. */
 import { type Offer, type Offer_Operation, OfferPool, ResourceRequest, sameContent, unreserveOperation } from "../../../../../sdk/index.ts";
 import { scalarsOf } from "../../../../common/task-parts.ts";
 import type { App } from "../../../definitions/app.ts";
@@ -6,11 +6,12 @@ import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import { portKey } from "../peers.ts";
 import { needsGrowth, planReservation } from "../reservation-plan.ts";
-import { offeredFor, reservedPorts, reservedScalar } from "../volume-resources.ts";
+import { offeredFor, offeredVolumes, releaseOperations, reservedPorts, reservedScalar } from "../volume-resources.ts";
 import { constraintProblem } from "./copy-placement.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
-import { updateCopy } from "./set-updates.ts";
+import { dropCopy, updateCopy } from "./set-updates.ts";
 import { COPY_AMOUNTS, copyOf, isTransferring, isVerified, sizedFor, targetOf, volumeOf, wakeSet } from "./sets.ts";
+import { isContained } from "./surplus.ts";
 import { dropWaiting } from "./task-slots.ts";
 import { noteRoom } from "./transfers.ts";
 
@@ -23,7 +24,8 @@ export function prepareCopies(state: State, offer: Offer): boolean {
     const writer = state.copies.writers.get(token)!;
     const [service, copy] = [state.services.get(writer.serviceId), copyOf(writer, token)];
     if (service === undefined || copy === undefined || copy.task !== undefined || writer.role !== offer.allocationInfo?.role) continue;
-    const operations = prepare(state, service, writer, copy, offer);
+    if (!isVerified(state, writer) || copy.isUnlisted === true) continue;
+    const operations = (copy.isSurplus === true ? destroy : prepare)(state, service, writer, copy, offer);
     const watch = state.copies.watch(token);
     if (operations.length === 0 || state.now < watch.operateAt) continue;
     watch.operateAt = state.now + RETRY_MS;
@@ -33,9 +35,20 @@ export function prepareCopies(state: State, offer: Offer): boolean {
   return false;
 }
 
+/** The proof is repeated for each attempt, so an earlier decision destroys nothing (21.12). */
+function destroy(state: State, service: Service, writer: Writer, copy: CopyRecord, offer: Offer): Offer_Operation[] {
+  const volume = { ...volumeOf(writer, copy), isRetired: true };
+  const isProven = isContained(state, service, writer, copy);
+  const exists = offeredVolumes(volume, offer) !== undefined;
+  if (isProven && exists) return releaseOperations(volume, offer, true);
+  if (isProven) dropCopy(state, writer, copy);
+  else if (exists) updateCopy(state, writer, copy.token, { isSurplus: undefined });
+  return [];
+}
+
 function prepare(state: State, service: Service, writer: Writer, copy: CopyRecord, offer: Offer): Offer_Operation[] {
   const app = sizedFor(currentVersion(service).app, writer);
-  const isTarget = isVerified(state, writer) && isTransferring(writer) && targetOf(writer) === copy;
+  const isTarget = isTransferring(writer) && targetOf(writer) === copy;
   if (isTarget && writer.set.transfer!.stage !== "reserving") return [];
   const wanted = isTarget ? roomFor(app, writer, copy) : { amounts: COPY_AMOUNTS, ports: undefined };
   const scalars = { cpus: 0, mem: 0, disk: 0, gpus: 0, ...wanted.amounts };

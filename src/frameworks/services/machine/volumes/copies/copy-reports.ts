@@ -4,13 +4,12 @@ import type { CopyReport } from "../../../../../core/model/copy-tasks.ts";
 import { showsNoRecord } from "../../../../../core/model/reconciliation.ts";
 import { sameContent, type TaskChange, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
 import { backoffMs } from "../../../../../util/base/backoff.ts";
-import { currentLineage, parseCopyTaskId, predatesRestore } from "../../instances/task-ids.ts";
+import { parseCopyTaskId, predatesRestore } from "../../instances/task-ids.ts";
 import type { State } from "../../state.ts";
 import { applySealEnd } from "./kept-sets.ts";
-import { adoptReported } from "./restored-sets.ts";
 import type { CopyRecord, SetRecord, Writer } from "./set-records.ts";
 import { dropCopy, updateCopy } from "./set-updates.ts";
-import { abandoned, copyOf, wakeSet } from "./sets.ts";
+import { abandoned, copyOf, isVerified, wakeSet } from "./sets.ts";
 import { measureClock } from "./snapshot-times.ts";
 import { dropTask } from "./task-slots.ts";
 import { finishHandover } from "./transfers.ts";
@@ -36,7 +35,6 @@ export function applyCopyChange(state: State, change: TaskChange): boolean {
   if (writer === undefined || (change.type !== "updated" && change.type !== "ended")) return true;
   wakeSet(state, writer);
   if (copyOf(writer, token)?.task?.taskId === taskId && change.status !== undefined) applyStatus(state, writer, token, change.status);
-  // The report may have led to another writer.
   if (change.type === "ended" && state.copies.tasks.has(taskId)) applyEnd(state, state.copies.writers.get(token)!, token, change);
   return true;
 }
@@ -49,7 +47,7 @@ function applyStatus(state: State, writer: Writer, token: string, status: TaskSt
   const [changes, more] = report === undefined ? [] : changesFor(state, writer, copy, report);
   const task = { ...copy.task!, ...changes?.task, origin: undefined };
   const updated = { ...copy, ...changes, task, isConfirmed: true };
-  const current = sameContent(updated, copy) ? writer : updateCopy(state, writer, token, updated, more);
+  if (!sameContent(updated, copy)) updateCopy(state, writer, token, updated, more);
   if (report === undefined) return;
   const watch = state.copies.watch(token);
   watch.progress = report.progress;
@@ -58,7 +56,6 @@ function applyStatus(state: State, writer: Writer, token: string, status: TaskSt
     watch.failures = 0;
     Object.assign(state.copies.watch(writer.token), { failures: 0, creationFailure: undefined });
   }
-  adoptReported(state, current, updated, report);
 }
 
 function changesFor(state: State, writer: Writer, copy: CopyRecord, report: CopyReport): [Partial<CopyRecord>, Partial<SetRecord>] {
@@ -67,7 +64,6 @@ function changesFor(state: State, writer: Writer, copy: CopyRecord, report: Copy
   const task = copy.task!;
   const isFresh = !predatesRestore(state, parseCopyTaskId(task.taskId)!.uuid);
   const isOurs = found?.lineage === set.lineage;
-  const isBehind = found === undefined ? copy.snapshots.length === 0 : isOurs && found.role === "copy" && found.generation <= set.generation;
   const hasFetched = isOurs && snapshot !== undefined && snapshot !== task.snapshot;
   const isHealthy = problem === undefined && report.progress === undefined;
   const clock = hasFetched ? measureClock(state, writer, copy, snapshot, isHealthy) : undefined;
@@ -79,7 +75,6 @@ function changesFor(state: State, writer: Writer, copy: CopyRecord, report: Copy
       wait,
       ...(task.imagesKey !== undefined && { images: { state: images?.state ?? "unknown", message: images?.message, key: task.imagesKey } }),
       ...(isOurs && { snapshots, replaced }),
-      ...(isFresh && isBehind && { reportedIn: currentLineage(state) }),
       ...(hasFetched && { clock, task: { ...task, snapshot, rounds: task.rounds + 1 } }),
     },
     isOfWriter ? { snapshots: source?.snapshots ?? set.snapshots, fetchedSerial: Math.max(set.fetchedSerial ?? 0, task.leaseSerial ?? 0) } : {},
@@ -99,7 +94,8 @@ function applyEnd(state: State, writer: Writer, token: string, { task: { key, ha
   const writerWatch = state.copies.watch(writer.token);
   writerWatch.renewedAt = state.now;
   const cause = ((error instanceof Error ? error.message : status?.message) ?? "no reason was given").slice(0, MAX_MESSAGE_LENGTH).toWellFormed();
-  if (!copy.isConfirmed) {
+  // A backup of etcd may lack the confirmation of a copy that has data by now.
+  if (!copy.isConfirmed && copy.isUnlisted !== true && isVerified(state, writer)) {
     writerWatch.creationFailure = `a copy could not be created on ${copy.host}: ${cause}`;
     // The volumes may not exist, so no offer of them can be awaited.
     writerWatch.retryAt = state.now + backoffMs(writerWatch.failures++, FIRST_RETRY_MS, MAX_RETRY_MS);

@@ -4,6 +4,7 @@ import type { TrackerCall } from "../../../../../sdk/index.ts";
 import { MultiMap } from "../../indexes.ts";
 import type { VolumeRecord } from "../../records.ts";
 import type { Service } from "../../state.ts";
+import { Inventory } from "./inventory-state.ts";
 import type { Writer } from "./set-records.ts";
 
 /** The observations of this term about one volume, which is a writer or a copy. */
@@ -38,6 +39,9 @@ export class CopyState {
   readonly writers = new Map<string, Writer>();
   /** The same tokens. */
   readonly byAgent = new MultiMap<string, string>();
+  /** The writers, including the kept ones. */
+  readonly byLineage = new MultiMap<string, Writer>();
+  readonly inventory: Inventory = new Inventory();
   readonly watches = new Map<string, Watch>();
   /** By task id: the token of its volume. */
   readonly tasks = new Map<string, string>();
@@ -53,6 +57,7 @@ export class CopyState {
 
   add(volume: VolumeRecord): void {
     if (!isWriter(volume)) return;
+    this.byLineage.add(volume.set.lineage, volume);
     for (const { token, agentId } of [volume, ...volume.set.copies]) {
       this.writers.set(token, volume);
       this.byAgent.add(agentId, token);
@@ -60,6 +65,7 @@ export class CopyState {
   }
 
   delete(volume: VolumeRecord): void {
+    if (isWriter(volume)) this.byLineage.delete(volume.set.lineage, volume);
     for (const { token, agentId } of [volume, ...(volume.set?.copies ?? [])]) {
       if (this.writers.get(token) !== volume) continue;
       this.writers.delete(token);

@@ -9,23 +9,29 @@ import { currentVersion, type Service, type State } from "../../state.ts";
 import { imageViewOf } from "./copy-images.ts";
 import { SEARCH_MS } from "./copy-placement.ts";
 import { isWriter } from "./copy-state.ts";
+import { hostOf } from "./found-sets.ts";
+import { inventoryAdvice } from "./gate.ts";
 import { whyNotAutomatic } from "./leases.ts";
-import { type CopyRecord, type Reported, type Transfer, type TransferStage, UNCONFIRMED_SUCCESSOR, type Writer } from "./set-records.ts";
+import type { CopyRecord, Reported, Transfer, TransferStage, Writer } from "./set-records.ts";
 import {
-  awaitedOrphan,
-  byNewest,
+  awaitsInventory,
+  isCopyAvailable,
   isCopyAway,
+  byNewest,
+  isAgentAway,
   isLaunchHeld,
   isTransferring,
   isVerified,
   isWriterAway,
   launchedAt,
   newestOf,
+  rivalsOf,
   targetOf,
 } from "./sets.ts";
 import { slotWaitOf } from "./slot-waits.ts";
 import { oldAt, timeOf } from "./snapshot-times.ts";
 import { isMove } from "./transfer-log.ts";
+import { MAX_RECORDED_COPIES } from "./upkeep.ts";
 
 const MAX_NAMED_HOSTS = 3;
 
@@ -51,10 +57,16 @@ export function indexViews(state: State, service: Service, withSnapshots: boolea
     host: volume.host,
     hostState: volume.set?.isGone === true ? "gone" : isWriterAway(state, volume) ? "silent" : "up",
     copies: copyViews(state, service, volume),
+    ...(isWriter(volume) && inventoryAndLease(state, service, volume)),
     divergedOn: divergedOf(state, service, volume.index).map(({ host }) => host),
     ...(withSnapshots && { snapshots: snapshotViews(state, service, volume) }),
     ...(volume.set?.transfer && { transfer: transferView(volume.set.transfer, delayOf(state, service, volume as Writer)) }),
   }));
+}
+
+function inventoryAndLease(state: State, service: Service, writer: Writer): Pick<IndexCopiesView, "doubt" | "recoversAutomatically"> {
+  if (!isVerified(state, writer)) return { doubt: inventoryAdvice(state, writer) };
+  return isWriterAway(state, writer) && whyNotAutomatic(service, writer) === undefined ? { recoversAutomatically: true } : {};
 }
 
 /** Why the stage of the transfer takes longer than usual: a slot, the target's images, or what the agent of the new writer has reported. */
@@ -81,25 +93,38 @@ export function divergedOf(state: State, { record: { id, owner } }: Service, ind
   const own = [...state.volumes.removalsById.get(id)].filter(
     ({ record }) => record.setAside !== undefined && record.owner.principal === owner.principal,
   );
-  return own.map(({ volumes }) => volumes.get(index)).filter((volume): volume is Writer => volume?.set?.isSealed === true);
+  return own.map(({ volumes }) => volumes.get(index)).filter((volume) => isDiverged(state, volume));
+}
+
+/** After a restore of etcd, a volume that the backup shows as sealed may have become the live data again. */
+export function isDiverged(state: State, volume: VolumeRecord | undefined): volume is Writer {
+  return isWriter(volume) && volume.set.isSealed === true && isVerified(state, volume);
 }
 
 /** For the wanted indexes that have no instance because of their copies. */
 export function copyWaits(state: State, service: Service): Waiting[] {
-  const held = state.copies.writers.size === 0 ? [] : service.record.indexes.filter((index) => isLaunchHeld(state, service, index));
+  const held =
+    state.copies.writers.size === 0 && state.copies.inventory.id === undefined
+      ? []
+      : service.record.indexes.filter((index) => isLaunchHeld(state, service, index));
   const empty = held.filter((index) => launchedAt(service, index).length === 0);
-  return empty.map((index) => ({ code: "volume", message: holdMessage(state, service, service.volumes.get(index) as Writer), indexes: [index] }));
+  return empty.map((index) => ({ code: "volume", message: holdMessage(state, service, service.volumes.get(index)!), indexes: [index] }));
 }
 
 /** Returns advice for the owner while the writer's host is away. Undefined if no copy has a snapshot. */
-export function recoveryAdvice(service: Service, volume: VolumeRecord): string | undefined {
-  const [copy] = volume.set?.copies.filter(({ snapshots }) => snapshots.length > 0).sort(byNewest) ?? [];
+export function recoveryAdvice(state: State, service: Service, volume: VolumeRecord): string | undefined {
+  if (isWriter(volume) && !isVerified(state, volume)) return `But ${inventoryAdvice(state, volume)}`;
+  const copy = shownCopies(state, volume).find(({ snapshots }) => snapshots.length > 0);
   if (!isWriter(volume) || copy === undefined) return undefined;
+  if (!isCopyAvailable(state, copy)) {
+    return `Its copy on ${copy.host} is out of reach. To keep both, but start empty elsewhere now, run mesarch data wipe ${volume.serviceId} ${volume.index} --keep`;
+  }
   const source = `its copy of ${new Date(timeOf(newestOf(copy)!, volume.set, copy)).toISOString()} on ${copy.host}`;
   const obstacle = whyNotAutomatic(service, volume);
-  if (obstacle === undefined) return `It is recovered automatically from ${source} when its lease has ended`;
+  if (obstacle === undefined)
+    return `Otherwise it is recovered automatically from ${source} when its lease has ended, which discards the later writes`;
   const note = leaseSecondsOf(currentVersion(service).app) === undefined ? "" : `It is not recovered automatically, because ${obstacle}. `;
-  return `${note}To continue from ${source}, ${recoveryStep(volume)}`;
+  return `${note}To continue from ${source} without the later writes, ${recoveryStep(volume)}`;
 }
 
 /** A recovery from a silent host needs the statement that it is off. */
@@ -108,30 +133,32 @@ export function recoveryStep({ serviceId, index, host, set }: Writer): string {
   return set.isGone === true ? command : `switch ${host} off, and ${command} --host-is-off`;
 }
 
-const doubtAbout = (host: string): string => `etcd was restored, and the instance may have left ${host} after the backup was made`;
-
-/** No copy is made or replaced until the writer is verified (21.7). A copy that was destroyed after the backup never reports. */
-function confirmationAdvice({ serviceId, index, host }: Writer): string {
-  return `${doubtAbout(host)}. If ${host} was its last host, run mesarch data accept ${serviceId} ${index}`;
+function holdMessage(state: State, service: Service, writer: VolumeRecord): string {
+  if (!isWriter(writer) || awaitsInventory(state, writer)) return inventoryAdvice(state, writer);
+  const { serviceId: id, index, host, set } = writer;
+  const [rival] = rivalsOf(state, writer);
+  if (rival !== undefined) {
+    const other = hostOf(state, rival.record.launch.agentId);
+    const step = `If that host is lost, switch it off, and run mesarch data accept ${id} ${index} --host-is-off`;
+    return `its earlier instance on ${other} must end first. ${step}`;
+  }
+  if (isTransferring(writer)) return `it is being ${isMove(set.transfer!) ? "moved" : "recovered"}: ${transferView(set.transfer!).message}`;
+  const [best] = shownCopies(state, writer);
+  const advice = recoveryAdvice(state, service, writer) ?? "Its copy has not reported a snapshot";
+  const namesWipe = best !== undefined && best.snapshots.length > 0 && !isCopyAvailable(state, best);
+  return `${host} was declared gone. ${advice}${namesWipe ? "" : `. To start empty instead, run mesarch data wipe ${id} ${index}`}`;
 }
 
-function holdMessage(state: State, service: Service, writer: Writer): string {
-  const { serviceId: id, index, host, set } = writer;
-  if (!isVerified(state, writer)) {
-    if (set.verifiedIn === UNCONFIRMED_SUCCESSOR) return confirmationAdvice(writer);
-    return `${doubtAbout(host)}. It waits for the report of its copy. To start on ${host} without that, run mesarch data accept ${id} ${index}`;
-  }
-  const awaitedOn = awaitedOrphan(state, writer)?.record.launch.host;
-  if (awaitedOn !== undefined)
-    return `its earlier instance on ${awaitedOn} must end first. If that host is lost, run mesarch agent gone ${awaitedOn}`;
-  if (isTransferring(writer)) return `it is being ${isMove(set.transfer!) ? "moved" : "recovered"}: ${transferView(set.transfer!).message}`;
-  const advice = recoveryAdvice(service, writer) ?? "Its copy has not reported a snapshot";
-  return `${host} was declared gone. ${advice}. To start empty instead, run mesarch data wipe ${id} ${index}`;
+/** The copies from which an instance can be recovered now come first, and among them the newest. */
+export function shownCopies(state: State, { set }: VolumeRecord): CopyRecord[] {
+  const copies = (set?.copies ?? []).filter(({ isSurplus }) => isSurplus !== true);
+  const rankOf = (copy: CopyRecord): number => (copy.snapshots.length === 0 ? 2 : isCopyAvailable(state, copy) ? 0 : 1);
+  return copies.sort((a, b) => rankOf(a) - rankOf(b) || byNewest(a, b));
 }
 
 function copyViews(state: State, service: Service, volume: VolumeRecord): CopyView[] {
   const { app } = currentVersion(service);
-  const copies = [...(volume.set?.copies ?? [])].sort(byNewest);
+  const copies = shownCopies(state, volume);
   if (copies.length === 0) {
     const progress = state.copies.watches.get(volume.token)?.progress;
     return wantsCopy(app) ? [{ host: undefined, state: "missing", takenAt: undefined, progress, problem: whyNoCopy(state, service, volume) }] : [];
@@ -141,9 +168,11 @@ function copyViews(state: State, service: Service, volume: VolumeRecord): CopyVi
     const takenAt = snapshot === undefined ? undefined : timeOf(snapshot, volume.set, copy);
     const isOld = state.now >= (oldAt(state, volume as Writer, copy) ?? 0);
     const shown = takenAt === undefined ? "missing" : isOld ? "old" : "current";
-    const problem = shown === "current" ? copy.problem?.message : whyBehind(state, volume as Writer, copy);
+    const isUnreachable = !isCopyAvailable(state, copy);
+    const problem = shown === "current" && !isUnreachable ? copy.problem?.message : whyBehind(state, volume as Writer, copy);
     const image = imageViewOf(state, service, volume, copy);
-    return { host: copy.host, state: shown, takenAt, progress: state.copies.watches.get(copy.token)?.progress, problem, ...(image && { image }) };
+    const progress = state.copies.watches.get(copy.token)?.progress;
+    return { host: copy.host, state: shown, takenAt, progress, problem, ...(image && { image }), ...(isUnreachable && { isUnreachable }) };
   });
 }
 
@@ -159,8 +188,8 @@ function whyNoCopy(state: State, service: Service, volume: VolumeRecord): string
     const isRunning = launchedAt(service, index).some(({ phase, record }) => phase === "running" && record.taskId === set?.launch?.taskId);
     return isRunning ? `the agent on ${host} is too old for copies. Upgrade it, and run mesarch service restart ${serviceId}` : undefined;
   }
+  if (isWriter(volume) && !isVerified(state, volume)) return inventoryAdvice(state, volume);
   if (isWriterAway(state, volume)) return `${host} is out of contact`;
-  if (isWriter(volume) && !isVerified(state, volume)) return confirmationAdvice(volume);
   const { waiting, creationFailure } = state.copies.watches.get(volume.token) ?? {};
   const reason = briefReason(state.tracker, waiting?.taskId ?? "");
   if (reason === undefined || state.now < waiting!.since + SEARCH_MS) return creationFailure;
@@ -170,11 +199,16 @@ function whyNoCopy(state: State, service: Service, volume: VolumeRecord): string
 }
 
 function whyBehind(state: State, writer: Writer, copy: CopyRecord): string | undefined {
+  if (!isVerified(state, writer)) return inventoryAdvice(state, writer);
+  const purge = `mesarch data purge ${writer.serviceId} --copy HOST --index ${writer.index}`;
+  const isFull = writer.set.copies.length >= MAX_RECORDED_COPIES;
+  const outlook = isFull ? `; no further copy is made until one is destroyed with ${purge}` : "; another host gets a copy after ten minutes";
+  const standIn = isWriterAway(state, writer) ? "" : outlook;
+  if (copy.isUnlisted === true ? isAgentAway(state, copy.agentId) : isCopyAway(state, copy)) return `${copy.host} is out of contact${standIn}`;
+  if (copy.isUnlisted === true)
+    return `the agent on ${copy.host} has not listed its volumes since etcd was restored, and may need an upgrade${standIn}`;
+  if (!isCopyAvailable(state, copy)) return `${copy.host} is drained or deactivated${copy.task === undefined ? standIn : ""}`;
   if (isWriterAway(state, writer)) return `${writer.host} is ${writer.set.isGone === true ? "gone" : "out of contact"}`;
-  if (!isVerified(state, writer)) return confirmationAdvice(writer);
-  if (isCopyAway(state, copy)) return `${copy.host} is out of contact; the copy is replaced after ten minutes`;
-  if (copy.task === undefined && state.roster.stateOf(copy.agentId) !== "active")
-    return `${copy.host} is drained; the copy is replaced after ten minutes`;
   return writer.isImporting === true ? "it is paused for an import" : (slotWaitOf(writer.host, copy) ?? copy.problem?.message);
 }
 
@@ -182,7 +216,7 @@ function snapshotViews(state: State, service: Service, volume: VolumeRecord): Sn
   const listed = (host: string, { snapshots, replaced = [] }: Reported): SnapshotView[] =>
     snapshots.map((id) => ({ id, takenAt: timeOf(id, volume.set), host, kind: replaced.includes(id) ? "replaced" : "history" }));
   const own = volume.set === undefined || volume.set.isGone === true ? [] : listed(volume.host, volume.set);
-  const copied = volume.set?.copies.flatMap((copy) => listed(copy.host, copy)) ?? [];
+  const copied = shownCopies(state, volume).flatMap((copy) => listed(copy.host, copy));
   const diverged = divergedOf(state, service, volume.index).flatMap(({ host, set }) =>
     listed(host, set).map((each): SnapshotView => (each.id === newestOf(set) ? { ...each, kind: "diverged" } : each)),
   );

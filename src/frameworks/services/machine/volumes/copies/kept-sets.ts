@@ -10,9 +10,9 @@ import { volumeResources } from "../volume-resources.ts";
 import type { Removal } from "../volume-state.ts";
 import { beginRelease } from "../volumes.ts";
 import { isWriter } from "./copy-state.ts";
-import { UNCONFIRMED_SUCCESSOR, type Writer } from "./set-records.ts";
+import type { Writer } from "./set-records.ts";
 import { updateSet } from "./set-updates.ts";
-import { abandoned, COPY_AMOUNTS, copyVolumes, isTransferring, isWriterAway, numberAfter } from "./sets.ts";
+import { abandoned, COPY_AMOUNTS, copyVolumes, isTransferring, isVerified, isWriterAway, numberAfter } from "./sets.ts";
 import { endWatch, requestCopyTask } from "./task-slots.ts";
 import { afterFailure } from "./transfer-log.ts";
 
@@ -33,17 +33,24 @@ export function watchKeptSet(state: State, volume: VolumeRecord): void {
   requestSeal(state, volume.token);
 }
 
-/** Returns the record with which a kept volume returns. If it was replaced, it replaces its successors in turn (21.2). */
+/**
+ * Returns the record with which a kept volume returns. Its new generation shows an inventory that the index had this data last (21.7).
+ * If it was replaced, it replaces its successors in turn (21.2).
+ */
 export function resumeSet(state: State, volume: VolumeRecord, serviceId: string): VolumeRecord {
   if (!isWriter(volume)) return volume;
   endWatch(state, volume);
-  const { replacedBy } = volume.set;
-  if (replacedBy === undefined) return volume;
-  const others = relativesOf(state, volume, serviceId);
-  const generation = numberAfter(state, Math.max(replacedBy, ...others.map(({ set }) => set.generation)));
+  const { replacedBy, isGone, from } = volume.set;
+  const cleared = { replacedBy: undefined, isSealed: undefined, fetchedSerial: undefined, problem: undefined, isUnlisted: undefined };
+  // A new generation would hide what has happened since the restored backup was made, so it begins when the inventory has decided.
+  if (!isVerified(state, volume)) return { ...volume, set: { ...volume.set, ...cleared, chosenIn: currentLineage(state) } };
+  if (replacedBy === undefined && isGone === true) return volume;
+  const others = replacedBy === undefined ? [] : relativesOf(state, volume, serviceId);
+  const generation = numberAfter(state, Math.max(replacedBy ?? 0, ...[volume, ...others].map(({ set }) => set.generation)));
   for (const other of others) requestSeal(state, updateSet(state, other, { replacedBy: generation }).token);
-  const cleared = { replacedBy: undefined, isSealed: undefined, fetchedSerial: undefined, problem: undefined };
-  return { ...volume, set: { ...volume.set, ...cleared, generation, from: "latest", verifiedIn: currentLineage(state) } };
+  // Volumes that have never reported a snapshot may still be plain directories, which have nothing to start from.
+  const continued = from ?? (volume.set.address === undefined ? undefined : "latest");
+  return { ...volume, set: { ...volume.set, ...cleared, generation, from: replacedBy === undefined ? continued : "latest" } };
 }
 
 /** A kept volume that has replaced one of this removal, and on which an instance may still be running. */
@@ -57,7 +64,7 @@ export function awaySuccessorOf(state: State, { record, volumes }: Removal): Wri
 export function requestSeal(state: State, token: string): void {
   const writer = state.copies.writers.get(token);
   const removal = state.volumes.removals.get(writer?.serviceId ?? "");
-  if (writer === undefined || removal === undefined) return;
+  if (writer === undefined || removal === undefined || !isVerified(state, writer)) return;
   const { lineage, replacedBy, isSealed, isGone } = writer.set;
   if (replacedBy === undefined || isSealed === true || isGone === true || state.copies.watch(token).waiting !== undefined) return;
   const { app, owner } = removal.record;
@@ -81,17 +88,6 @@ export function applySealEnd(state: State, writer: Writer, status: TaskStatus | 
   if (!isOver) return state.deadlines.set(`seal:${writer.token}`, Math.max(state.now + 1_000, state.copies.watch(writer.token).retryAt));
   const isOurs = report?.state?.lineage === writer.set.lineage;
   updateSet(state, writer, { isSealed: true, ...(isOurs && { address: report.address, snapshots: report.snapshots, replaced: report.replaced }) });
-  if (isOurs && report.state.role === "copy" && report.state.generation === writer.set.replacedBy) confirmSuccessor(state, writer);
-}
-
-/** This volume has followed its successor, so it counts as the report of a copy (21.7). Any other predecessor knows nothing about it. */
-function confirmSuccessor(state: State, { serviceId, index, set }: Writer): void {
-  const service = state.services.get(state.volumes.removals.get(serviceId)?.record.app.id ?? "");
-  const successor = service?.volumes.get(index);
-  if (!isWriter(successor) || successor.set.verifiedIn !== UNCONFIRMED_SUCCESSOR || successor.set.copies.length > 0) return;
-  if (successor.set.lineage === set.lineage && successor.set.generation === set.replacedBy) {
-    updateSet(state, successor, { verifiedIn: currentLineage(state) });
-  }
 }
 
 /** The other kept volumes with the same lineage. */

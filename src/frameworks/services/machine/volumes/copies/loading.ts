@@ -1,18 +1,20 @@
 /** Finishes the changes of writers and copies that were stored in part, and follows their stored tasks again. */
-import { predatesRestore } from "../../instances/task-ids.ts";
 import { keys } from "../../records.ts";
 import type { State } from "../../state.ts";
 import { isWriter } from "./copy-state.ts";
+import { beginInventory } from "./inventory.ts";
 import { watchKeptSet } from "./kept-sets.ts";
 import { keepReplaced } from "./promotion.ts";
 import { pinSeed } from "./seeds.ts";
 import { updateSet } from "./set-updates.ts";
-import { copyOf } from "./sets.ts";
+import { copyOf, isVerified } from "./sets.ts";
 import { raiseFormat } from "./store-format.ts";
 
 /** Call it before anything else changes the loaded volumes. */
 export function finishLoadingSets(state: State): void {
   if (state.copies.writers.size > 0) raiseFormat(state);
+  const isRestored = state.settings.isRestored === true && !state.volumes.byAgent.isEmpty;
+  if (isRestored || state.copies.writers.values().some((writer) => !isVerified(state, writer))) beginInventory(state);
   for (const loaded of new Set(state.copies.writers.values())) {
     const copies = loaded.set.copies.filter(({ token }) => state.volumes.releases.get(token)?.record.isRetired !== true);
     const dropped = { copies, abandonedSerial: loaded.set.lastSerial };
@@ -22,10 +24,6 @@ export function finishLoadingSets(state: State): void {
       if (task === undefined) continue;
       state.copies.tasks.set(task.taskId, token);
       state.tracker.adopt(task.taskId, { taskId: task.taskId, agentId, origin: task.origin, hasStarted: task.origin === undefined });
-    }
-    // A backup may lack the confirmation of a copy that has data by now.
-    if (copies.some(({ token, isConfirmed }) => !isConfirmed && predatesRestore(state, token))) {
-      updateSet(state, writer, { copies: copies.map((copy) => ({ ...copy, isConfirmed: true })) });
     }
   }
   for (const service of state.services.values()) pinSeed(state, service);

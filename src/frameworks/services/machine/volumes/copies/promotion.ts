@@ -15,6 +15,7 @@ import { COPY_AMOUNTS, launchedAt, newestOf, numberAfter, targetOf, volumeOf } f
 import { timeOf } from "./snapshot-times.ts";
 import { dropWaiting, endWatch } from "./task-slots.ts";
 import { isMove, recordTransferEvent } from "./transfer-log.ts";
+import { giveUpOrphans } from "./unrecorded-writers.ts";
 
 /** The target has the last snapshot, and the old writer is a copy. */
 export function handOver(state: State, service: Service, old: Writer, last: SnapshotId | undefined): void {
@@ -34,6 +35,7 @@ export function replaceWriter(state: State, service: Service, old: Writer): void
   const target = targetOf(old)!;
   const { from } = old.set.transfer!;
   stopIndex(state, service, old.index);
+  giveUpOrphans(state, old, ({ agentId }) => agentId === old.agentId);
   const writer = promote(state, service, old, target, nextGeneration(state, old, from ?? "latest", from ?? newestOf(target)));
   keepReplaced(state, service, old, writer.set.generation);
   for (const instance of launchedAt(service, old.index)) forgetInstance(state, instance);
@@ -51,7 +53,7 @@ export function promote(state: State, service: Service, old: Writer, target: Cop
   for (const { token } of old.set.copies) dropWaiting(state, token);
   const { address, snapshots, replaced } = target;
   const copies = old.set.copies.filter(({ token }) => token !== target.token);
-  const fresh = { problem: undefined, wait: undefined, launch: undefined, fetchedSerial: undefined, isGone: undefined };
+  const fresh = { problem: undefined, wait: undefined, launch: undefined, fetchedSerial: undefined, isGone: undefined, isUnlisted: undefined };
   const volume: VolumeRecord = { ...volumeOf(old, target), isImporting: old.isImporting };
   const writer = { ...volume, set: { ...old.set, address, snapshots, replaced, copies, ...fresh, ...changes } };
   saveVolume(state, service, writer);

@@ -1,108 +1,172 @@
-/** Finds out whether the writer in a restored backup of etcd is still the writer, and adopts its successor if it is not (21.7). */
-import type { CopyReport } from "../../../../../core/model/copy-tasks.ts";
-import { zoneOf } from "../../../../../sdk/index.ts";
+/** Corrects the records of a lineage after a restore of etcd, so that they match the inventory (21.7). */
+import { sameContent } from "../../../../../util/base/same-content.ts";
 import { wantsCopy } from "../../../definitions/durability.ts";
 import { forgetInstance } from "../../instances/instances.ts";
-import { ownedOrphans } from "../../instances/orphan-traffic.ts";
-import { saveOrphan, stopOrphan } from "../../instances/orphans.ts";
-import { currentLineage, predatesRestore } from "../../instances/task-ids.ts";
+import { currentLineage } from "../../instances/task-ids.ts";
+import { keys, type VolumeRecord } from "../../records.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
-import { keepReplaced, promote } from "./promotion.ts";
-import { type CopyRecord, type SetRecord, UNCONFIRMED_SUCCESSOR, type Writer } from "./set-records.ts";
-import { forgetCopy, updateSet } from "./set-updates.ts";
-import { copyOf, isTransferring, isVerified, isWriterAway, launchedAt, orphansOn, volumeOf } from "./sets.ts";
+import { isWriter } from "./copy-state.ts";
+import { copyFor, forgetKept, hostOf, reportedBy } from "./found-sets.ts";
+import type { FoundSet } from "./inventory-state.ts";
+import { askAgain } from "./inventory.ts";
+import { requestSeal } from "./kept-sets.ts";
+import { keepUnknownLineages, laterLineageOf, returnToLineage } from "./other-lineages.ts";
+import { keepReplaced, lostSince, promote } from "./promotion.ts";
+import type { SetRecord, Writer } from "./set-records.ts";
+import { forgetCopy, updateCopy, updateSet } from "./set-updates.ts";
+import { copyOf, isAgentAway, isTransferring, isVerified, launchedAt, numberAfter, volumeOf } from "./sets.ts";
 import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
+import { declareOff } from "./unrecorded-writers.ts";
+import { isProven, MAX_SILENT, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
 
-interface Successor extends Pick<SetRecord, "generation" | "from" | "address"> {
-  readonly token: string;
-  readonly agentId: string;
-  /** A writer does not know whether it has been replaced in turn. Nor does its instance show that: it appears to run for a moment after a reboot. */
-  readonly isUnconfirmed?: boolean;
-}
-
-/** For a writer that is not verified. */
-export function verifyWriter(state: State, service: Service, writer: Writer): void {
-  const { lineage, generation, copies } = writer.set;
-  const orphans = ownedOrphans(state, writer.serviceId, writer.owner).map(({ record }) => record.launch);
-  const written = orphans.filter(({ set }) => set?.lineage === lineage).sort((a, b) => b.set!.generation - a.set!.generation);
-  const [newest] = written;
-  if (newest !== undefined && newest.set!.generation > generation) {
-    return adopt(state, service, writer, { ...newest.set!, token: newest.volumeToken!, agentId: newest.agentId, isUnconfirmed: true });
+/** Verifies the writer as soon as that is possible. Afterwards it sorts the sets that hosts report late. */
+export function applyInventory(state: State, service: Service, volume: VolumeRecord): void {
+  if (state.copies.inventory.id === undefined || !volume.isConfirmed) return;
+  if (isWriter(volume) && !isVerified(state, volume)) return decide(state, service, volume);
+  if (isWriter(volume) && volume.set.isUnlisted === true && !state.copies.inventory.awaits(volume.agentId)) {
+    const lineage = laterLineageOf(state, volume);
+    if (lineage !== undefined) return returnToLineage(state, service, volume, lineage);
+    return sortSets(state, service, updateSet(state, volume, { isUnlisted: undefined }));
   }
-  // The recorded copies are those of its predecessor, so only kept-sets.ts or its owner confirms it.
-  if (writer.set.verifiedIn === UNCONFIRMED_SUCCESSOR) return;
-  if (copies.length > 0) return void (copies.every(({ reportedIn }) => reportedIn === currentLineage(state)) && markVerified(state, service, writer));
-  // A copy may have been made after the backup. Until the agents have reported, an instance of the backup can appear to run.
-  const runs = newest?.volumeToken === writer.token || launchedAt(service, writer.index).some(({ phase }) => phase === "running");
-  const isInUse = runs && state.servingSince !== undefined && !isWriterAway(state, writer);
-  if (isInUse || !wantsCopy(currentVersion(service).app)) markVerified(state, service, writer);
+  if (isWriter(volume)) sortSets(state, service, volume);
+  else if (!state.copies.inventory.awaits(volume.agentId)) keepUnknownLineages(state, service, volume);
 }
 
-/** The backup may lack later launches, so their leases and serials are unknown. */
-export function markVerified(state: State, service: Service, writer: Writer): void {
-  const { launch } = writer.set;
-  const isRunning = launchedAt(service, writer.index).some(({ phase, record }) => phase === "running" && record.taskId === launch?.taskId);
-  const changes = { verifiedIn: currentLineage(state), launch: isRunning ? launch : undefined, fetchedSerial: undefined };
-  const verified = updateSet(state, writer, changes);
-  if (isTransferring(verified)) endTransfer(state, verified, "failed", "etcd was restored");
-}
-
-/** Call it before the index switches back from this writer. A host that is out of contact has been declared off, so it is not awaited. */
-export function stopWritingOrphans(state: State, writer: Writer): void {
-  for (const orphan of orphansOn(state, writer)) {
-    if (!isWriterAway(state, writer)) saveOrphan(state, orphan, { isAwaited: true });
-    if (orphan.record.isStopping !== true) stopOrphan(state, orphan);
+function decide(state: State, service: Service, recorded: Writer): void {
+  const choice = chooseWriter(state, recorded);
+  state.copies.inventory.waiting.add(recorded.serviceId);
+  const changing = choice.sets.filter(({ isChanging }) => isChanging);
+  for (const set of changing) askAgain(state, set);
+  // Agents that the backup lacks have had time to register when the term begins to serve.
+  const isComplete = changing.length === 0 && state.servingSince !== undefined && state.roster.isListed;
+  const isChosen = recorded.set.chosenIn === currentLineage(state);
+  const lineage = isComplete && !isChosen ? laterLineageOf(state, recorded) : undefined;
+  if (lineage !== undefined) return returnToLineage(state, service, recorded, lineage);
+  if (!isComplete || !isProven(choice)) return noteAwaited(state, recorded, choice);
+  const found = choice.writer === "recorded" ? undefined : choice.writer!;
+  const needsGeneration = found?.state.role === "copy" || (isChosen && choice.sets.length > 0);
+  const changes = needsGeneration ? raised(state, recorded, choice) : {};
+  const writer = verify(state, service, recorded, found, changes);
+  if (writer.token !== recorded.token) {
+    recordTransferEvent(state, writer, `continues on ${writer.host}, where it had gone after the restored backup of etcd was made`);
   }
 }
 
-/** Call it with each report of a copy, and with the report of a refused instance. */
-export function adoptReported(state: State, writer: Writer, reporter: Pick<CopyRecord, "token" | "agentId">, report: CopyReport): void {
-  const { state: found, source, address } = report;
-  const service = state.services.get(writer.serviceId);
-  if (service === undefined || found === undefined) return;
-  const copy = copyOf(writer, reporter.token);
-  const isReplaced = found.role === "sealed" || (found.role === "writer" && found.generation < writer.set.generation);
-  if (copy !== undefined && found.lineage === writer.set.lineage && isReplaced) return keepDiverged(state, service, writer, copy, found.generation);
-  // The backup may be from before the volume got its snapshots. Its own state then decides.
-  const isRelabelled = found.lineage !== writer.set.lineage && reporter.token === writer.token && predatesRestore(state, writer.token);
-  if (!isRelabelled && (found.lineage !== writer.set.lineage || found.generation <= writer.set.generation)) return;
-  const copies = writer.set.copies.map((copy) => ({ ...copy, snapshots: [] }));
-  const old = isRelabelled ? { ...writer, set: { ...writer.set, lineage: found.lineage, generation: 0, copies } } : writer;
-  const { generation } = found;
-  const { token: own, agentId } = reporter;
-  if (found.role === "writer") return adopt(state, service, old, { generation, token: own, agentId, address, isUnconfirmed: own !== old.token });
-  if (found.role === "sealed" || source?.state.generation !== generation) return;
-  const token = source.volumeId.slice(0, source.volumeId.lastIndexOf("-"));
-  adopt(state, service, old, { generation, token, agentId: source.agentId, address: source.address });
+/** Continues with the newest data that was listed. The silent hosts are off, and the new generation outranks whatever they have. */
+export function acceptInventory(state: State, service: Service, recorded: Writer, choice: WriterChoice, author: string | undefined): void {
+  const found = newestSetOf(state, recorded, choice);
+  declareOff(state, service, recorded, ({ agentId }) => isAgentAway(state, agentId));
+  const snapshot = found === undefined || found.state.role === "writer" ? undefined : found.snapshots.at(-1)!;
+  const times = { startedAt: state.now, since: state.now, lost: snapshot === undefined ? undefined : lostSince(state, snapshot, recorded.set) };
+  const places = { fromHost: recorded.host, toHost: hostOf(state, found?.agentId ?? recorded.agentId) };
+  const recovery = { id: state.newId(), reason: "declared", stage: "starting", author, ...places, ...times } as const;
+  const changes = { ...(found !== undefined && raised(state, recorded, choice)), ...(snapshot !== undefined && { transfer: recovery }) };
+  const writer = verify(state, service, recorded, found, changes);
+  const data = times.lost === undefined ? "the data" : `the snapshot of ${new Date(times.lost.from).toISOString()}`;
+  recordTransferEvent(state, writer, `continues with ${data} on ${writer.host}, without any later writes on hosts that have not reported`);
 }
 
-/** The copy was a writer after the backup was made, so it may have writes that its successor lacks. It confirms no writer. */
-function keepDiverged(state: State, service: Service, writer: Writer, copy: CopyRecord, generation: number): void {
-  const { lineage, verifiedIn } = writer.set;
-  forgetCopy(state, isVerified(state, writer) ? writer : { ...writer, set: { ...writer.set, verifiedIn: UNCONFIRMED_SUCCESSOR } }, copy);
-  const set = { lineage, generation, verifiedIn, copies: [], address: copy.address, snapshots: copy.snapshots };
-  keepReplaced(
-    state,
-    service,
-    { ...volumeOf(writer, copy), amounts: writer.amounts, ports: writer.ports, set },
-    Math.max(generation, writer.set.generation),
-  );
+function raised(state: State, { set }: Writer, { sets }: WriterChoice): Partial<SetRecord> {
+  return { generation: numberAfter(state, Math.max(set.generation, ...sets.map((each) => each.state.generation))), from: "latest" };
 }
 
-function adopt(state: State, service: Service, old: Writer, { token, agentId, generation, from, address, isUnconfirmed }: Successor): void {
-  const forgotten = { transfer: undefined, launch: undefined, fetchedSerial: undefined };
-  const unverified = token === old.token ? old.set.verifiedIn : UNCONFIRMED_SUCCESSOR;
-  const verifiedIn = isUnconfirmed === true ? unverified : currentLineage(state);
-  const changes = { ...forgotten, generation, from, verifiedIn, ...(address !== undefined && { address }) };
-  if (token === old.token) return void updateSet(state, old, changes);
-  // Another record of this volume, such as one that was set aside, must not be able to destroy it.
-  if (state.copies.writers.has(token) && copyOf(old, token) === undefined) return;
+/** Once an agent is gone, the masters no longer report whether that was before the restore. So the agents that matter are stored. */
+function noteAwaited(state: State, writer: Writer, { writer: found, silent, lost }: WriterChoice): void {
+  const exists = (agentId: string): boolean =>
+    state.roster.get(agentId) !== undefined || state.copies.inventory.questions.get(agentId)?.isUnreachable === true;
+  const awaited = [...lost, ...(typeof found === "object" ? [found.agentId] : []), ...silent.filter(exists)];
+  const earlier = (writer.set.awaitedAgents ?? []).filter((agentId) => !state.copies.inventory.listed.has(agentId));
+  const awaitedAgents = [...new Set([...awaited, ...earlier])].slice(0, MAX_SILENT).sort();
+  if (!state.isStoreFull && !sameContent(awaitedAgents, writer.set.awaitedAgents ?? [])) updateSet(state, writer, { awaitedAgents });
+}
+
+/**
+ * Makes `found` the writer, or confirms the recorded one. One write decides. A takeover finishes the rest: loading.ts sets the old
+ * writer aside, and the next inventory finds the other sets again.
+ */
+function verify(state: State, service: Service, recorded: Writer, found: FoundSet | undefined, changes: Partial<SetRecord>): Writer {
+  const { launch, copies } = recorded.set;
+  const isRunning = launchedAt(service, recorded.index).some(({ phase, record }) => phase === "running" && record.taskId === launch?.taskId);
+  const verified: Partial<SetRecord> = {
+    verifiedIn: currentLineage(state),
+    awaitedAgents: undefined,
+    chosenIn: undefined,
+    isUnlisted: (found === undefined && !state.copies.inventory.listed.has(recorded.agentId)) || undefined,
+    // The backup may lack later launches, so their leases and serials are unknown.
+    launch: isRunning ? launch : undefined,
+    fetchedSerial: undefined,
+    copies: copies.flatMap((copy) => (copy.token === found?.token ? [] : [{ ...copy, isUnlisted: true }])),
+    ...(found && { ...reportedBy(found), generation: found.state.generation, from: undefined, transfer: undefined }),
+    ...changes,
+  };
+  let writer =
+    found === undefined || found.token === recorded.token ? updateSet(state, recorded, verified) : adopt(state, service, recorded, found, verified);
+  if (isTransferring(writer)) writer = endTransfer(state, writer, "failed", "etcd was restored");
+  state.copies.inventory.forget(writer.set.lineage, writer.token);
+  sortSets(state, service, writer);
+  return state.copies.writers.get(writer.token)!;
+}
+
+function adopt(state: State, service: Service, old: Writer, found: FoundSet, changes: Partial<SetRecord>): Writer {
   // The instances of the backup had been given up, even those on an unreachable host.
   for (const instance of [...service.instances.values()]) if (instance.record.index === old.index) forgetInstance(state, instance);
-  const agent = state.roster.get(agentId);
-  const location = { agentId, host: agent?.hostname ?? agentId, zone: agent && zoneOf(agent), fields: {} };
-  const target = copyOf(old, token) ?? { ...location, token, disks: old.disks, isConfirmed: true, snapshots: [] };
-  const writer = promote(state, service, old, { ...target, amounts: old.amounts, ports: old.ports }, changes);
-  keepReplaced(state, service, old, generation);
-  recordTransferEvent(state, writer, `continues on ${writer.host}, where it had gone after the restored backup of etcd was made`);
+  const target = { ...copyFor(state, old, found), amounts: old.amounts, ports: old.ports };
+  const owner = state.copies.writers.get(found.token);
+  if (owner?.token === found.token) forgetKept(state, owner);
+  else if (owner !== undefined && owner !== old) forgetCopy(state, owner, copyOf(owner, found.token)!);
+  const { inventory } = state.copies;
+  const listed = inventory.setsOf(old.set.lineage).find(({ token }) => token === old.token);
+  const isCopy = listed?.state.role === "copy" && listed.agentId !== found.agentId;
+  const copies = [...changes.copies!, ...(isCopy ? [{ ...copyFor(state, old, listed), isUnlisted: true as const }] : [])];
+  const writer = promote(state, service, old, target, { ...changes, copies });
+  if (isCopy || (listed === undefined && inventory.listed.has(old.agentId))) state.delete(keys.volume(old.token));
+  else keepReplaced(state, service, old, writer.set.generation);
+  return writer;
+}
+
+/** Makes each other set of the lineage a copy, if it can follow the writer. Otherwise the set is kept until it is purged. */
+function sortSets(state: State, service: Service, verified: Writer): void {
+  const { inventory, writers, byLineage } = state.copies;
+  const { lineage, generation, verifiedIn } = verified.set;
+  const current = (): Writer => writers.get(verified.token)!;
+  const sets = inventory.setsOf(lineage).filter(({ role, owner }) => role === verified.role && owner === verified.owner);
+  const isMissing = ({ token, agentId }: Pick<VolumeRecord, "token" | "agentId">): boolean =>
+    inventory.listed.has(agentId) && sets.every((set) => set.token !== token);
+
+  for (const kept of [...byLineage.get(lineage)].filter((each) => !isVerified(state, each))) {
+    if (isMissing(kept)) {
+      forgetKept(state, kept);
+      continue;
+    }
+    const found = sets.find(({ token }) => token === kept.token);
+    const replacedBy = Math.max(generation, (found?.state.generation ?? 0) + 1);
+    const changes = { verifiedIn, replacedBy, isSealed: undefined, ...(found && { generation: found.state.generation }) };
+    requestSeal(state, updateSet(state, kept, changes).token);
+  }
+  for (const copy of verified.set.copies.filter((each) => each.isUnlisted === true && isMissing(each))) {
+    // The first task of a copy creates its set.
+    if (copy.task === undefined) forgetCopy(state, current(), copy);
+    else updateCopy(state, current(), copy.token, { isUnlisted: undefined });
+  }
+
+  keepUnknownLineages(state, service, current());
+
+  for (const found of sets) {
+    inventory.forget(lineage, found.token);
+    const owner = writers.get(found.token);
+    const recorded = copyOf(current(), found.token);
+    if (owner !== undefined && recorded === undefined) continue;
+    const copy = copyFor(state, current(), found);
+    const others = current().set.copies.filter((each) => each !== recorded);
+    const hasHostToItself = [verified, ...others].every(({ agentId }) => agentId !== found.agentId);
+    if (found.state.role === "copy" && found.state.generation <= generation && hasHostToItself) {
+      const outdatesDefinition = !wantsCopy(currentVersion(service).app) || undefined;
+      updateSet(state, current(), { copies: [...others, { ...copy, outdatesDefinition }] });
+      continue;
+    }
+    if (recorded !== undefined) forgetCopy(state, current(), recorded);
+    const set = { lineage, generation: found.state.generation, verifiedIn, copies: [], ...reportedBy(found) };
+    const volume = { ...volumeOf(verified, copy), amounts: verified.amounts, ports: verified.ports, set };
+    keepReplaced(state, service, volume, Math.max(generation, found.state.generation + 1));
+  }
 }

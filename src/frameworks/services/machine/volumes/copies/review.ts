@@ -5,32 +5,36 @@ import { loseVolume, probeAgent } from "../volume-agents.ts";
 import { reviewCopyTask } from "./copy-launches.ts";
 import { isWriter } from "./copy-state.ts";
 import { recoverIfLost } from "./leases.ts";
-import { verifyWriter } from "./restored-sets.ts";
+import { applyInventory } from "./restored-sets.ts";
 import type { Writer } from "./set-records.ts";
 import { isCopyAway, isDue, isTransferring, isVerified, isWriterAway, wakeSet, wakeSetsOn } from "./sets.ts";
 import { noteOldCopies } from "./snapshot-times.ts";
 import { dropWaiting } from "./task-slots.ts";
 import { advanceTransfer, forgetWaiting } from "./transfers.ts";
+import { stopRivals } from "./unrecorded-writers.ts";
 import { keepUpCopies } from "./upkeep.ts";
 
 const PROBE_INTERVAL_MS = 10_000;
 
 /** Call it before the service launches instances. Each step may replace the record, so the next one reads it again. */
 export function reviewSets(state: State, service: Service): void {
-  if (state.copies.writers.size === 0) return;
+  if (state.copies.writers.size === 0 && state.copies.inventory.id === undefined) return;
   for (const index of [...service.volumes.keys()]) {
     const step = (run: (writer: Writer) => void): void => {
       const writer = service.volumes.get(index);
       if (isWriter(writer) && writer.isConfirmed) run(writer);
     };
-    step((writer) => isVerified(state, writer) || verifyWriter(state, service, writer));
+    applyInventory(state, service, service.volumes.get(index)!);
+    const recorded = service.volumes.get(index);
+    if (isWriter(recorded) && !isVerified(state, recorded)) {
+      holdTasks(state, recorded);
+      continue;
+    }
+    step((writer) => stopRivals(state, writer));
     step((writer) => noteOldCopies(state, writer));
-    step((writer) => {
-      if (!isVerified(state, writer)) return dropWaiting(state, writer.token);
-      if (!isTransferring(writer)) recoverIfLost(state, service, writer);
-    });
-    step((writer) => isVerified(state, writer) && advanceTransfer(state, service, writer));
-    step((writer) => isVerified(state, writer) && !isTransferring(writer) && keepUpCopies(state, service, writer));
+    step((writer) => isTransferring(writer) || recoverIfLost(state, service, writer));
+    step((writer) => advanceTransfer(state, service, writer));
+    step((writer) => isTransferring(writer) || keepUpCopies(state, service, writer));
     step((writer) => {
       for (const copy of writer.set.copies) reviewCopyTask(state, service, writer, copy);
       watchHosts(state, service, writer);
@@ -45,15 +49,22 @@ export function followSetHosts(state: State, event: SchedulerEvent): void {
     for (const writer of state.copies.writers.values()) wakeSet(state, writer);
 }
 
+/** Nothing is launched for a writer that is not verified. The running tasks go on, and renew its lease, unless their host is drained. */
+function holdTasks(state: State, writer: Writer): void {
+  for (const { token } of [writer, ...writer.set.copies]) dropWaiting(state, token);
+  for (const { task, agentId } of writer.set.copies)
+    if (task !== undefined && state.placement.vacatedAgents.has(agentId)) state.tracker.kill(task.taskId);
+}
+
 function watchHosts(state: State, service: Service, writer: Writer): void {
   const { copies, isGone } = writer.set;
   if (isGone === true) forgetWaiting(state, service, writer);
-  const isEmpty = copies.every(({ snapshots, task }) => snapshots.length === 0 && task === undefined);
-  if (isGone === true && isEmpty && isVerified(state, writer)) return loseVolume(state, writer);
+  const isEmpty = copies.every(({ snapshots, task, isUnlisted }) => snapshots.length === 0 && task === undefined && isUnlisted !== true);
+  if (isGone === true && isEmpty) return loseVolume(state, writer);
   const doubtful = copies
     .filter((copy) => isCopyAway(state, copy) || state.copies.watch(copy.token).waiting !== undefined)
     .map(({ agentId }) => agentId);
-  if (isGone !== true && (isWriterAway(state, writer) || !isVerified(state, writer))) doubtful.push(writer.agentId);
+  if (isGone !== true && isWriterAway(state, writer)) doubtful.push(writer.agentId);
   const watch = state.copies.watch(writer.token);
   if (doubtful.length === 0 || state.subscribedAt === undefined) return;
   if (watch.probeAt <= state.now) {

@@ -1,6 +1,7 @@
 /** Starts a new service with a snapshot of another one (`data restore copy --as`). */
 import type { WriteInstruction } from "../../../../../core/model/copy-tasks.ts";
 import { type Service, type State, updateService } from "../../state.ts";
+import { tokenOf } from "../volume-resources.ts";
 import type { Writer } from "./set-records.ts";
 import { copyOf, isDue, newestOf, wakeSet } from "./sets.ts";
 
@@ -42,5 +43,5 @@ export function forgetSeed(state: State, service: Service): void {
 
 export function sourceOf(state: State, { record: { seed } }: Service): Writer | undefined {
   const { volumeId = "" } = seed?.source ?? {};
-  return state.copies.writers.get(volumeId.slice(0, volumeId.lastIndexOf("-")));
+  return state.copies.writers.get(tokenOf(volumeId));
 }

@@ -7,8 +7,8 @@ import type { LaunchOrigin } from "../../../../../sdk/index.ts";
 import type { TransferView } from "../../../copy-views.ts";
 import type { Location, VolumeRecord } from "../../records.ts";
 
-/** The `verifiedIn` of a writer that has changed since a restored backup was made, and that its recorded copies cannot confirm (21.7). */
-export const UNCONFIRMED_SUCCESSOR = "";
+/** The `verifiedIn` of a record that its own disk contradicts (21.7). */
+export const NOT_VERIFIED = "";
 
 /** The record of a volume that has, or is about to get, snapshots. */
 export type Writer = VolumeRecord & { readonly set: SetRecord };
@@ -37,6 +37,12 @@ export interface SetRecord extends Reported {
   readonly abandonedSerial?: number | undefined;
   /** The lineage of the store in which it is known that no other host has become the writer (21.7). */
   readonly verifiedIn: string;
+  /** Until it is verified: the agents that have, or may have, its newest data. */
+  readonly awaitedAgents?: readonly string[] | undefined;
+  /** Until it is verified: the lineage of the store in which its owner has returned the index to it. */
+  readonly chosenIn?: string | undefined;
+  /** It was verified while its own agent was silent, and that agent may have later data of another lineage. */
+  readonly isUnlisted?: true | undefined;
   /** The writer's agent was declared gone, so only the copies have the data. */
   readonly isGone?: true | undefined;
   /** For a kept volume: the generation that has replaced it. */
@@ -50,8 +56,12 @@ export interface SetRecord extends Reported {
 export interface CopyRecord extends Location, Reported, Pick<VolumeRecord, "token" | "amounts" | "ports" | "disks" | "isConfirmed"> {
   /** Stored before it is launched, and until it has ended. */
   readonly task?: CopyTask | undefined;
-  /** The lineage of the store in which it has reported no higher generation (21.7). */
-  readonly reportedIn?: string | undefined;
+  /** Its agent has not listed it since a restore of etcd, so it may have been a writer since (21.7). */
+  readonly isUnlisted?: true | undefined;
+  /** The inventory has found it, although the definition in the backup asks for no copy. So that definition does not destroy it. */
+  readonly outdatesDefinition?: true | undefined;
+  /** It is destroyed if that is still proven safe when it is offered, so it may no longer exist (21.12). */
+  readonly isSurplus?: true | undefined;
   /** The offset from the times of this generation's snapshots to the framework's time. */
   readonly clock?: { readonly generation: number; readonly offsetMs: number } | undefined;
   /** Its newest snapshot when it was last found to be old although the writer was up. */

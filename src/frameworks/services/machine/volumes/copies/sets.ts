@@ -1,11 +1,12 @@
 /** Reads the record of a writer and its copies, and what is known of their hosts. */
+import { COPY_LIMITS } from "../../../../../core/model/copy-labels.ts";
 import { compareSnapshots, type SetAddress, type SnapshotId, takenAtOf } from "../../../../../core/model/copy-tasks.ts";
 import { TaskState } from "../../../../../sdk/index.ts";
 import type { App } from "../../../definitions/app.ts";
 import type { Instance } from "../../instances/instance-state.ts";
 import type { DescribedOrphan } from "../../instances/orphan-state.ts";
 import { ownedOrphans } from "../../instances/orphan-traffic.ts";
-import { currentLineage } from "../../instances/task-ids.ts";
+import { currentLineage, predatesRestore } from "../../instances/task-ids.ts";
 import type { VolumeRecord } from "../../records.ts";
 import type { Service, State } from "../../state.ts";
 import { persistenceId } from "../volume-resources.ts";
@@ -41,6 +42,15 @@ export function addressOf(volume: VolumeRecord, address: string): SetAddress {
   return { agentId: volume.agentId, address, volumeId: persistenceId(volume, 0) };
 }
 
+/** Identifies the index of a set in an inventory, whatever its lineage is. */
+export function setNameOf({ serviceId, index, disks }: VolumeRecord): string {
+  return [serviceId, index, ...disks.map(({ containerPath }) => containerPath)].join(" ").slice(0, COPY_LIMITS.nameLength);
+}
+
+export function serviceIdOfSet(name: string = ""): string {
+  return name.split(" ", 1)[0]!;
+}
+
 /** The result is also higher than the numbers that a restore of etcd has forgotten (21.2). */
 export function numberAfter({ now }: State, last: number = 0): number {
   return Math.max(last + 1, Math.ceil(now));
@@ -55,27 +65,45 @@ export function isVerified(state: State, { set }: Writer): boolean {
   return set.verifiedIn === currentLineage(state);
 }
 
+/** The gate of 21.7. The record of a plain volume can be wrong too, because the volume may have got snapshots after the backup was made. */
+export function awaitsInventory(state: State, volume: VolumeRecord): boolean {
+  if (isWriter(volume) && !isVerified(state, volume)) return true;
+  return awaitsOwnAgent(state, volume) && !isAgentAway(state, volume.agentId);
+}
+
+export function awaitsOwnAgent(state: State, { agentId, token, set }: VolumeRecord): boolean {
+  return set?.isUnlisted === true || (state.copies.inventory.awaits(agentId) && predatesRestore(state, token));
+}
+
 /** Whether no instance may be launched in this index now. */
 export function isLaunchHeld(state: State, { volumes }: Service, index: number): boolean {
   const writer = volumes.get(index);
+  if (writer !== undefined && awaitsInventory(state, writer)) return true;
   if (!isWriter(writer)) return false;
-  if (writer.set.isGone === true || !isVerified(state, writer) || awaitedOrphan(state, writer) !== undefined) return true;
+  if (writer.set.isGone === true || rivalsOf(state, writer).length > 0) return true;
   return isTransferring(writer) && ["fencing", "stopping", "handover"].includes(writer.set.transfer!.stage);
 }
 
 /** After a restore of etcd, the instance that writes may have no record. */
-export function orphansOn(state: State, { serviceId, owner, token }: Writer): DescribedOrphan[] {
+export function orphansOn(state: State, { serviceId, owner, token }: VolumeRecord): DescribedOrphan[] {
   return ownedOrphans(state, serviceId, owner).filter(({ record }) => record.launch.volumeToken === token);
 }
 
-/** The orphan that still writes to the volume from which this index has switched back. */
-export function awaitedOrphan(state: State, { serviceId, owner, index }: Writer): DescribedOrphan | undefined {
-  return ownedOrphans(state, serviceId, owner).find(({ record }) => record.isAwaited === true && record.launch.index === index);
+/** The orphans that may still write to the same data on another volume. */
+export function rivalsOf(state: State, { serviceId, owner, token, set }: Writer): DescribedOrphan[] {
+  return ownedOrphans(state, serviceId, owner).filter(
+    ({ record: { launch, isOff } }) => launch.set?.lineage === set.lineage && launch.volumeToken !== token && isOff !== true,
+  );
 }
 
 /** Orders the copy with the newest snapshot first. */
 export function byNewest(a: CopyRecord, b: CopyRecord): number {
   return compareSnapshots(newestOf(b) ?? "0-0", newestOf(a) ?? "0-0");
+}
+
+/** Orders the copy with the longest history first. No two copies are equal. */
+export function byHistory(a: CopyRecord, b: CopyRecord): number {
+  return historyStart(a) - historyStart(b) || (a.token < b.token ? -1 : 1);
 }
 
 export function historyStart({ snapshots: [oldest] }: CopyRecord): number {
@@ -117,7 +145,23 @@ export function isWriterUp(state: State, service: Service, writer: Writer): bool
   return state.roster.isListed || launchedAt(service, writer.index).some(({ phase }) => phase === "running");
 }
 
-export function isCopyAway(state: State, { agentId, task }: CopyRecord): boolean {
+/** Whether the writer is in contact, and has begun its generation. */
+export function isSound(state: State, service: Service, writer: Writer): boolean {
+  return isVerified(state, writer) && writer.set.from === undefined && writer.isImporting !== true && isWriterUp(state, service, writer);
+}
+
+/** Its task has fetched a snapshot of the current generation, and reports no problem. */
+export function isGood(state: State, { set }: Writer, copy: CopyRecord): boolean {
+  return isInService(state, copy) && copy.task!.generation === set.generation && copy.task!.rounds > 0;
+}
+
+export function isInService(state: State, copy: CopyRecord): boolean {
+  return copy.task?.action === "follow" && copy.problem === undefined && !isCopyAway(state, copy);
+}
+
+/** Whether nothing can rely on the copy now. */
+export function isCopyAway(state: State, { agentId, task, isUnlisted, isSurplus }: CopyRecord): boolean {
+  if (isUnlisted === true || isSurplus === true) return true;
   return isAgentAway(state, agentId) || state.tracker.get(task?.taskId ?? "")?.status?.state === TaskState.TASK_UNREACHABLE;
 }
 
@@ -137,12 +181,12 @@ export function wakeSetsOn(state: State, agentId: string): void {
   for (const token of state.copies.byAgent.get(agentId)) wakeSet(state, state.copies.writers.get(token)!);
 }
 
-export function wakeSet(state: State, { serviceId }: Writer): void {
+export function wakeSet(state: State, { serviceId }: Pick<VolumeRecord, "serviceId">): void {
   const service = state.services.get(serviceId);
   if (service !== undefined) state.dirty.add(service);
 }
 
-function isAgentAway(state: State, agentId: string): boolean {
+export function isAgentAway(state: State, agentId: string): boolean {
   return state.instances.silentHosts.get(agentId) !== undefined || state.roster.stateOf(agentId) === "removed";
 }
 

@@ -1,34 +1,43 @@
-/** Keeps one good copy of each index: it asks for new ones, replaces those that are out of service, and drops those that are not needed. */
+/** Keeps one good copy of each index: it asks for new ones and for stand-ins, and marks those that are not needed. */
 import { TaskState } from "../../../../../sdk/index.ts";
 import { wantsCopy } from "../../../definitions/durability.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import { requestCopy } from "./copy-placement.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
-import { dropCopy } from "./set-updates.ts";
-import { byNewest, historyStart, isCopyAway, isDue, isWriterUp } from "./sets.ts";
+import { dropCopy, updateCopy } from "./set-updates.ts";
+import { isCopyAvailable, isDue, isGood, isInService, isSound } from "./sets.ts";
+import { isContained } from "./surplus.ts";
 import { dropWaiting } from "./task-slots.ts";
 
 /** An agent of release 0.3.0 runs the task, and never reports. */
 const FIRST_REPORT_MS = 30_000;
 const AVOIDED_MS = 600_000;
 
-/** Call it while no transfer is in progress. It destroys no snapshot unless the writer is up and has begun its generation. */
+/** Bounds the record. Each copy beyond the first is a stand-in, or has history that no other has. */
+export const MAX_RECORDED_COPIES = 8;
+
+/** Call it while no transfer is in progress. It gives up no copy unless the writer is up and has begun its generation. */
 export function keepUpCopies(state: State, service: Service, given: Writer): void {
   let writer = given;
-  const { copies, from, address } = writer.set;
-  const isSound = from === undefined && writer.isImporting !== true && isWriterUp(state, service, writer);
-  if (!isSound) for (const { token } of copies) state.copies.watch(token).outSince = undefined;
-  if (!isSound || address === undefined) return dropWaiting(state, writer.token);
-  const isWanted = wantsCopy(currentVersion(service).app);
-  const viable = isWanted ? copies.filter((copy) => isViable(state, writer, copy)) : [];
-  for (const copy of isWanted ? surplusOf(state, writer, viable) : copies) writer = dropCopy(state, writer, copy);
-  if (isWanted && viable.length === 0) requestCopy(state, service, writer, undefined);
+  const { copies, address } = writer.set;
+  const isWorking = isSound(state, service, writer);
+  if (!isWorking) for (const { token } of copies) state.copies.watch(token).outSince = undefined;
+  if (!isWorking || address === undefined) return dropWaiting(state, writer.token);
+  if (!wantsCopy(currentVersion(service).app)) {
+    const unwanted = copies.filter(({ isUnlisted, outdatesDefinition }) => isUnlisted !== true && outdatesDefinition !== true);
+    for (const copy of unwanted) writer = dropCopy(state, writer, copy);
+    return dropWaiting(state, writer.token);
+  }
+  const viable = copies.filter((copy) => copy.isSurplus !== true && isViable(state, writer, copy));
+  for (const copy of copies) {
+    if (copy.outdatesDefinition === true) writer = updateCopy(state, writer, copy.token, { outdatesDefinition: undefined });
+    const isFirstRound = copy.snapshots.length === 0 && viable.includes(copy) && !copies.some((other) => isGood(state, writer, other));
+    const isSurplus = copy.isConfirmed && !isFirstRound && isCopyAvailable(state, copy) && isContained(state, service, writer, copy);
+    // copy-offers.ts destroys it when its task has ended.
+    if (isSurplus) writer = updateCopy(state, writer, copy.token, { isSurplus });
+  }
+  if (viable.length === 0 && copies.length < MAX_RECORDED_COPIES) requestCopy(state, service, writer, undefined);
   else dropWaiting(state, writer.token);
-}
-
-/** Its task has fetched a snapshot of the current generation, and reports no problem. */
-function isGood(state: State, { set }: Writer, copy: CopyRecord): boolean {
-  return isInService(state, copy) && copy.task!.generation === set.generation && copy.task!.rounds > 0;
 }
 
 /** Returns why the host cannot have copies, if it has shown that. The host is then avoided. */
@@ -49,34 +58,4 @@ function isViable(state: State, writer: Writer, copy: CopyRecord): boolean {
   if (isGood(state, writer, copy) || (isInService(state, copy) && watch.progress !== undefined)) watch.outSince = undefined;
   else watch.outSince ??= state.now;
   return watch.outSince === undefined || !isDue(state, writer, watch.outSince + state.settings.copyReplacementMs);
-}
-
-function surplusOf(state: State, writer: Writer, viable: readonly CopyRecord[]): CopyRecord[] {
-  const { copies } = writer.set;
-  const [best] = copies.filter((copy) => isGood(state, writer, copy)).sort((a, b) => historyStart(a) - historyStart(b));
-  if (best !== undefined) {
-    // After a move, the copy with the longer history may not have fetched yet.
-    const mayBeBetter = (copy: CopyRecord): boolean =>
-      viable.includes(copy) && !isCopyAway(state, copy) && copy.problem === undefined && historyStart(copy) < historyStart(best);
-    return copies.filter((copy) => copy !== best && !mayBeBetter(copy) && !hasReplaced(copy));
-  }
-  const [newest] = copies.filter(({ snapshots }) => snapshots.length > 0).sort(byNewest);
-  const unreported = copies.filter((copy) => mayHaveFetched(state, copy));
-  const likeliest = unreported.findLast((copy) => !isCopyAway(state, copy)) ?? unreported.at(-1);
-  return copies.filter((copy) => copy !== newest && copy !== likeliest && !viable.includes(copy) && !hasReplaced(copy));
-}
-
-/** A task keeps fetching while its agent or the masters are out of contact, so a copy can have snapshots that it has not reported. */
-function mayHaveFetched(state: State, { snapshots, task, problem, agentId }: CopyRecord): boolean {
-  const isUnsupported = state.now < (state.copies.unsupported.get(agentId)?.until ?? 0);
-  return snapshots.length === 0 && task !== undefined && problem === undefined && !isUnsupported;
-}
-
-/** Data that a recovery has replaced exists only on the host of that recovery. So such a copy stays, even while it is out of service. */
-function hasReplaced({ replaced = [] }: CopyRecord): boolean {
-  return replaced.length > 0;
-}
-
-function isInService(state: State, copy: CopyRecord): boolean {
-  return copy.task?.action === "follow" && copy.problem === undefined && !isCopyAway(state, copy);
 }

@@ -10,12 +10,12 @@ import type { VolumeRecord } from "../../records.ts";
 import { currentVersion, type State } from "../../state.ts";
 import { saveVolume } from "../volumes.ts";
 import { isWriter } from "./copy-state.ts";
+import { compareWithDisk } from "./inventory.ts";
 import { lostSince } from "./promotion.ts";
-import { adoptReported } from "./restored-sets.ts";
 import { forgetSeed, seedOf, sourceOf } from "./seeds.ts";
 import type { SetRecord, Writer } from "./set-records.ts";
 import { updateSet } from "./set-updates.ts";
-import { isTransferring, isVerified, numberAfter } from "./sets.ts";
+import { isTransferring, isVerified, numberAfter, setNameOf } from "./sets.ts";
 import { endTransfer } from "./transfer-log.ts";
 
 const NO_HISTORY = { hourly: 0, daily: 0 } as const;
@@ -39,7 +39,18 @@ export function writerLaunch(state: State, { service, record: { taskId } }: Inst
   const grows = defaultSizedVolumes(app).size > 0;
   return {
     volume: { ...volume, set: { ...set, transfer, launch: { taskId, leaseSeconds, dissolves: dissolve } } },
-    instruction: { action: "write", lineage, generation, from, seed, leaseSeconds, dissolve, grows, keep: app.durability?.keep ?? NO_HISTORY },
+    instruction: {
+      action: "write",
+      lineage,
+      generation,
+      name: setNameOf(volume),
+      from,
+      seed,
+      leaseSeconds,
+      dissolve,
+      grows,
+      keep: app.durability?.keep ?? NO_HISTORY,
+    },
   };
 }
 
@@ -84,7 +95,7 @@ export function reviewRefusal(state: State, { service, record }: Instance, statu
     return void (mayRetry || endTransfer(state, writer, "failed", report.problem.message));
   }
   if (report.state?.lineage === writer.set.lineage && report.state.generation <= writer.set.generation) repairRefusal(state, writer, report);
-  else adoptReported(state, writer, writer, report);
+  else if (report.state !== undefined) compareWithDisk(state, writer, report.state);
 }
 
 /** In two cases the agent refuses every launch, although the set has the newest data. */

@@ -33,9 +33,9 @@ export function awaitsHolderData(state: State, service: Service): boolean {
 }
 
 /** Describes what happens to the volumes of a holder, and so to its guests, while their host is out of contact. */
-export function outlookOfHolder(holder: Service): string {
+export function outlookOfHolder(state: State, holder: Service): string {
   const volume = sharedVolumeOf(holder);
-  const advice = volume && recoveryAdvice(holder, volume);
+  const advice = volume && recoveryAdvice(state, holder, volume);
   const subject = `the volumes of ${holder.record.id} are there`;
   return advice === undefined
     ? `${subject}, and have no copy`
@@ -52,7 +52,7 @@ function whyNotRunning(state: State, holder: Service): string {
   const [held] = copyWaits(state, holder);
   if (held !== undefined) return held.message;
   if (volume === undefined) return `it has no host yet. ${details}`;
-  if (isWriterAway(state, volume)) return `${volume.host} is out of contact. ${recoveryAdvice(holder, volume) ?? details}`;
+  if (isWriterAway(state, volume)) return `${volume.host} is out of contact. ${recoveryAdvice(state, holder, volume) ?? details}`;
   const isStarting = holder.instances.values().some(({ phase, record }) => phase === "staging" && record.stopReason === undefined);
   return isStarting ? `it is starting on ${volume.host}` : `it is not running. ${details}`;
 }

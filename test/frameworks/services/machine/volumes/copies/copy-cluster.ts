@@ -1,40 +1,27 @@
 /** The harness with agents that follow section 21. The data of a volume is the number of writes that it has. */
 import assert from "node:assert/strict";
+import { listedSet } from "../../../../../../src/core/copies/listing.ts";
+import { ownershipOf } from "../../../../../../src/core/copies/ownership.ts";
+import { historyOf, replacedOf, stateOf } from "../../../../../../src/core/copies/set-record.ts";
 import { copyLabel, instructionOf } from "../../../../../../src/core/model/copy-labels.ts";
-import {
-  type CopyInstruction,
-  type CopyProblem,
-  type CopyReport,
-  type ImagesReport,
-  type SetState,
-  snapshotId,
-  takenAtOf,
-} from "../../../../../../src/core/model/copy-tasks.ts";
+import type { CopyInstruction, CopyProblem, CopyReport, ImagesReport } from "../../../../../../src/core/model/copy-tasks.ts";
+import { Resources } from "../../../../../../src/core/model/resources/resources.ts";
 import type { IndexCopiesView, MoveRequest, RecoverRequest, TransferView } from "../../../../../../src/frameworks/services/copy-views.ts";
 import { move, recover } from "../../../../../../src/frameworks/services/machine/commands/copy-commands.ts";
 import type { State } from "../../../../../../src/frameworks/services/machine/state.ts";
 import { isTerminal, TaskState, type TaskStatus } from "../../../../../../src/sdk/index.ts";
 import type { AgentOptions, ScriptedAgent } from "../../../../kit/scripted-agent.ts";
 import { SimulatedCluster, type SimulatedTask } from "../../../driver.ts";
+import { becomeCopy, beginWriting, offer, receive, type ScriptedSet, seal, storedSet } from "./scripted-sets.ts";
 
 export const SECOND = 1_000;
 export const MINUTE = 60_000;
 export const VOLUME = { container: { volumes: [{ containerPath: "data", persistent: { size: 100 } }] } };
 const STEP_MS = 250;
-const KEPT_SNAPSHOTS = 20;
-
-interface VolumeSet {
-  state?: SetState;
-  writes: number;
-  readonly snapshots: Map<string, number>;
-  replaced?: string[];
-  source?: CopyReport["source"];
-  leaseSerial?: number;
-}
 
 export class CopyCluster extends SimulatedCluster {
   /** By the id of the first volume. */
-  readonly sets = new Map<string, VolumeSet>();
+  readonly sets = new Map<string, ScriptedSet>();
   /** By agent id. An `old` agent ignores instructions. */
   readonly defects = new Map<string, "old" | "unsupported">();
   /** By agent id: what it reports about the images of a copy. Undefined is an agent of release 0.4.0. Default: they are present. */
@@ -130,7 +117,7 @@ export class CopyCluster extends SimulatedCluster {
     return this.now - start;
   }
 
-  setOf(task: SimulatedTask): VolumeSet {
+  setOf(task: SimulatedTask): ScriptedSet {
     const id = task.resources.volumes()[0]!.traits.volume!.id;
     if (!this.sets.has(id)) this.sets.set(id, { writes: 0, snapshots: new Map() });
     return this.sets.get(id)!;
@@ -138,18 +125,45 @@ export class CopyCluster extends SimulatedCluster {
 
   override run(ms: number): void {
     super.run(0);
-    for (const end = this.now + ms; this.now < end;) {
-      super.run(STEP_MS);
-      const running = this.liveTasks().filter((task) => this.#runs(task));
-      const writers = running.filter(({ env }) => env["MARATHON_APP_ID"] === "/web");
-      const lineages = writers.flatMap((task) => this.setOf(task).state?.lineage ?? []);
-      assert.equal(new Set(lineages).size, lineages.length, "there are two writers");
-      for (const task of writers) this.setOf(task).writes += 1;
-      this.writes += writers.length;
-      if (writers.length === 0) this.downMs += STEP_MS;
-      for (const task of running) this.#work(task);
-      super.run(0);
-    }
+    for (const end = this.now + ms; this.now < end;) this.step();
+  }
+
+  /** An `old` agent does not answer. */
+  override listSets(agent: ScriptedAgent) {
+    if (this.defects.get(agent.id) === "old") return undefined;
+    return Resources.of(agent.total.volumes())
+      .toMesos({ reservations: "refined" })
+      .flatMap((resource) => {
+        const id = resource.disk!.persistence!.id!;
+        const set = this.sets.get(id);
+        if (set?.state === undefined) return [];
+        const task = this.liveTasks().find((each) => each.resources.volumes()[0]?.traits.volume!.id === id && instructionIn(each) !== undefined);
+        const user = task && !this.halted.has(task) ? { taskId: task.id, instruction: instructionIn(task), isRunning: this.#runs(task) } : undefined;
+        return [listedSet(storedSet(set, id)!, ownershipOf(resource), [resource.scalar!.value!], user)];
+      });
+  }
+
+  /** The running tasks work for a quarter of a second. */
+  protected step(): void {
+    super.run(STEP_MS);
+    const running = this.liveTasks().filter((task) => this.#runs(task));
+    const writers = running.filter((task) => this.isInstance(task));
+    const lineages = writers.flatMap((task) => this.setOf(task).state?.lineage ?? []);
+    assert.equal(new Set(lineages).size, lineages.length, "there are two writers");
+    for (const task of writers) this.write(task);
+    this.writes += writers.length;
+    if (writers.length === 0) this.downMs += STEP_MS;
+    let hasReported = false;
+    for (const task of running) hasReported = this.#work(task) || hasReported;
+    if (hasReported) super.run(0);
+  }
+
+  protected isInstance({ env }: SimulatedTask): boolean {
+    return env["MARATHON_APP_ID"] === "/web";
+  }
+
+  protected write(task: SimulatedTask): void {
+    this.setOf(task).writes += 1;
   }
 
   override report(task: SimulatedTask, changes: Partial<TaskStatus>): void {
@@ -162,14 +176,15 @@ export class CopyCluster extends SimulatedCluster {
     const set = this.setOf(task);
     const starts = changes.state === TaskState.TASK_RUNNING && task.status.state === TaskState.TASK_STAGING;
     if (this.defects.has(task.agent.id)) progress.problem = { code: "unsupported", message: "it lacks Btrfs" };
-    else if (starts && instruction.action === "write") progress.problem = this.#admit(set, instruction);
+    else if (starts) progress.problem = this.#begin(set, instruction);
     const { snapshot, problem } = progress;
+    const stored = storedSet(set);
     const report = {
       address: `${task.agent.id}:5051`,
-      state: set.state,
-      snapshots: [...set.snapshots.keys()],
-      replaced: set.replaced,
-      source: set.source,
+      state: stored && stateOf(stored.state),
+      snapshots: stored ? historyOf(stored) : [],
+      replaced: stored && replacedOf(stored),
+      source: set.state?.source,
       snapshot,
       problem,
       wait: instruction.action === "follow" ? this.wait : undefined,
@@ -183,88 +198,63 @@ export class CopyCluster extends SimulatedCluster {
     return task.status.state === TaskState.TASK_RUNNING && !this.halted.has(task);
   }
 
-  #admit(set: VolumeSet, instruction: CopyInstruction & { action: "write" }): CopyProblem | undefined {
-    const { lineage, generation, from, seed, dissolve } = instruction;
-    const { state } = set;
-    if (state === undefined) {
-      if (from !== undefined) return OUTDATED;
-      if (seed !== undefined) set.writes = this.sets.get(seed.source.volumeId)!.snapshots.get(seed.snapshot)!;
-    } else if (state.lineage !== lineage || state.generation > generation) return OUTDATED;
-    else if (state.generation === generation || from === undefined) {
-      if (state.role !== "writer") return OUTDATED;
-    } else if (from !== "latest" || state.role !== "writer") {
-      const writes = from === "latest" ? [...set.snapshots.values()].at(-1) : set.snapshots.get(from);
-      if (writes === undefined) return OUTDATED;
-      if (state.role === "writer") set.replaced = [this.#snapshot(set)];
-      set.writes = writes;
-    }
-    set.state = dissolve === true ? undefined : { lineage, generation, role: "writer" };
-    return undefined;
+  #begin(set: ScriptedSet, instruction): CopyProblem | undefined {
+    const { action, seed } = instruction;
+    if (action === "seal") return seal(set, instruction, this.now + this.skewMs);
+    if (action !== "write") return becomeCopy(set, instruction);
+    return beginWriting(set, instruction, this.now + this.skewMs, () => this.sets.get(seed.source.volumeId)?.snapshots.get(seed.snapshot));
   }
 
-  #work(task: SimulatedTask): void {
+  /** Returns whether the task has reported. */
+  #work(task: SimulatedTask): boolean {
     const [instruction, progress] = [instructionIn(task), this.#progress.get(task)];
-    if (instruction === undefined || progress === undefined || this.defects.has(task.agent.id) || this.now < progress.nextAt) return;
-    const set = this.setOf(task);
-    if (instruction.action === "seal") {
-      if (set.state?.role === "writer" && set.state.generation < instruction.generation) {
-        this.#snapshot(set);
-        set.state = { ...set.state, role: "sealed" };
-      }
-      return this.report(task, { state: TaskState.TASK_FINISHED });
-    }
-    if (instruction.action !== "follow" && instruction.action !== "handover") return;
-    if (instruction.action === "follow" && (instruction.isPaused === true || this.wait !== undefined)) return;
-    const result = this.#fetch(task, set, instruction);
-    Object.assign(progress, typeof result === "string" ? { snapshot: result, problem: undefined } : { problem: result });
-    if (instruction.action === "follow") progress.nextAt = this.now + instruction.everySeconds * SECOND;
+    if (instruction === undefined || progress === undefined || this.defects.has(task.agent.id) || this.now < progress.nextAt) return false;
+    const { action, isPaused, everySeconds } = instruction;
+    if (action === "write" || (action === "follow" && (isPaused === true || this.wait !== undefined))) return false;
+    const result = action === "seal" ? "" : this.#fetch(task, instruction);
+    if (action !== "seal") Object.assign(progress, typeof result === "string" ? { snapshot: result, problem: undefined } : { problem: result });
+    if (action === "follow") progress.nextAt = this.now + everySeconds * SECOND;
     const end = typeof result === "string" ? TaskState.TASK_FINISHED : TaskState.TASK_FAILED;
-    this.report(task, instruction.action === "follow" ? {} : { state: end });
+    // An agent that is cut off sends its latest report when it returns.
+    if (action === "follow" && !task.agent.isReachable) return false;
+    this.report(task, action === "follow" ? {} : { state: end });
+    return true;
   }
 
-  #fetch(task: SimulatedTask, set: VolumeSet, instruction: CopyInstruction & { action: "follow" | "handover" }): string | CopyProblem {
-    const { source, lineage, generation, action } = instruction;
-    const writer = this.sets.get(source.volumeId)!;
-    if (set.state !== undefined && (set.state.role !== "copy" || set.state.lineage !== lineage || set.state.generation > generation)) return OUTDATED;
+  #fetch(task: SimulatedTask, { source, lineage, generation, action, leaseSerial }): string | CopyProblem {
+    const [set, writer] = [this.setOf(task), this.sets.get(source.volumeId)];
     if (!task.agent.isReachable || !this.agentOn(source.agentId).isReachable) return UNREACHABLE;
-    if (writer.state?.role !== "writer" || writer.state.generation !== generation) return OUTDATED;
-    if (instruction.action === "follow" && instruction.leaseSerial !== undefined) {
-      if (instruction.leaseSerial < (writer.leaseSerial ?? 0)) return OUTDATED;
-      writer.leaseSerial = instruction.leaseSerial;
-    }
+    if (
+      writer === undefined ||
+      !this.agentOn(source.agentId)
+        .total.volumes()
+        .some(({ traits }) => traits.volume!.id === source.volumeId)
+    )
+      return MISSING;
     if (this.roundProblem !== undefined) return this.roundProblem;
-    if (action === "handover") {
-      assert(!this.tasksWith("write").some((each) => this.setOf(each) === writer && this.#runs(each)), "the instance runs during a handover");
-      if (this.handoverFails === "before") return UNREACHABLE;
-      writer.state = { ...writer.state, role: "copy" };
-    }
-    const id = this.#snapshot(writer);
+    if (action === "handover" && this.handoverFails === "before") return UNREACHABLE;
+    const target = { agentId: task.agent.id, volumeId: task.resources.volumes()[0]!.traits.volume!.id };
+    const purpose = action === "follow" ? "round" : action;
+    const request = { purpose, source, target, lineage, generation, leaseSerial, snapshots: historyOf(storedSet(set)!) };
+    const isInUse = action === "handover" && this.tasksWith("write").some((each) => this.setOf(each) === writer && !this.halted.has(each));
+    const snapshot = offer(writer, request, isInUse, this.now + this.skewMs);
+    if (typeof snapshot !== "string") return snapshot;
     if (action === "handover" && this.handoverFails === "after") return UNREACHABLE;
-    for (const earlier of writer.snapshots.keys()) if (earlier !== id) writer.snapshots.delete(earlier);
-    set.snapshots.set(id, writer.writes);
-    if (set.snapshots.size > KEPT_SNAPSHOTS) set.snapshots.delete([...set.snapshots.keys()][1]!);
-    set.state = { lineage, generation, role: "copy" };
-    set.source = { ...source, state: writer.state, snapshots: [...writer.snapshots.keys()] };
-    return id;
-  }
-
-  #snapshot(set: VolumeSet): string {
-    const { generation } = set.state!;
-    const wall = this.now + this.skewMs;
-    // Ids keep rising after the clock was set back.
-    const later = [...set.snapshots.keys()].filter((id) => id.startsWith(`${generation}-`) && takenAtOf(id) > wall);
-    const id = snapshotId(generation, Math.max(wall, ...later.map((each) => takenAtOf(each) + 1)));
-    set.snapshots.set(id, set.writes);
-    return id;
+    return receive(set, writer, request, snapshot, this.now + this.skewMs) ?? snapshot;
   }
 }
 
-const OUTDATED: CopyProblem = { code: "outdated", message: "the instruction contradicts the state" };
+const MISSING: CopyProblem = { code: "outdated", message: "it has no such volumes with snapshots" };
 const UNREACHABLE: CopyProblem = { code: "unreachable", message: "the writer does not answer" };
 
-export function instructionIn({ info }: SimulatedTask): any {
-  const checked = instructionOf(info);
-  return checked && (checked.ok ? checked.value : assert.fail(checked.error));
+const instructions = new WeakMap<SimulatedTask, unknown>();
+
+export function instructionIn(task: SimulatedTask): any {
+  if (!instructions.has(task)) {
+    const checked = instructionOf(task.info);
+    instructions.set(task, checked && (checked.ok ? checked.value : assert.fail(checked.error)));
+  }
+  return instructions.get(task);
 }
 
 /** What is reserved on the agent, without its volumes. */

@@ -1,15 +1,7 @@
-/** Tests recoveries by command (21.5), behind a lease (21.6), and after a restore of etcd (21.7). */
+/** Tests recoveries by command (21.5), and behind a lease (21.6). */
 import test from "ava";
 import * as commands from "../../../../../../src/frameworks/services/machine/commands/commands.ts";
-import type { Writer } from "../../../../../../src/frameworks/services/machine/volumes/copies/set-records.ts";
-import { isVerified } from "../../../../../../src/frameworks/services/machine/volumes/copies/sets.ts";
-import {
-  accept,
-  purge,
-  restore as restoreRemoval,
-  switchVolumes,
-  wipe,
-} from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
+import { purge, restore as restoreRemoval, switchVolumes, wipe } from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
 import { TaskState } from "../../../../../../src/sdk/index.ts";
 import { CopyCluster, instructionIn, MINUTE, SECOND, withEachCrash } from "./copy-cluster.ts";
 
@@ -101,6 +93,8 @@ test("switching back to the replaced volume raises its generation, and seals its
 test("an instance goes back to an older snapshot on either host", (t) => {
   for (const host of ["agent0", "agent1"]) {
     const cluster = CopyCluster.running();
+    // The writer keeps the last two snapshots, and the copy also the first of the hour.
+    cluster.run(20 * SECOND);
     const { id } = cluster.view().snapshots!.find((each) => each.host === host)!;
     const writes = [...cluster.sets.values()].flatMap(({ snapshots }) => snapshots.get(id) ?? [])[0]!;
     const [old] = cluster.liveTasks("/web");
@@ -216,182 +210,6 @@ test("a replaced writer gets its kill before any acknowledgement, also after a t
   t.deepEqual(types.filter((type) => type === "kill" || type === "acknowledge").slice(0, 2), ["kill", "acknowledge"]);
 });
 
-for (const to of ["agent1", "agent2"]) {
-  for (const isRunning of [true, false]) {
-    test(`after a restore of etcd, the index adopts the writer on ${to}, whose instance ${isRunning ? "runs" : "has ended"}`, (t) => {
-      const cluster = CopyCluster.running();
-      const restore = cluster.backUp();
-      cluster.move({ to });
-      cluster.run(30 * SECOND);
-      restore();
-      if (!isRunning) cluster.crash(cluster.liveTasks("/web")[0]!);
-      cluster.run(2 * MINUTE);
-      // The instance names its host before the copy has reported, and is no confirmation.
-      t.deepEqual(cluster.act(accept, 0), to === "agent2" && isRunning ? [0] : []);
-      cluster.run(2 * MINUTE);
-      t.deepEqual([readyOn(cluster), cluster.dataOf(), cluster.view().copies[0]!.state], [[to], cluster.writes, "current"]);
-    });
-  }
-}
-
-test("21.7: after a restore of etcd, a replaced writer is not started while its copy cannot report", (t) => {
-  const cluster = CopyCluster.running(AUTOMATIC);
-  const restore = cluster.backUp();
-  cluster.powerOff(cluster.agents[0]!);
-  cluster.run(2 * MINUTE);
-  cluster.powerOff(cluster.agents[1]!);
-  restore();
-  cluster.setReachable(cluster.agents[0]!, true);
-  cluster.run(15 * MINUTE);
-  t.deepEqual(cluster.liveTasks("/web"), []);
-  t.regex(cluster.service().waiting[0]!.message, /etcd was restored.*mesarch data accept \/web 0/);
-  cluster.setReachable(cluster.agents[1]!, true);
-  cluster.run(2 * MINUTE);
-  t.deepEqual(cluster.act(accept, 0), [0]);
-  t.deepEqual([readyOn(cluster), cluster.view().divergedOn], [["agent1"], ["agent0"]]);
-});
-
-test("21.7: after a restore of etcd, a successor is not started if the data has returned from it", (t) => {
-  const cluster = CopyCluster.running({}, 2);
-  const restore = cluster.backUp();
-  cluster.move();
-  cluster.run(2 * MINUTE);
-  cluster.powerOff(cluster.agents[1]!);
-  cluster.recover({ isHostOff: true });
-  cluster.run(MINUTE);
-  t.deepEqual(readyOn(cluster), ["agent0"]);
-  cluster.powerOff(cluster.agents[0]!);
-  restore();
-  cluster.setReachable(cluster.agents[1]!, true);
-  cluster.run(3 * MINUTE);
-  t.deepEqual(readyOn(cluster), []);
-  t.regex(cluster.service().waiting[0]!.message, /etcd was restored/);
-});
-
-test("21.7: after a restore of etcd, an instance that appears to run does not confirm its writer", (t) => {
-  const cluster = CopyCluster.running({}, 2);
-  const restore = cluster.backUp();
-  cluster.move();
-  cluster.run(2 * MINUTE);
-  const [orphan] = cluster.liveTasks("/web");
-  cluster.halted.add(orphan!);
-  cluster.setReachable(cluster.agents[1]!, false);
-  cluster.run(SECOND);
-  cluster.recover({ isHostOff: true });
-  cluster.run(MINUTE);
-  t.deepEqual(readyOn(cluster), ["agent0"]);
-  cluster.powerOff(cluster.agents[0]!);
-  restore();
-  cluster.setReachable(cluster.agents[1]!, true);
-  cluster.run(5 * SECOND);
-  cluster.report(orphan!, { state: TaskState.TASK_GONE });
-  cluster.run(3 * MINUTE);
-  t.deepEqual([cluster.view().host, readyOn(cluster)], ["agent1", []]);
-  t.regex(cluster.service().waiting[0]!.message, /etcd was restored/);
-});
-
-test("21.7: after a restore of etcd, a successor that a third host has replaced is not started", (t) => {
-  const cluster = CopyCluster.running();
-  const restore = cluster.backUp();
-  for (const lost of cluster.agents.slice(0, 2)) {
-    cluster.powerOff(lost);
-    cluster.recover({ isHostOff: true });
-    cluster.run(MINUTE);
-  }
-  t.deepEqual(readyOn(cluster), ["agent2"]);
-  cluster.powerOff(cluster.agents[2]!);
-  restore();
-  for (const returning of cluster.agents.slice(0, 2)) cluster.setReachable(returning, true);
-  cluster.run(3 * MINUTE);
-  t.deepEqual([cluster.view().host, readyOn(cluster)], ["agent1", []]);
-  t.regex(cluster.service().waiting[0]!.message, /etcd was restored/);
-});
-
-for (const isSealed of [false, true]) {
-  test(`I72: after a restore of etcd, a copy that has become a ${isSealed ? "sealed" : "replaced"} writer since is kept`, (t) => {
-    const cluster = CopyCluster.running();
-    const restore = cluster.backUp();
-    cluster.move();
-    cluster.run(30 * SECOND);
-    cluster.powerOff(cluster.agents[1]!);
-    cluster.recover({ isHostOff: true });
-    cluster.run(20 * SECOND);
-    cluster.setReachable(cluster.agents[1]!, isSealed);
-    cluster.run(10 * SECOND);
-    restore();
-    cluster.run(10 * SECOND);
-    cluster.setReachable(cluster.agents[1]!, true);
-    cluster.run(30 * SECOND);
-    t.deepEqual(cluster.act(accept, 0), [0]);
-    cluster.run(2 * MINUTE);
-    t.like(cluster.view(), { host: "agent0", divergedOn: ["agent1"], copies: [{ state: "current" }] });
-  });
-}
-
-test("I70: going back to a snapshot stops an orphan before it states the lost interval", (t) => {
-  const cluster = CopyCluster.running();
-  const restore = cluster.backUp();
-  cluster.crash(cluster.liveTasks("/web")[0]!);
-  cluster.run(20 * SECOND);
-  const [orphan] = cluster.liveTasks("/web");
-  restore();
-  cluster.runUntil(() => cluster.command((state) => isVerified(state, state.services.get("/web")!.volumes.get(0) as Writer)));
-  t.deepEqual(cluster.liveTasks("/web"), [orphan]);
-  cluster.recover({ from: cluster.view().snapshots!.find(({ host }) => host === "agent0")!.id });
-  cluster.runUntil(() => cluster.view().transfer!.stage === "starting");
-  t.false(cluster.liveTasks("/web").includes(orphan!));
-  cluster.runUntil(() => cluster.view().transfer!.stage === "done");
-  t.deepEqual(readyOn(cluster), ["agent0"]);
-});
-
-test("after a restore of etcd, an unchanged index continues once its copy has reported, or its owner has accepted it", (t) => {
-  for (const isCopyUp of [true, false]) {
-    const cluster = CopyCluster.running();
-    const restore = cluster.backUp();
-    if (!isCopyUp) cluster.powerOff(cluster.copyHost);
-    restore();
-    cluster.crash(cluster.liveTasks("/web")[0]!);
-    cluster.run(3 * MINUTE);
-    t.deepEqual(readyOn(cluster), isCopyUp ? ["agent0"] : []);
-    t.deepEqual(cluster.act(accept, 0), isCopyUp ? [] : [0]);
-    t.deepEqual(readyOn(cluster), ["agent0"]);
-  }
-});
-
-test("21.7: if a copy cannot report after a restore of etcd, the status of its running instance has the remedy", (t) => {
-  const cluster = CopyCluster.running({}, 3);
-  const restore = cluster.backUp();
-  cluster.powerOff(cluster.copyHost);
-  restore();
-  cluster.run(15 * MINUTE);
-  t.deepEqual(readyOn(cluster), ["agent0"]);
-  t.regex(cluster.view().copies[0]!.problem!, /^etcd was restored.*mesarch data accept \/web 0$/);
-  t.deepEqual(cluster.act(accept, 0), [0]);
-  cluster.run(15 * MINUTE);
-  t.like(cluster.view().copies, [{ host: "agent2", state: "current" }]);
-});
-
-test("I67: a switch back waits for a later instance whose record a restore of etcd has lost, also through a takeover", (t) => {
-  const cluster = recovered();
-  cluster.setReachable(cluster.agents[0]!, true);
-  cluster.run(MINUTE);
-  const restore = cluster.backUp();
-  cluster.crash(cluster.liveTasks("/web")[0]!);
-  cluster.run(20 * SECOND);
-  const [orphan] = cluster.liveTasks("/web");
-  restore();
-  cluster.runUntil(() => cluster.command((state) => isVerified(state, state.services.get("/web")!.volumes.get(0) as Writer)));
-  cluster.command((state) => switchVolumes(state, "/web", removals(cluster)[0]!, {}));
-  cluster.setReachable(orphan!.agent, false);
-  cluster.takeOver();
-  cluster.run(2 * MINUTE);
-  t.deepEqual(cluster.liveTasks("/web"), [orphan]);
-  t.regex(cluster.service().waiting[0]!.message, /its earlier instance on \S+ must end first/);
-  cluster.setReachable(orphan!.agent, true);
-  cluster.run(MINUTE);
-  t.deepEqual([readyOn(cluster), cluster.liveTasks("/web").length], [["agent0"], 1]);
-});
-
 test("a replaced volume is not started while its successor's instance may be running", (t) => {
   const start = (): [CopyCluster, string] => {
     const cluster = recovered();
@@ -417,22 +235,6 @@ test("a replaced volume is not started while its successor's instance may be run
   forced.act(commands.remove);
   t.throws(() => forced.act(restoreRemoval, removals(forced)[0]), { message: /may still be running on agent0/ });
 });
-
-for (const host of ["agent0", "agent1"]) {
-  test(`after a restore of etcd from before the first copy, the definition finds its data on ${host}`, (t) => {
-    const cluster = CopyCluster.running({ durability: undefined });
-    const restore = cluster.backUp();
-    cluster.define();
-    cluster.run(30 * SECOND);
-    if (host === "agent1") cluster.move();
-    cluster.run(30 * SECOND);
-    cluster.crash(cluster.liveTasks("/web")[0]!);
-    restore();
-    cluster.define();
-    cluster.run(4 * MINUTE);
-    t.deepEqual([readyOn(cluster), cluster.dataOf(), cluster.view().copies[0]!.state], [[host], cluster.writes, "current"]);
-  });
-}
 
 test("the rounds pause until a new service has fetched its snapshot", (t) => {
   const cluster = CopyCluster.running({ durability: { everySeconds: 1 } }, 2);
@@ -468,7 +270,8 @@ test("I72: the data that an older snapshot has replaced outlasts a move to a thi
   cluster.run(30 * SECOND);
   cluster.move({ to: "agent2" });
   cluster.run(MINUTE);
-  t.deepEqual([readyOn(cluster), cluster.volumeHosts], [["agent2"], ["agent0", "agent1", "agent2"]]);
+  const replacedOn = cluster.view().snapshots!.flatMap(({ kind, host }) => (kind === "replaced" ? [host] : []));
+  t.deepEqual([readyOn(cluster), replacedOn, cluster.volumeHosts.includes("agent0")], [["agent2"], ["agent0"], true]);
 });
 
 test("I72: a copy with replaced data stays while it is out of service, and its successor renews the lease", (t) => {

@@ -115,7 +115,7 @@ test("an existing volume gets a copy, and gives it up with its headroom when dur
   }
 });
 
-test("a copy is replaced when its host is gone, or has been away for ten minutes", (t) => {
+test("a copy is replaced when its host is gone, and gets a stand-in when it has been away for ten minutes", (t) => {
   const cluster = CopyCluster.running({}, 4);
   cluster.markGone(cluster.copyHost);
   cluster.run(30 * SECOND);
@@ -127,14 +127,17 @@ test("a copy is replaced when its host is gone, or has been away for ten minutes
   cluster.run(2 * MINUTE);
   t.deepEqual(
     cluster.view().copies.map(({ host, state }) => [host, state]),
-    [["agent3", "current"]],
+    [
+      ["agent3", "current"],
+      ["agent2", "old"],
+    ],
   );
   cluster.setReachable(away, true);
   cluster.run(20 * SECOND);
-  t.deepEqual([away.total.volumes(), reservedOn(away)], [[], {}]);
+  t.deepEqual([cluster.copyHost.id, cluster.agents[3]!.total.volumes(), reservedOn(cluster.agents[3]!)], ["agent2", [], {}]);
 });
 
-test("a new copy whose agent is cut off before it reports a snapshot stays until a better one exists", (t) => {
+test("a new copy whose agent is cut off before it reports a snapshot stays until its host returns to a better one", (t) => {
   const cluster = new CopyCluster(2);
   cluster.wait = { side: "source", cause: "share" };
   cluster.define();
@@ -146,10 +149,10 @@ test("a new copy whose agent is cut off before it reports a snapshot stays until
   cluster.wait = undefined;
   cluster.addAgent();
   cluster.run(MINUTE);
-  t.deepEqual(
-    cluster.view().copies.map(({ host, state }) => [host, state]),
-    [["agent2", "current"]],
-  );
+  t.deepEqual(cluster.volumeHosts, ["agent0", "agent1", "agent2"]);
+  cluster.setReachable(away, true);
+  cluster.run(MINUTE);
+  t.deepEqual([cluster.volumeHosts, cluster.view().copies[0]!.state], [["agent0", "agent2"], "current"]);
 });
 
 for (const kind of ["with", "without"]) {
@@ -164,7 +167,7 @@ for (const kind of ["with", "without"]) {
     cluster.run(11 * MINUTE);
     t.deepEqual(
       cluster.view().copies.flatMap(({ host }) => host ?? []),
-      kind === "with" ? ["agent1", "agent2"] : ["agent2"],
+      ["agent1", "agent2"],
     );
   });
 }

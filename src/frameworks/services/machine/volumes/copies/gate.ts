@@ -1,0 +1,89 @@
+/** Holds back every command that starts, switches or destroys a volume until the inventory has confirmed its record (21.7). */
+import { MesarchError } from "../../../../../sdk/index.ts";
+import type { VolumeRecord } from "../../records.ts";
+import type { State } from "../../state.ts";
+import type { Removal } from "../volume-state.ts";
+import { isWriter } from "./copy-state.ts";
+import { hostOf } from "./found-sets.ts";
+import type { Writer } from "./set-records.ts";
+import { awaitsInventory, isAgentAway, isVerified } from "./sets.ts";
+import { timeOf } from "./snapshot-times.ts";
+import { isProven, MAX_SILENT, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
+
+const IN_PROGRESS = "etcd was restored, and the agents are being asked which data they have";
+
+/** Throws unless a command may act on this volume of a service. */
+export function requireInventory(state: State, volume: VolumeRecord | undefined): void {
+  if (volume === undefined || !awaitsInventory(state, volume)) return;
+  const [cause, remedy = "Repeat the request in a few seconds."] = explain(state, volume);
+  throw new MesarchError("conflict", `instance ${volume.index} of ${volume.serviceId} cannot be changed yet: ${cause}`, { remedy });
+}
+
+/** Throws unless kept volumes may be destroyed. Since the backup was made, they may have become the live data again. */
+export function requireUnused(state: State, { record: { app, setAside, version }, volumes }: Removal): void {
+  const { inventory } = state.copies;
+  for (const volume of volumes.values()) {
+    requireInventory(state, state.services.get(app.id)?.volumes.get(volume.index));
+    if (!isWriter(volume) || isVerified(state, volume)) continue;
+    const members = [volume, ...volume.set.copies];
+    const silent = members.map(({ agentId }) => agentId).filter((agentId) => inventory.awaits(agentId) && !inventory.gone.has(agentId));
+    if (silent.length > 0) {
+      throw new MesarchError("conflict", `etcd was restored, and the kept volumes may have been used again on ${hostNames(state, silent)}`, {
+        remedy: "Repeat the request when that host has reported. If it is lost for good, mesarch agent gone gives up all of its volumes.",
+      });
+    }
+    const newer = inventory.setsOf(volume.set.lineage).filter((set) => set.state.generation > volume.set.generation);
+    const used = newer.find((set) => members.some(({ token }) => token === set.token));
+    if (used === undefined) continue;
+    throw new MesarchError("conflict", `the volumes on ${hostOf(state, used.agentId)} were used again after the restored backup of etcd was made`, {
+      remedy: `They may have the newest data, so look at it first: run mesarch ${setAside === undefined ? "service restore" : "data restore kept"} ${app.id} ${version}.`,
+    });
+  }
+}
+
+/** Explains what the volume waits for, and what its owner can do. */
+export function inventoryAdvice(state: State, volume: VolumeRecord): string {
+  const [cause, remedy] = explain(state, volume);
+  return remedy === undefined ? cause : `${cause}. ${remedy.slice(0, -1)}`;
+}
+
+/** The advice names the data with which an acceptance would continue. */
+function explain(state: State, volume: VolumeRecord): readonly [cause: string, remedy?: string] {
+  if (!isWriter(volume) || isVerified(state, volume)) return [IN_PROGRESS];
+  const choice = chooseWriter(state, volume);
+  const { silent, lost } = choice;
+  const { inventory } = state.copies;
+  if (isInProgress(state, choice)) return [IN_PROGRESS];
+  const accept = `mesarch data accept ${volume.serviceId} ${volume.index}`;
+  const outcome = outcomeOf(state, volume, choice);
+  if (silent.length === 0) {
+    const place = lost.length === 0 ? "no host has the newest data" : `newer data may have been lost with ${hostNames(state, lost)}`;
+    return [`etcd was restored, and ${place}`, `Run ${accept} ${outcome}.`];
+  }
+  const hosts = hostNames(state, silent);
+  const cause = `etcd was restored, and newer data may be on a host that has not reported its volumes: ${hosts}`;
+  if (silent.every((agentId) => inventory.isTooOld(agentId))) {
+    return [cause, `Upgrade the masters and that agent. Or make sure that the instance runs nowhere, and run ${accept} --host-is-off ${outcome}.`];
+  }
+  return [cause, `Waiting for that loses nothing. Or switch ${hosts} off, and run ${accept} --host-is-off ${outcome}.`];
+}
+
+function outcomeOf(state: State, writer: Writer, choice: WriterChoice): string {
+  const found = newestSetOf(state, writer, choice);
+  if (found === undefined) return `to trust the backup, which names ${writer.host}, without any later writes elsewhere`;
+  const data = found.state.role === "writer" ? "the data" : `the snapshot of ${new Date(timeOf(found.snapshots.at(-1)!, writer.set)).toISOString()}`;
+  return `to continue with ${data} on ${hostOf(state, found.agentId)}, without any later writes`;
+}
+
+export function hostNames(state: State, agentIds: readonly string[]): string {
+  const names = agentIds.map((agentId) => hostOf(state, agentId)).join(", ");
+  return agentIds.length < MAX_SILENT ? names : `${names}, and any others that mesarch agent list shows as disconnected`;
+}
+
+/** Whether the inventory is about to decide, or to learn more. */
+export function isInProgress(state: State, choice: WriterChoice): boolean {
+  const isAboutToAnswer = (agentId: string): boolean =>
+    state.copies.inventory.awaits(agentId) && state.roster.get(agentId) !== undefined && !isAgentAway(state, agentId);
+  if (state.servingSince === undefined || isProven(choice)) return true;
+  return choice.silent.some(isAboutToAnswer) || choice.sets.some(({ isChanging }) => isChanging);
+}

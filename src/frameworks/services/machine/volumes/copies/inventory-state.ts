@@ -1,0 +1,77 @@
+/** The volume sets that the agents have listed in this term (21.7). None of this is stored. */
+import type { ListedSet } from "../../../../../core/model/set-inventory.ts";
+
+export interface FoundSet extends ListedSet {
+  readonly token: string;
+  readonly agentId: string;
+  readonly address: string;
+}
+
+/** An agent that has not listed its sets. */
+export interface Question {
+  /** The requests for the current page that were sent while the agent was in contact. */
+  attempts: number;
+  from?: string | undefined;
+  /** The masters have reported that it is unreachable, and not gone. */
+  isUnreachable?: true;
+  /** Its answer has named an instance that this term does not know yet. */
+  isIncomplete?: boolean;
+}
+
+/** An agent or a master of release 0.5.0 never answers. */
+const ATTEMPTS_OF_OLD_AGENT = 4;
+
+export class Inventory {
+  /** Identifies the requests. Undefined while no inventory is needed. */
+  id: string | undefined;
+  /** By agent id. */
+  readonly questions = new Map<string, Question>();
+  readonly listed = new Set<string>();
+  /** The agents that have not contacted the current leader, so that no request can reach them. */
+  readonly unconfirmed = new Set<string>();
+  readonly gone = new Set<string>();
+  /** The ids of the services with a writer that is not verified. */
+  readonly waiting = new Set<string>();
+  /** By agent id, also for agents that are no longer registered. */
+  readonly hosts = new Map<string, string>();
+  /** By lineage and token: the sets that no verified record accounts for. Nothing changes them until they are sorted. */
+  readonly #found = new Map<string, Map<string, FoundSet>>();
+  /** By the name of a set: its lineages. */
+  readonly #lineages = new Map<string, Set<string>>();
+
+  /** Forgets all answers. */
+  begin(id: string): void {
+    this.id = id;
+    this.listed.clear();
+    this.#found.clear();
+  }
+
+  /** Whether an answer of this agent is needed, and can be expected. */
+  awaits(agentId: string): boolean {
+    return this.id !== undefined && !this.listed.has(agentId) && !this.isTooOld(agentId);
+  }
+
+  isTooOld(agentId: string): boolean {
+    return (this.questions.get(agentId)?.attempts ?? 0) > ATTEMPTS_OF_OLD_AGENT;
+  }
+
+  add(set: FoundSet): void {
+    const { lineage } = set.state;
+    if (set.name !== undefined) this.#lineages.set(set.name, (this.#lineages.get(set.name) ?? new Set<string>()).add(lineage));
+    this.#found.set(lineage, (this.#found.get(lineage) ?? new Map<string, FoundSet>()).set(set.token, set));
+  }
+
+  /** Leaves out the sets on agents that have since been declared gone. */
+  setsOf(lineage: string): FoundSet[] {
+    return [...(this.#found.get(lineage)?.values() ?? [])].filter(({ agentId }) => !this.gone.has(agentId));
+  }
+
+  setsNamed(name: string): FoundSet[] {
+    return [...(this.#lineages.get(name) ?? [])].flatMap((lineage) => this.setsOf(lineage));
+  }
+
+  forget(lineage: string, token: string): void {
+    const sets = this.#found.get(lineage);
+    if (sets?.delete(token) === true && sets.size === 0) this.#found.delete(lineage);
+  }
+}

@@ -1,0 +1,162 @@
+/** Asks every agent for its volume sets after a restore of etcd (21.7). restored-sets.ts draws the conclusions. */
+import type { SetState } from "../../../../../core/model/copy-tasks.ts";
+import { encodeInventory, INVENTORY_EXECUTOR, type ListedSet, parseInventoryPage } from "../../../../../core/model/set-inventory.ts";
+import { type SchedulerEvent, TaskState, type TaskStatus } from "../../../../../sdk/index.ts";
+import { backoffMs } from "../../../../../util/base/backoff.ts";
+import { parseTaskId, predatesRestore } from "../../instances/task-ids.ts";
+import type { VolumeRecord } from "../../records.ts";
+import type { State } from "../../state.ts";
+import { askAboutAgent, probedAgentOf } from "../agent-probes.ts";
+import { tokenOf } from "../volume-resources.ts";
+import type { FoundSet } from "./inventory-state.ts";
+import { NOT_VERIFIED, type Writer } from "./set-records.ts";
+import { updateSet } from "./set-updates.ts";
+import { copyOf, isAgentAway, isVerified, serviceIdOfSet, wakeSet } from "./sets.ts";
+
+const RETRY_MS = { first: 1_000, max: 60_000 } as const;
+/** Paces the agents without recorded volumes, so that a large cluster is asked at 2,000 agents a second. */
+const MS_PER_AGENT = 0.5;
+
+/** Each term of a restored store takes its own inventory, because an agent that was silent may return at any time. */
+export function beginInventory(state: State): void {
+  const { inventory } = state.copies;
+  const agentIds = [...inventory.listed, ...inventory.questions.keys(), ...state.roster.agents().map(({ agentId }) => agentId)];
+  inventory.begin(state.newId());
+  for (const agentId of new Set(agentIds)) ask(state, agentId);
+}
+
+export function followInventory(state: State, event: SchedulerEvent): void {
+  const { inventory } = state.copies;
+  if (inventory.id === undefined) return;
+  if (event.type === "update") noteAgentState(state, event.status);
+  if (event.type === "subscribed") inventory.unconfirmed.clear();
+  if (event.type === "message" && event.executorId === INVENTORY_EXECUTOR) receivePage(state, event.agentId, event.data);
+  for (const { agentId, state: hostState } of event.type === "hosts" ? event.hosts : []) {
+    if (hostState === "unconfirmed") inventory.unconfirmed.add(agentId);
+    else inventory.unconfirmed.delete(agentId);
+    if (inventory.questions.has(agentId)) ask(state, agentId);
+  }
+  if (event.type !== "agents") return;
+  for (const { agentId, hostname, state: agentState } of event.agents) {
+    if (hostname !== undefined) inventory.hosts.set(agentId, hostname);
+    if (!inventory.listed.has(agentId)) ask(state, agentId);
+    else if (agentState === "removed") askAboutAgent(state, agentId);
+  }
+}
+
+/** The deadline `inventory`. */
+export function repeatQuestion(state: State, agentId: string): void {
+  const { id, questions, unconfirmed } = state.copies.inventory;
+  const question = questions.get(agentId)!;
+  const isAway = isAgentAway(state, agentId);
+  state.deadlines.set(`inventory:${agentId}`, state.now + (isAway ? RETRY_MS.max : backoffMs(question.attempts, RETRY_MS.first, RETRY_MS.max)));
+  if (state.subscribedAt === undefined || (unconfirmed.has(agentId) && !isAway)) return;
+  if (isAway) return askAboutAgent(state, agentId);
+  question.attempts += 1;
+  state.calls.push({ type: "message", agentId, executorId: INVENTORY_EXECUTOR, data: encodeInventory({ id: id!, from: question.from }) });
+  if (state.copies.inventory.isTooOld(agentId)) wakeHolders(state, agentId);
+}
+
+function noteAgentState(state: State, status: TaskStatus): void {
+  const { questions, gone } = state.copies.inventory;
+  const [agentId, answer] = [probedAgentOf(status), status.state];
+  if (agentId === undefined) return;
+  const question = questions.get(agentId);
+  if (answer === TaskState.TASK_UNREACHABLE && question !== undefined && question.isUnreachable !== true) {
+    question.isUnreachable = true;
+    wakeUnverified(state);
+  }
+  if (answer === TaskState.TASK_UNKNOWN && question !== undefined) endQuestion(state, agentId);
+  if (answer !== TaskState.TASK_GONE_BY_OPERATOR || gone.has(agentId)) return;
+  gone.add(agentId);
+  endQuestion(state, agentId);
+}
+
+/** A set that a task is changing is listed again. */
+export function askAgain(state: State, { agentId, token, state: { lineage } }: FoundSet): void {
+  const { inventory } = state.copies;
+  inventory.forget(lineage, token);
+  inventory.listed.delete(agentId);
+  ask(state, agentId, RETRY_MS.first);
+}
+
+/**
+ * Call it with the state that an agent reports for a recorded volume. If that is newer than the record, the record is no longer trusted.
+ * The backup may also be from before the volume got its lineage.
+ */
+export function compareWithDisk(state: State, volume: VolumeRecord, { lineage, generation }: SetState): void {
+  const { set } = volume;
+  const wasVerified = set !== undefined && isVerified(state, volume as Writer);
+  if (set?.lineage !== lineage && predatesRestore(state, volume.token)) {
+    const relabelled = { lineage, generation: 0, copies: [], snapshots: [], verifiedIn: NOT_VERIFIED };
+    updateSet(state, { ...volume, set: relabelled }, {});
+  } else if (wasVerified && set.lineage === lineage && set.replacedBy === undefined && generation > set.generation) {
+    updateSet(state, volume as Writer, { verifiedIn: NOT_VERIFIED, generation, from: undefined });
+  } else return;
+  // The sets of a verified record were not noted.
+  if (wasVerified || state.copies.inventory.id === undefined) beginInventory(state);
+}
+
+function ask(state: State, agentId: string, afterMs: number = 0): void {
+  const { questions, gone } = state.copies.inventory;
+  if (gone.has(agentId)) return;
+  const hasVolumes = state.volumes.byAgent.get(agentId).size + state.copies.byAgent.get(agentId).size > 0;
+  const turnMs = hasVolumes || questions.has(agentId) ? 0 : Math.floor(questions.size * MS_PER_AGENT);
+  questions.set(agentId, { attempts: 0 });
+  state.deadlines.set(`inventory:${agentId}`, state.now + afterMs + turnMs);
+}
+
+function receivePage(state: State, agentId: string, data: Uint8Array): void {
+  const { inventory } = state.copies;
+  const [question, page] = [inventory.questions.get(agentId), parseInventoryPage(data)];
+  if (question === undefined || page === undefined || page.id !== inventory.id || page.from !== question.from) return;
+  for (const set of page.sets) noteSet(state, { ...set, token: tokenOf(set.volumeId), agentId, address: page.address });
+  if (page.id !== inventory.id) return;
+  question.isIncomplete ||= page.sets.some((set) => hasUnknownInstance(state, set));
+  if (page.next !== undefined) {
+    Object.assign(question, { from: page.next, attempts: 0 });
+    return repeatQuestion(state, agentId);
+  }
+  if (question.isIncomplete) return ask(state, agentId, RETRY_MS.first);
+  inventory.listed.add(agentId);
+  endQuestion(state, agentId);
+}
+
+function noteSet(state: State, found: FoundSet): void {
+  const { token, agentId } = found;
+  const volumes = state.volumes.byAgent.get(agentId).values();
+  const own = volumes.find((volume) => volume.token === token);
+  if (own !== undefined) compareWithDisk(state, own, found.state);
+  const recorded = state.copies.writers.get(token);
+  if (recorded !== undefined && isVerified(state, recorded) && copyOf(recorded, token)?.isUnlisted !== true) return;
+  const isRetired = state.volumes.releases.get(token)?.record.isRetired === true;
+  if (isRetired || !predatesRestore(state, token)) return;
+  state.copies.inventory.add(found);
+  for (const writer of state.copies.byLineage.get(found.state.lineage)) wakeSet(state, writer);
+  wakeSet(state, { serviceId: serviceIdOfSet(found.name) });
+}
+
+/** The task of an instance that the backup lacks must be known before anything can wait for its end. */
+function hasUnknownInstance(state: State, { writer }: ListedSet): boolean {
+  if (writer === undefined || !predatesRestore(state, parseTaskId(writer.taskId).uuid)) return false;
+  return !state.instances.byTaskId.has(writer.taskId) && state.orphans.byTaskId.get(writer.taskId)?.record.launch === undefined;
+}
+
+function endQuestion(state: State, agentId: string): void {
+  const { questions } = state.copies.inventory;
+  questions.delete(agentId);
+  state.deadlines.clear(`inventory:${agentId}`);
+  wakeHolders(state, agentId);
+  // A writer need not wait for its own host.
+  if (questions.size <= 1) wakeUnverified(state);
+}
+
+function wakeHolders(state: State, agentId: string): void {
+  for (const volume of state.volumes.byAgent.get(agentId)) wakeSet(state, volume);
+  for (const token of state.copies.byAgent.get(agentId)) wakeSet(state, state.copies.writers.get(token)!);
+}
+
+function wakeUnverified(state: State): void {
+  for (const serviceId of state.copies.inventory.waiting) wakeSet(state, { serviceId });
+  state.copies.inventory.waiting.clear();
+}

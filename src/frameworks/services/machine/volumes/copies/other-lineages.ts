@@ -1,0 +1,58 @@
+/** A wipe, a restore of a backup or a switch gives an index data of another lineage. A restore of etcd may have forgotten that (21.7). */
+import type { VolumeRecord } from "../../records.ts";
+import type { Service, State } from "../../state.ts";
+import { setAside, switchBack } from "../set-aside.ts";
+import type { Removal } from "../volume-state.ts";
+import { copyFor, forgetKept, reportedBy } from "./found-sets.ts";
+import type { FoundSet } from "./inventory-state.ts";
+import { NOT_VERIFIED, type Writer } from "./set-records.ts";
+import { updateSet } from "./set-updates.ts";
+import { isVerified, setNameOf, volumeOf } from "./sets.ts";
+import { recordTransferEvent } from "./transfer-log.ts";
+
+/** Keeps the data that the index has had, and of which no record knows. The inventory sorts its sets if the index returns to it. */
+export function keepUnknownLineages(state: State, service: Service, volume: VolumeRecord): void {
+  for (const found of latestOfOthers(state, volume)) {
+    const { lineage, generation } = found.state;
+    if (state.copies.byLineage.get(lineage).size > 0) continue;
+    const others = state.copies.inventory.setsOf(lineage).filter((set) => set.state.role === "copy" && set.agentId !== found.agentId);
+    const copies = Array.from(Map.groupBy(others, ({ agentId }) => agentId).values(), ([set]) => copyFor(state, volume, set!));
+    const set = { lineage, generation, verifiedIn: NOT_VERIFIED, copies, ...reportedBy(found) };
+    const kept = { ...volumeOf(volume, copyFor(state, volume, found)), amounts: volume.amounts, ports: volume.ports, set };
+    setAside(state, service, { index: volume.index, untilPurged: true }, kept);
+  }
+}
+
+/** The other lineage that the index had last, if that was later than the recorded one. */
+export function laterLineageOf(state: State, recorded: Writer): string | undefined {
+  const { inventory, byLineage } = state.copies;
+  const generation = Math.max(recorded.set.generation, ...inventory.setsOf(recorded.set.lineage).map((each) => each.state.generation));
+  const [found] = latestOfOthers(state, recorded);
+  if (found === undefined || found.state.generation <= generation) return undefined;
+  const relatives = byLineage.get(found.state.lineage).values();
+  return relatives.some((each) => isVerified(state, each) || state.services.has(each.serviceId)) ? undefined : found.state.lineage;
+}
+
+/** Switches the index to that lineage, whose writer is not verified yet. The recorded volumes are kept, if they still exist. */
+export function returnToLineage(state: State, service: Service, recorded: Writer, lineage: string): void {
+  const { inventory, byLineage } = state.copies;
+  const removalOf = ({ serviceId }: Writer): Removal => state.volumes.removals.get(serviceId)!;
+  // An index can switch only to volumes that are kept by themselves.
+  for (const kept of [...byLineage.get(lineage)]) if (removalOf(kept).record.setAside === undefined) forgetKept(state, kept);
+  keepUnknownLineages(state, service, recorded);
+  const relatives = [...byLineage.get(lineage)];
+  const target = relatives.find(({ set }) => set.replacedBy === undefined) ?? relatives[0]!;
+  const isListed = !isVerified(state, recorded) && inventory.listed.has(recorded.agentId) && recorded.set.address !== undefined;
+  const earlier = switchBack(state, service, removalOf(target))!;
+  const writer = updateSet(state, service.volumes.get(recorded.index) as Writer, { chosenIn: undefined });
+  if (isListed && inventory.setsOf(recorded.set.lineage).length === 0) forgetKept(state, earlier.volumes.get(recorded.index) as Writer);
+  recordTransferEvent(state, writer, "returns to the volumes that it got after the restored backup of etcd was made");
+}
+
+/** The set with the highest generation of each other lineage that this index has had, the latest first. */
+function latestOfOthers(state: State, volume: VolumeRecord): FoundSet[] {
+  const named = state.copies.inventory.setsNamed(setNameOf(volume));
+  const others = named.filter((set) => set.role === volume.role && set.owner === volume.owner && set.state.lineage !== volume.set?.lineage);
+  others.sort((a, b) => b.state.generation - a.state.generation || Number(b.state.role === "writer") - Number(a.state.role === "writer"));
+  return Array.from(Map.groupBy(others, (set) => set.state.lineage).values(), ([latest]) => latest!);
+}

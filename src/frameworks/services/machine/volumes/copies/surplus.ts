@@ -1,0 +1,50 @@
+/**
+ * Proves that a copy can be destroyed without a request (21.12). It changes nothing.
+ *
+ * Example: h2 has the snapshots of 8:00 and 9:00, and is off from 9:30 to 11:10. Its stand-in h3 has those of 9:40, 10:00 and 11:00. When
+ * h2 has fetched again, both have a snapshot of the hours 9 and 11. But only h3 has one of the hour 10, so it stays until that hour expires.
+ */
+import { thinned } from "../../../../../core/copies/retention.ts";
+import { generationOf, type Retention, type SnapshotId, takenAtOf } from "../../../../../core/model/copy-tasks.ts";
+import { currentVersion, type Service, type State } from "../../state.ts";
+import type { CopyRecord, Writer } from "./set-records.ts";
+import { byHistory, isGood, isSound, newestOf } from "./sets.ts";
+import { timeOf } from "./snapshot-times.ts";
+
+const HOUR_MS = 3_600_000;
+
+/** Why a copy that is not the best one stays. */
+export type KeptFor = "history" | "writes";
+
+/** Whether the writer is in contact and has all of the copy's data, and another copy in contact has its history. */
+export function isContained(state: State, service: Service, writer: Writer, copy: CopyRecord): boolean {
+  if (!isSound(state, service, writer) || copy.isUnlisted === true) return false;
+  // The reports of an earlier generation's task may still be on their way.
+  if (copy.task !== undefined && copy.task.generation !== writer.set.generation) return false;
+  if (copy.snapshots.length === 0) return true;
+  const keepers = writer.set.copies.filter((other) => other.token !== copy.token && isGood(state, writer, other));
+  return keepers.some((keeper) => keptFor(state, service, writer, copy, keeper) === undefined);
+}
+
+/** Returns undefined if the writer and `keeper` make the copy unnecessary. */
+export function keptFor(state: State, service: Service, writer: Writer, copy: CopyRecord, keeper: CopyRecord): KeptFor | undefined {
+  // An agent marks its newest snapshot as replaced before it fetches one that does not descend from it.
+  if ((copy.replaced ?? []).length > 0) return "writes";
+  const newest = newestOf(copy);
+  if (newest === undefined) return undefined;
+  if (generationOf(newest) !== writer.set.generation) return "writes";
+  const keep = currentVersion(service).app.durability?.keep ?? { hourly: 0, daily: 0 };
+  // The periods are those of the writer's clock, as on the agents.
+  const now = state.now - (timeOf(newest, writer.set, copy) - takenAtOf(newest));
+  const promised = periodsOf(copy.snapshots, keep, now);
+  // Of two equal copies, the one with the longer history stays.
+  if (byHistory(keeper, copy) > 0) return promised.size > 0 || isGood(state, writer, copy) ? "history" : undefined;
+  return promised.isSubsetOf(periodsOf(keeper.snapshots, keep, now)) ? undefined : "history";
+}
+
+/** The hours and days that have not expired, and of which there is a snapshot. */
+function periodsOf(snapshots: readonly SnapshotId[], { hourly, daily }: Retention, now: number): Set<string> {
+  const hours = Array.from(thinned(snapshots, { hourly, daily: 0 }, now), (id) => `hour ${Math.floor(takenAtOf(id) / HOUR_MS)}`);
+  const days = Array.from(thinned(snapshots, { hourly: 0, daily }, now), (id) => `day ${Math.floor(takenAtOf(id) / (24 * HOUR_MS))}`);
+  return new Set([...hours, ...days]);
+}

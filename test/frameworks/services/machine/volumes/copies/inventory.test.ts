@@ -1,0 +1,366 @@
+/** Tests the inventory that follows a restore of etcd (21.7). */
+import test from "ava";
+import * as commands from "../../../../../../src/frameworks/services/machine/commands/commands.ts";
+import {
+  accept,
+  beginImport,
+  purge,
+  restore as restoreRemoval,
+  switchVolumes,
+  wipe,
+} from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
+import { TaskState } from "../../../../../../src/sdk/index.ts";
+import { CopyCluster, MINUTE, SECOND, VOLUME, withEachCrash } from "./copy-cluster.ts";
+
+const removals = (cluster) => cluster.machine.queries.removals().map(({ version }) => version);
+const keptOn = (cluster) => removals(cluster).flatMap((version) => cluster.machine.queries.removal("/web", version).volumes.map(({ host }) => host));
+const readyOn = (cluster) => cluster.instances().flatMap(({ host, isReady }) => (isReady ? [host] : []));
+const waitsFor = (cluster) => cluster.service().waiting[0].message;
+const volumeId = (cluster) => cluster.machine.queries.volumes("/web")[0].persistenceId;
+const powerOn = (cluster, ...agents) => agents.forEach((agent) => cluster.setReachable(agent, true));
+
+function acceptAsOff(cluster) {
+  const accepted = cluster.command((state) => accept(state, "/web", 0, { isHostOff: true }));
+  cluster.run(20 * SECOND);
+  return accepted;
+}
+
+function recoverFrom(cluster, agent) {
+  cluster.powerOff(agent);
+  cluster.recover({ isHostOff: true });
+  cluster.run(30 * SECOND);
+}
+
+/** The instance runs on agent1, and agent0 keeps the data that the recovery has replaced. */
+function diverged() {
+  const cluster = CopyCluster.running();
+  recoverFrom(cluster, cluster.agents[0]);
+  powerOn(cluster, cluster.agents[0]);
+  cluster.run(10 * SECOND);
+  return cluster;
+}
+
+for (const to of ["agent1", "agent2"]) {
+  for (const isRunning of [true, false]) {
+    test(`21.7: the index finds its writer on ${to} without a command, if its instance ${isRunning ? "runs" : "has ended"}`, (t) => {
+      const cluster = CopyCluster.running();
+      const restore = cluster.backUp();
+      cluster.move({ to });
+      cluster.run(30 * SECOND);
+      restore();
+      if (!isRunning) cluster.crash(cluster.liveTasks("/web")[0]);
+      cluster.run(3 * MINUTE);
+      t.deepEqual([readyOn(cluster), cluster.dataOf(), cluster.view().copies[0].state, keptOn(cluster)], [[to], cluster.writes, "current", []]);
+    });
+  }
+}
+
+test("I69: data that was recovered on a copy which the backup lacks is found, and the replaced data is kept", (t) => {
+  const cluster = CopyCluster.running();
+  const [first, second, third] = cluster.agents;
+  const restore = cluster.backUp();
+  cluster.powerOff(second);
+  cluster.run(11 * MINUTE);
+  recoverFrom(cluster, first);
+  const newest = cluster.dataOf();
+  cluster.powerOff(third);
+  powerOn(cluster, first, second, third);
+  restore();
+  cluster.runUntil(() => cluster.dataOf() !== undefined);
+  t.is(cluster.dataOf(), newest + 1);
+  cluster.run(20 * SECOND);
+  t.deepEqual([readyOn(cluster), cluster.view().divergedOn, cluster.view().copies[0].host], [["agent2"], ["agent0"], "agent1"]);
+});
+
+test("21.7: a takeover at any step of the decision leaves one writer, its copy, and the replaced data", (t) => {
+  const start = () => {
+    const cluster = CopyCluster.running();
+    const restore = cluster.backUp();
+    recoverFrom(cluster, cluster.agents[0]);
+    powerOn(cluster, cluster.agents[0]);
+    cluster.crash(cluster.liveTasks("/web")[0]);
+    restore();
+    return cluster;
+  };
+  const found = (cluster) => [cluster.view().host, cluster.view().copies.map(({ host }) => host), keptOn(cluster)];
+  const check = (cluster) => {
+    cluster.runUntil(() => cluster.machine.isReconciled && readyOn(cluster).length > 0);
+    t.deepEqual(found(cluster), ["agent1", ["agent2"], ["agent0"]]);
+  };
+  t.true(withEachCrash(start, () => {}, 61 * SECOND, check) > 5);
+});
+
+test("21.7: a stopped index waits while any agent is silent, and no command changes it", (t) => {
+  const cluster = diverged();
+  cluster.addAgent();
+  const [restore, [version]] = [cluster.backUp(), removals(cluster)];
+  cluster.powerOff(cluster.agents[3]);
+  cluster.crash(cluster.liveTasks("/web")[0]);
+  restore();
+  cluster.run(3 * MINUTE);
+  t.deepEqual([cluster.liveTasks("/web").length, cluster.view().divergedOn], [0, []]);
+  t.regex(
+    waitsFor(cluster),
+    /not reported its volumes: agent3\. .* switch agent3 off, .* accept \/web 0 --host-is-off to continue with the data on agent1/,
+  );
+  const attempts = [
+    () => cluster.move(),
+    () => cluster.recover({ isHostOff: true }),
+    () => cluster.recover({ as: "/staging" }),
+    () => cluster.act(switchVolumes, version),
+    () => cluster.act(purge, version),
+    () => cluster.act(wipe, volumeId(cluster)),
+    () => cluster.act(beginImport, volumeId(cluster)),
+  ];
+  for (const attempt of attempts) t.throws(attempt, { code: "conflict", message: /etcd was restored.*agent3/ });
+  t.throws(() => cluster.act(accept, 0), { code: "conflict", message: /may still be running on agent3/ });
+  powerOn(cluster, cluster.agents[3]);
+  cluster.run(20 * SECOND);
+  t.deepEqual([readyOn(cluster), cluster.view().divergedOn], [["agent1"], ["agent0"]]);
+});
+
+test("21.7: a running instance proves its writer, although another host is silent", (t) => {
+  const cluster = CopyCluster.running();
+  const restore = cluster.backUp();
+  cluster.powerOff(cluster.copyHost);
+  restore();
+  cluster.run(12 * MINUTE);
+  t.like(cluster.view().copies, [
+    { host: "agent2", state: "current" },
+    { host: "agent1", isUnreachable: true },
+  ]);
+  cluster.crash(cluster.liveTasks("/web")[0]);
+  cluster.run(10 * SECOND);
+  t.deepEqual([readyOn(cluster), cluster.dataOf()], [["agent0"], cluster.writes]);
+});
+
+test("21.7: an instance that only appears to run proves nothing", (t) => {
+  const cluster = CopyCluster.running({}, 2);
+  const restore = cluster.backUp();
+  cluster.move();
+  cluster.run(MINUTE);
+  const [orphan] = cluster.liveTasks("/web");
+  cluster.halted.add(orphan);
+  cluster.setReachable(cluster.agents[1], false);
+  cluster.run(SECOND);
+  cluster.recover({ isHostOff: true });
+  cluster.run(MINUTE);
+  cluster.powerOff(cluster.agents[0]);
+  restore();
+  powerOn(cluster, cluster.agents[1]);
+  cluster.run(5 * SECOND);
+  cluster.report(orphan, { state: TaskState.TASK_GONE });
+  cluster.run(3 * MINUTE);
+  t.deepEqual(cluster.liveTasks("/web"), []);
+  t.regex(waitsFor(cluster), /not reported its volumes: agent0/);
+});
+
+test("21.7: if only the recorded host is silent, the instance is recovered as usual", (t) => {
+  const cluster = CopyCluster.running();
+  const restore = cluster.backUp();
+  cluster.powerOff(cluster.writerHost);
+  restore();
+  cluster.run(2 * MINUTE);
+  cluster.recover({ isHostOff: true });
+  cluster.run(20 * SECOND);
+  t.deepEqual(readyOn(cluster), ["agent1"]);
+});
+
+test("I72: after an acceptance, the newer data of a host that returns is kept, and the index can switch to it", (t) => {
+  const cluster = CopyCluster.running({}, 2);
+  const [first, second] = cluster.agents;
+  const restore = cluster.backUp();
+  recoverFrom(cluster, first);
+  const newest = cluster.dataOf();
+  cluster.powerOff(second);
+  restore();
+  powerOn(cluster, first);
+  cluster.run(3 * MINUTE);
+  t.deepEqual([cluster.liveTasks("/web"), acceptAsOff(cluster), readyOn(cluster)], [[], [0], ["agent0"]]);
+  cluster.run(11 * MINUTE);
+  powerOn(cluster, second);
+  cluster.run(MINUTE);
+  t.deepEqual(cluster.view().divergedOn, ["agent1"]);
+  cluster.command((state) => switchVolumes(state, "/web", removals(cluster)[0], {}));
+  cluster.runUntil(() => cluster.liveTasks("/web")[0]?.agent === second && cluster.dataOf() !== undefined);
+  t.is(cluster.dataOf(), newest + 1);
+});
+
+test("21.7: if the host with the newest data is declared gone, the index starts on a snapshot only after an acceptance, which states the loss", (t) => {
+  const cluster = CopyCluster.running();
+  const restore = cluster.backUp();
+  cluster.move({ to: "agent2" });
+  cluster.run(MINUTE);
+  cluster.powerOff(cluster.agents[2]);
+  restore();
+  cluster.run(2 * MINUTE);
+  cluster.markGone(cluster.agents[2]);
+  cluster.takeOver();
+  cluster.run(MINUTE);
+  t.regex(waitsFor(cluster), /lost with agent2\. Run mesarch data accept \/web 0 to continue with the snapshot of 2030/);
+  t.deepEqual([cluster.act(accept, 0), readyOn(cluster).length], [[0], 1]);
+  t.true(cluster.view().transfer.lost.from < cluster.view().transfer.lost.until);
+});
+
+test("21.7: a switch back that the backup lacks is found, and its volume is not offered for a purge", (t) => {
+  const cluster = diverged();
+  const [restore, [version]] = [cluster.backUp(), removals(cluster)];
+  cluster.act(switchVolumes, version);
+  restore();
+  cluster.run(3 * MINUTE);
+  t.deepEqual([readyOn(cluster), keptOn(cluster).includes("agent0"), keptOn(cluster).includes("agent1")], [["agent0"], false, true]);
+});
+
+test("I67: a switch back waits for a later instance that has no record, until it ends or its host is declared off", (t) => {
+  for (const isLost of [false, true]) {
+    const cluster = diverged();
+    const restore = cluster.backUp();
+    cluster.move();
+    cluster.run(30 * SECOND);
+    const [orphan] = cluster.liveTasks("/web");
+    restore();
+    cluster.runUntil(() => cluster.view().doubt === undefined);
+    cluster.command((state) => switchVolumes(state, "/web", removals(cluster)[0], {}));
+    cluster.setReachable(orphan.agent, false);
+    cluster.takeOver();
+    cluster.run(2 * MINUTE);
+    t.deepEqual(cluster.liveTasks("/web"), [orphan]);
+    t.regex(waitsFor(cluster), /its earlier instance on agent2 must end first.*data accept \/web 0 --host-is-off/);
+    if (isLost) cluster.powerOff(orphan.agent);
+    if (isLost) acceptAsOff(cluster);
+    else powerOn(cluster, orphan.agent);
+    cluster.run(MINUTE);
+    t.deepEqual([readyOn(cluster), cluster.liveTasks("/web").length], [["agent0"], 1]);
+  }
+});
+
+test("I70: going back to a snapshot stops an instance without a record before it states the lost interval", (t) => {
+  const cluster = CopyCluster.running();
+  const restore = cluster.backUp();
+  cluster.crash(cluster.liveTasks("/web")[0]);
+  cluster.run(20 * SECOND);
+  const [orphan] = cluster.liveTasks("/web");
+  restore();
+  cluster.runUntil(() => cluster.view().doubt === undefined);
+  t.deepEqual(cluster.liveTasks("/web"), [orphan]);
+  cluster.recover({ from: cluster.view().snapshots[0].id });
+  cluster.runUntil(() => cluster.view().transfer.stage === "starting");
+  t.false(cluster.liveTasks("/web").includes(orphan));
+  cluster.runUntil(() => cluster.view().transfer.stage === "done");
+  t.is(readyOn(cluster).length, 1);
+});
+
+for (const host of ["agent0", "agent1"]) {
+  test(`21.7: if the backup predates the first copy, the index finds its data on ${host}, and its definition destroys no snapshot`, (t) => {
+    const cluster = CopyCluster.running({ durability: undefined });
+    const restore = cluster.backUp();
+    cluster.define();
+    cluster.run(30 * SECOND);
+    if (host === "agent1") cluster.move();
+    cluster.run(30 * SECOND);
+    cluster.crash(cluster.liveTasks("/web")[0]);
+    restore();
+    cluster.run(2 * MINUTE);
+    t.deepEqual([readyOn(cluster), cluster.dataOf(), cluster.volumeHosts], [[host], cluster.writes, ["agent0", "agent1"]]);
+    t.regex(cluster.service().notices[0].message, /comes from a backup of etcd/);
+    cluster.define({ durability: undefined, labels: { unrelated: "change" } });
+    cluster.run(MINUTE);
+    t.is(cluster.volumeHosts.length, 2);
+    cluster.define();
+    cluster.run(MINUTE);
+    t.deepEqual([cluster.view().copies[0].state, cluster.volumeHosts], ["current", ["agent0", "agent1"]]);
+  });
+}
+
+for (const keeps of [true, false]) {
+  test(`21.7: an index keeps the data that it has written since a wipe which ${keeps ? "kept" : "destroyed"} the recorded volume`, (t) => {
+    const cluster = CopyCluster.running();
+    const restore = cluster.backUp();
+    cluster.command((state) => wipe(state, "/web", volumeId(cluster), { keeps }));
+    cluster.run(MINUTE);
+    const [id, data] = [volumeId(cluster), cluster.dataOf()];
+    cluster.crash(cluster.liveTasks("/web")[0]);
+    restore();
+    cluster.runUntil(() => cluster.dataOf() !== undefined);
+    t.deepEqual([volumeId(cluster), cluster.dataOf(), keptOn(cluster)], [id, data + 1, keeps ? ["agent0"] : []]);
+  });
+}
+
+test("21.7: the volumes of a removed service are not purged if the service was restored after the backup", (t) => {
+  const cluster = CopyCluster.running();
+  cluster.act(commands.remove);
+  const [restore, [version]] = [cluster.backUp(), removals(cluster)];
+  cluster.act(restoreRemoval, version);
+  restore();
+  cluster.run(2 * MINUTE);
+  t.throws(() => cluster.act(purge, version), { code: "conflict", message: /were used again after the restored backup/ });
+  cluster.act(restoreRemoval, version);
+  cluster.run(2 * MINUTE);
+  t.deepEqual([readyOn(cluster), cluster.dataOf()], [["agent0"], cluster.writes]);
+});
+
+test("21.7: an agent of release 0.5.0 delays a plain volume only briefly, and the owner of a copy is told to upgrade it", (t) => {
+  for (const hasCopy of [false, true]) {
+    const cluster = CopyCluster.running(hasCopy ? {} : { durability: undefined });
+    cluster.listSets = () => undefined;
+    cluster.backUp()();
+    cluster.crash(cluster.liveTasks("/web")[0]);
+    cluster.run(hasCopy ? 2 * MINUTE : 25 * SECOND);
+    if (hasCopy) t.regex(waitsFor(cluster), /Upgrade the masters and that agent/);
+    if (hasCopy) acceptAsOff(cluster);
+    t.deepEqual([readyOn(cluster), cluster.dataOf()], [["agent0"], cluster.writes]);
+  }
+});
+
+test("21.7: later data of another lineage is found on the recorded host, also if that is the last to report", (t) => {
+  const cluster = CopyCluster.running({}, 1);
+  const restore = cluster.backUp();
+  cluster.command((state) => wipe(state, "/web", volumeId(cluster), { keeps: true }));
+  cluster.run(MINUTE);
+  const id = volumeId(cluster);
+  cluster.powerOff(cluster.agents[0]);
+  restore();
+  cluster.run(2 * MINUTE);
+  powerOn(cluster, cluster.agents[0]);
+  cluster.runUntil(() => cluster.dataOf() !== undefined);
+  t.is(volumeId(cluster), id);
+});
+
+test("21.7: kept volumes are not purged while their host has not reported, because the index may have returned to them", (t) => {
+  const cluster = CopyCluster.running({}, 4);
+  cluster.command((state) => wipe(state, "/web", volumeId(cluster), { keeps: true }));
+  cluster.run(MINUTE);
+  cluster.act(commands.remove);
+  const restore = cluster.backUp();
+  cluster.powerOff(cluster.agents[0]);
+  restore();
+  cluster.run(2 * MINUTE);
+  const [version] = removals(cluster).sort();
+  t.throws(() => cluster.act(purge, version), { code: "conflict", message: /may have been used again on agent0/ });
+  powerOn(cluster, cluster.agents[0]);
+  cluster.run(SECOND);
+  cluster.act(purge, version);
+  t.false(removals(cluster).includes(version));
+});
+
+test("21.7: the data of a service that the backup lacks is shown as kept, and can be used again or purged", (t) => {
+  for (const command of [switchVolumes, purge]) {
+    const cluster = new CopyCluster(3);
+    cluster.apply({ id: "other", ...VOLUME });
+    cluster.run(5 * SECOND);
+    const restore = cluster.backUp();
+    cluster.define();
+    cluster.run(20 * SECOND);
+    const id = volumeId(cluster);
+    cluster.act(commands.scale, 0);
+    restore();
+    cluster.run(2 * MINUTE);
+    cluster.define();
+    cluster.run(20 * SECOND);
+    t.regex(cluster.service().notices.at(-1).message, /another volume of instance 0 is kept/);
+    cluster.act(command, removals(cluster)[0]);
+    cluster.run(20 * SECOND);
+    if (command === purge) t.is(cluster.volumeHosts.length, 3);
+    else t.deepEqual([volumeId(cluster), readyOn(cluster).length], [id, 1]);
+  }
+});

@@ -1,0 +1,74 @@
+/** Known mistakes that the random stories must find: `npm run sim:volumes -- --bugs`. */
+import type { SourceBug } from "../../../../../../chaos/plant-bug.ts";
+
+const COPIES = "src/frameworks/services/machine/volumes/copies";
+
+export const PLANTED_BUGS: readonly SourceBug[] = [
+  {
+    name: "a copy that was away is destroyed with its history",
+    file: `${COPIES}/surplus.ts`,
+    find: 'promised.size > 0 || isGood(state, writer, copy) ? "history" : undefined',
+    replace: 'isGood(state, writer, copy) ? "history" : undefined',
+    breaks: ["I82"],
+  },
+  {
+    name: "an old decision destroys a copy when its host returns",
+    file: `${COPIES}/upkeep.ts`,
+    find: "!isFirstRound && isCopyAvailable(state, copy) &&",
+    replace: "!isFirstRound &&",
+    also: [
+      { file: `${COPIES}/copy-offers.ts`, find: "isContained(state, service, writer, copy);", replace: "true;" },
+      { file: `${COPIES}/surplus.ts`, find: "byHistory(keeper, copy) > 0", replace: "isGood(state, writer, copy) && byHistory(keeper, copy) > 0" },
+    ],
+    breaks: ["I72"],
+  },
+  {
+    name: "after a restore, only the sets that the record names are considered",
+    file: `${COPIES}/writer-choice.ts`,
+    find: "inventory.setsOf(recorded.set.lineage)",
+    replace: "inventory.setsOf(recorded.set.lineage).filter(({ token }) => state.copies.writers.has(token))",
+    breaks: ["I69"],
+  },
+  {
+    name: "after an acceptance, a recorded copy is replaced although it was a writer",
+    file: `${COPIES}/restored-sets.ts`,
+    find: 'found.state.role === "copy" && found.state.generation <= generation &&',
+    replace: "(recorded !== undefined || found.state.role === 'copy') &&",
+    also: [
+      {
+        file: `${COPIES}/surplus.ts`,
+        find: 'if (generationOf(newest) !== writer.set.generation) return "writes";',
+        replace: "if (copy.problem) return undefined;",
+      },
+    ],
+    breaks: ["I72"],
+  },
+  {
+    name: "after a restore, a volume that the backup shows as kept cannot be the writer",
+    file: `${COPIES}/writer-choice.ts`,
+    find: "inventory.setsOf(recorded.set.lineage)",
+    replace: "inventory.setsOf(recorded.set.lineage).filter(({ token }) => state.copies.writers.get(token)?.set.replacedBy === undefined)",
+    breaks: ["I69", "I72"],
+  },
+  {
+    name: "after a restore, a switch back does not wait for the inventory",
+    file: "src/frameworks/services/machine/commands/volume-commands.ts",
+    find: "  requireInventory(state, current);\n",
+    replace: "",
+    also: [
+      {
+        file: `${COPIES}/kept-sets.ts`,
+        find: "if (!isVerified(state, volume)) return {",
+        replace: "volume = { ...volume, set: { ...volume.set, verifiedIn: currentLineage(state) } };\n  if (false) return {",
+      },
+    ],
+    breaks: ["I67"],
+  },
+  {
+    name: "a copy deletes a snapshot that a recovery has left behind",
+    file: "src/core/copies/retention.ts",
+    find: "const id = leftBehindBy(source, copy);",
+    replace: "const id = undefined;",
+    breaks: ["I72"],
+  },
+];

@@ -1,0 +1,23 @@
+/** Plays a fixed set of random stories. `npm run sim:volumes` plays more. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import test from "ava";
+import { root } from "../../../../../../scripts/install/tools.ts";
+import { PLANTED_BUGS } from "./planted-bugs.ts";
+import { play, storyOf } from "./story.ts";
+
+test("I65, I67, I69, I72, I74, I82: sixty stories keep the promises about data, and reach the situations that endanger them", (t) => {
+  const marks = new Map();
+  for (let seed = 1; seed <= 60; seed++) t.is(play(storyOf(seed), marks), undefined, `npm run sim:volumes -- --seed ${seed}`);
+  const expected = ["a restore of etcd", "a start after a stated loss", "a copy destroyed with proof", "the advice to run data accept"];
+  t.deepEqual(
+    expected.filter((mark) => !marks.has(mark)),
+    [],
+  );
+});
+
+test("each planted bug of the stories still applies", (t) => {
+  for (const { name, also = [], ...first } of PLANTED_BUGS) {
+    for (const { file, find } of [first, ...also]) t.is(readFileSync(join(root, file), "utf8").split(find).length, 2, name);
+  }
+});

@@ -1,0 +1,192 @@
+/** Draws a story from a seed, plays it, and reduces one that breaks a promise. */
+import { seededRandom } from "../../../../../../src/util/base/random.ts";
+import { MINUTE, SECOND } from "../copies/copy-cluster.ts";
+import { type Setup, User } from "./user.ts";
+import { Violation, World } from "./world.ts";
+
+/** `choice` selects a host, a snapshot or an advice. The cluster then runs for `seconds`. */
+type Step = readonly [action: string, choice: number, seconds: number];
+
+export interface Story extends Setup {
+  readonly steps: readonly Step[];
+}
+
+interface Scene {
+  readonly world: World;
+  readonly user: User;
+  restore?: () => void;
+}
+
+const hostOf = (world: World, choice: number) => world.agents[choice % 4]!;
+const writerOf = (world: World) => world.agentOn(world.recorded?.host ?? "agent0");
+const copyOf = (world: World, choice: number) => {
+  const copies = world.recorded?.set?.copies ?? [];
+  return world.agentOn(copies[choice % copies.length]?.host ?? "agent1");
+};
+const pick = <T>(items: readonly T[], choice: number): T | undefined => items[choice % items.length];
+const command = (act: (user: User, choice: number) => unknown) => (scene: Scene, choice: number) => scene.user.attempt(() => act(scene.user, choice));
+
+/** With their weights. Those with the weight 0 have fixed places in a story. */
+const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choice: number) => unknown]> = {
+  "back up etcd": [0, (scene) => (scene.restore = scene.world.backUp())],
+  "restore etcd": [0, restoreEtcd],
+  "switch off": [2, ({ world }, choice) => world.switchOff(hostOf(world, choice))],
+  "switch off the writer": [5, ({ world }) => world.switchOff(writerOf(world))],
+  "switch off a copy": [4, ({ world }, choice) => world.switchOff(copyOf(world, choice))],
+  "cut off": [1, ({ world }, choice) => world.cut(hostOf(world, choice))],
+  "cut off the writer": [2, ({ world }) => world.cut(writerOf(world))],
+  "lose a disk": [1, ({ world }, choice) => world.lost.size < 2 && world.loseDisk(choice < 10 ? writerOf(world) : hostOf(world, choice))],
+  "switch on": [
+    5,
+    ({ world }, choice) =>
+      world.switchOn(
+        pick(
+          world.agents.filter(({ isReachable }) => !isReachable),
+          choice,
+        ) ?? hostOf(world, 0),
+      ),
+  ],
+  "switch all on": [4, ({ world }) => world.agents.forEach((agent) => world.switchOn(agent))],
+  "cycle the power": [
+    1,
+    ({ world }) => world.agents.filter(({ isReachable }) => isReachable).forEach((agent) => (world.switchOff(agent), world.switchOn(agent))),
+  ],
+  "drain a copy": [2, ({ world }, choice) => drain(world, copyOf(world, choice))],
+  "drain the writer": [1, ({ world }) => drain(world, writerOf(world))],
+  "end the drains": [2, ({ world }) => endDrains(world)],
+  "declare gone": [2, ({ world }, choice) => declareGone(world, pick([...world.lost], choice))],
+  "crash the instance": [2, ({ world }) => world.tasksWith("write").forEach((task) => world.crash(task))],
+  "crash the framework": [2, ({ world }, choice) => world.crashAfter(choice % 8)],
+  "fail over": [1, ({ world }) => world.failOver()],
+  "break handovers": [1, ({ world }, choice) => (world.handoverFails = ([undefined, "before", "after"] as const)[choice % 3])],
+  "wait an hour": [3, ({ world }) => [35, 35].forEach((minutes) => world.jump(minutes * MINUTE))],
+  "follow an advice": [8, command((user, choice) => user.follow(pick(user.advice, choice)))],
+  move: [3, command((user) => user.move())],
+  "move to": [2, command((user, choice) => user.move(`agent${choice % 4}`))],
+  recover: [2, command((user) => user.recover())],
+  rewind: [1, command((user, choice) => user.rewind(choice))],
+  stage: [0.3, command((user) => user.stage())],
+  "switch back": [3, command((user, choice) => user.switchBack(pick(user.versions, choice), choice >= 10))],
+  wipe: [0.7, command((user, choice) => user.wipe(choice % 2 === 0))],
+  purge: [1, command((user, choice) => user.purge(pick(user.versions, choice)))],
+  "purge a copy": [0.5, command((user, choice) => user.purgeCopy(`agent${choice % 4}`))],
+  import: [0.3, command((user) => user.importFiles())],
+  remove: [0.5, command((user) => user.remove())],
+  "restore the service": [1, command((user, choice) => user.restoreRemoved(pick(user.versions, choice)))],
+  "back up the volume": [0.5, command((user) => user.backUp())],
+  "restore the volume": [1, command((user) => user.restoreBackup())],
+};
+const WEIGHTED = Object.entries(ACTIONS).flatMap(([name, [weight]]) => Array<string>(Math.round(weight * 10)).fill(name));
+const WAITS = [0, 1, 3, 12, 12, 12, 45];
+
+export function storyOf(seed: number): Story {
+  const random = seededRandom(seed);
+  const below = (limit: number): number => Math.floor(random.uniform() * limit);
+  const step = (action: string, seconds: number = WAITS[below(WAITS.length)]!): Step => [action, below(20), seconds];
+  const some = (count: number): Step[] =>
+    Array.from({ length: count }, () => WEIGHTED[below(WEIGHTED.length)]!).flatMap((action) =>
+      action.endsWith("off the writer") && below(3) > 0 ? [step(action, 1), step("recover")] : [step(action)],
+    );
+  const restore = (): Step[] => [step("back up etcd", 0), ...some(1 + below(5)), step("restore etcd"), ...some(below(5))];
+  const restores = [0, 1, 1, 1, 1, 1, 1, 2][below(8)]!;
+  const steps = restores === 0 ? some(5 + below(9)) : [...some(below(4)), ...Array.from({ length: restores }, restore).flat()];
+  return { recoversAutomatically: below(4) === 0, hasBackups: below(4) === 0, steps };
+}
+
+/** Returns what has gone wrong, if anything. */
+export function play(story: Story, marks?: Map<string, number>, log?: (step: string, world: World, user: User) => void): string | undefined {
+  const world = new World(marks);
+  const user = new User(world, story);
+  const scene: Scene = { world, user };
+  const run = (name: string, act: () => unknown, seconds: number): void => {
+    try {
+      act();
+      world.pass(seconds * SECOND);
+    } finally {
+      log?.(name, world, user);
+    }
+  };
+  try {
+    run("apply", () => user.define(), 3);
+    for (const [action, choice, seconds] of story.steps)
+      run(`${action} (${choice}), ${seconds} s`, () => ACTIONS[action]![1](scene, choice), seconds);
+    finish(scene, run);
+  } catch (error) {
+    if (error instanceof Violation) return error.message;
+    return error.message === "there are two writers" || error.message.startsWith("there are two writers\n")
+      ? "I67: there are two writers"
+      : `error: ${error.stack}`;
+  }
+  return undefined;
+}
+
+/** Removes each step that the fault does not need. */
+export function reduce(story: Story, fault: string): Story {
+  const isRed = (candidate: Story): boolean => play(candidate)?.split("\n")[0] === fault.split("\n")[0];
+  const candidates = [
+    ...story.steps.map((_, position) => ({ ...story, steps: story.steps.toSpliced(position, 1) })),
+    ...(["recoversAutomatically", "hasBackups"] as const).filter((key) => story[key]).map((key) => ({ ...story, [key]: false })),
+  ];
+  const smaller = candidates.find(isRed);
+  return smaller === undefined ? story : reduce(smaller, fault);
+}
+
+/** When the faults end, the advice must lead to a ready instance with a current copy, and every volume of its data must be shown. */
+function finish({ world, user }: Scene, run: (name: string, act: () => unknown, seconds: number) => void): void {
+  const isWell = (): boolean => {
+    const view = world.machine.isReconciled ? world.service() : undefined;
+    const [best] = view?.copies?.[0]?.copies ?? [];
+    return view?.counts.ready === 1 && view.copies?.[0]?.hostState === "up" && best?.state === "current" && best.isUnreachable !== true;
+  };
+  const repair = (): void => {
+    world.crashAfter(Infinity);
+    world.handoverFails = undefined;
+    for (const agent of world.agents) world.switchOn(agent);
+    endDrains(world);
+  };
+  const adviseToContinue = (round: number): void => {
+    world.mayChangeLineage ||= world.service() === undefined;
+    if (world.service() === undefined) return user.define();
+    const advice = user.advice.filter((text) => !/data (purge|restore kept)/.test(text));
+    const harmless = advice.filter((text) => !text.includes("data wipe"));
+    user.follow(pick(harmless.length > 0 && round < 6 ? harmless : advice, round));
+  };
+  run("end all faults", repair, 6);
+  for (let round = 0; !isWell(); round++) {
+    if (round === 12) throw new Violation("I74", "the advice does not lead to a ready instance with a current copy");
+    run("wait", () => {}, round < 2 ? 6 : 40);
+    if (round >= 2 && !isWell()) run("follow the advice", () => user.attempt(() => adviseToContinue(round)), 3);
+  }
+  const lineage = world.recorded!.set!.lineage;
+  const isShown = (id: string) => (state) => state.copies.writers.has(id.slice(0, -2)) || state.volumes.releases.has(id.slice(0, -2));
+  const hidden = world.volumes.filter(({ id, set }) => set.state?.lineage === lineage && !world.machine.command(world.now, isShown(id)));
+  if (hidden.length > 0) throw new Violation("I72", "a volume of the instance's data is neither used nor shown");
+}
+
+function restoreEtcd({ world, restore }: Scene): void {
+  if (restore === undefined) return;
+  world.mark("a restore of etcd");
+  restore();
+  // An index of which the backup knows no data gets empty volumes (I65).
+  world.mayChangeLineage ||= world.recorded?.set === undefined;
+}
+
+function drain(world: World, agent): void {
+  if (agent.isReachable && !agent.isDraining) world.drain(agent, "safe");
+}
+
+function endDrains(world: World): void {
+  for (const agent of world.agents) {
+    const row = world.scenario.tables.agents.get(agent.id);
+    if (!agent.isReachable || row?.deactivated !== true) continue;
+    // The masters refuse the first command for a drain that has finished.
+    world.scenario.operator({ $case: "cancelDrain", value: { agentId: agent.id } }, { principal: "" });
+    world.operator("setAgentActive", { agentId: agent.id, active: true });
+  }
+}
+
+function declareGone(world: World, agent): void {
+  if (agent === undefined || world.scenario.tables.agents.get(agent.id)?.standing?.$case === "gone") return;
+  world.mayChangeLineage = true;
+  world.markGone(agent);
+}

@@ -1,0 +1,208 @@
+/** The user of a story. It knows only what the commands show, and its statements that a host is off are true. */
+import { cancelRestore, requestBackup, restoreBackup } from "../../../../../../src/frameworks/services/features/backups/machine/backup-commands.ts";
+import * as commands from "../../../../../../src/frameworks/services/machine/commands/commands.ts";
+import { purgeCopy } from "../../../../../../src/frameworks/services/machine/commands/copy-commands.ts";
+import * as volumeCommands from "../../../../../../src/frameworks/services/machine/commands/volume-commands.ts";
+import { putSecret } from "../../../../../../src/frameworks/services/machine/secrets/secrets.ts";
+import { serviceProblems } from "../../../../../../src/frameworks/services/problems.ts";
+import { MesarchError } from "../../../../../../src/sdk/index.ts";
+import { HOURLY, Violation, type World } from "./world.ts";
+
+export interface Setup {
+  readonly recoversAutomatically: boolean;
+  readonly hasBackups: boolean;
+}
+
+const BACKUP = { repository: "s3:https://s3.example/bucket", secrets: { password: "key", accessKeyId: "key", secretAccessKey: "key" } };
+const pick = <T>(items: readonly T[], choice: number): T | undefined => items[choice % items.length];
+
+export class User {
+  readonly #world: World;
+  readonly #setup: Setup;
+  /** A set keeps the last five snapshots that were replaced. */
+  #rewindsLeft = 3;
+
+  constructor(world: World, setup: Setup) {
+    this.#world = world;
+    this.#setup = setup;
+  }
+
+  define(): void {
+    const { recoversAutomatically, hasBackups } = this.#setup;
+    const lease = recoversAutomatically && { onHostLoss: "recover", leaseSeconds: 20 };
+    if (hasBackups) this.#world.command((state) => putSecret(state, "", "key", Buffer.from("key")));
+    this.#world.define({
+      durability: { copies: 1, everySeconds: 10, keep: { hourly: HOURLY, daily: 1 }, ...lease, ...(hasBackups && { backup: BACKUP }) },
+    });
+  }
+
+  /** The framework answers no request until it knows the state of its tasks. A refusal is a right answer. */
+  attempt(act: () => unknown): void {
+    if (!this.#world.machine.isReconciled) return;
+    try {
+      act();
+    } catch (error) {
+      if (!(error instanceof MesarchError)) throw error;
+      this.#world.mark(/etcd was restored/.test(error.message) ? "a command held back by the inventory" : "another refusal");
+    }
+  }
+
+  get #view() {
+    return this.#world.service()?.copies?.[0];
+  }
+
+  move(to?: string): void {
+    this.#world.move({ to });
+  }
+
+  /** It makes the statement only after it has switched the host off. */
+  recover(): void {
+    const view = this.#view;
+    if (view === undefined || view.hostState === "up") return;
+    this.#switchOff([view.host]);
+    this.#world.recover({ isHostOff: true });
+  }
+
+  rewind(choice: number): void {
+    const snapshot = this.#view && pick(this.#world.view().snapshots!, choice);
+    if (snapshot !== undefined && this.#rewindsLeft-- > 0) this.#world.recover({ from: snapshot.id });
+  }
+
+  stage(): void {
+    this.#world.recover({ as: "/staging" });
+  }
+
+  wipe(keeps: boolean): void {
+    const world = this.#world;
+    const [volume] = this.#view === undefined ? [] : world.machine.queries.volumes("/web");
+    if (volume === undefined) return;
+    const ids = idsOf(world.recorded);
+    this.#change((state) => volumeCommands.wipe(state, "/web", volume.persistenceId, { keeps }), keeps ? [] : ids);
+  }
+
+  /** With `force`, it first switches off a host that is out of contact. */
+  switchBack(version: string | undefined, force: boolean): void {
+    const view = this.#view;
+    if (version === undefined) return;
+    if (force && view !== undefined && view.hostState !== "up") this.#switchOff([view.host]);
+    const [kept] = this.#kept(version);
+    this.#change((state) => volumeCommands.switchVolumes(state, "/web", version, { force }));
+    this.#world.stateLoss(kept?.set?.lineage);
+  }
+
+  purge(version: string | undefined): void {
+    if (version !== undefined) this.#change((state) => volumeCommands.purge(state, "/web", version), this.#kept(version).flatMap(idsOf));
+  }
+
+  purgeCopy(host: string | undefined): void {
+    const copy = this.#world.recorded?.set?.copies.find((each) => each.host === host);
+    if (copy !== undefined) this.#change((state) => purgeCopy(state, "/web", 0, host!), idsOf(copy));
+  }
+
+  /** The volumes expire after the retention. */
+  remove(): void {
+    if (this.#view !== undefined) this.#change((state) => commands.remove(state, "/web", { force: true }), idsOf(this.#world.recorded));
+  }
+
+  restoreRemoved(version: string | undefined): void {
+    if (version === undefined) return;
+    const [kept] = this.#kept(version);
+    this.#change((state) => volumeCommands.restore(state, "/web", version, {}));
+    for (const id of idsOf(kept)) this.#world.requested.delete(id);
+    if (kept?.set?.replacedBy !== undefined) this.#world.stateLoss(kept.set.lineage);
+  }
+
+  importFiles(): void {
+    const [volume] = this.#view === undefined ? [] : this.#world.machine.queries.volumes("/web");
+    if (volume !== undefined) this.#world.command((state) => volumeCommands.beginImport(state, "/web", volume.persistenceId));
+  }
+
+  backUp(): void {
+    this.#world.command((state) => requestBackup(state, "/web", 0));
+  }
+
+  restoreBackup(): void {
+    if (this.#world.backedUp !== undefined) this.#change((state) => restoreBackup(state, "/web", 0, "latest", {}));
+  }
+
+  /** The times of the kept volumes, as `data kept` lists them. */
+  get versions(): string[] {
+    return this.#world.machine.queries.removals("/web").map(({ version }) => version);
+  }
+
+  /** Each sentence of `status` and `service status` that has a command. */
+  get advice(): string[] {
+    const view = this.#world.service();
+    if (view === undefined) return [];
+    const problems = serviceProblems(view, this.#world.now).flatMap(({ cause, remedy, commands }) => [cause, `${remedy} ${commands[0] ?? ""}`]);
+    const texts = [...view.waiting.map(({ message }) => message), ...(view.notices ?? []).map(({ message }) => message), ...problems];
+    return [...new Set(texts.flatMap((text) => text.split(/\. (?=[A-Z])/)))].filter((text) =>
+      /mesarch data (accept|restore [^d]|wipe|purge)/.test(text),
+    );
+  }
+
+  /** Does what the sentence says, and no more. */
+  follow(sentence: string | undefined): void {
+    const [, command, rest = ""] = /mesarch data (accept|restore \w+|wipe|purge) \/web(.*)/.exec(sentence ?? "") ?? [];
+    if (command === undefined) return;
+    const world = this.#world;
+    const isHostOff = rest.includes("--host-is-off");
+    const named = /switch (.*?) off/.exec(sentence!)?.[1]?.match(/agent\d/g) ?? [];
+    if (isHostOff) this.#switchOff(named.length > 0 ? named : world.agents.flatMap(({ id, isReachable }) => (isReachable ? [] : [id])));
+    world.mark(`the advice to run data ${command}`);
+    if (command === "accept") return this.#accept(isHostOff, sentence!.includes("without any later writes"));
+    if (command === "restore copy") return void world.recover({ isHostOff });
+    if (command === "restore kept") return this.switchBack(/\S+Z/.exec(rest)![0], false);
+    if (command === "restore backup") return this.#change((state) => cancelRestore(state, "/web", 0, {}));
+    if (command === "purge" && rest.includes("--copy")) return this.purgeCopy(/--copy (\S+)/.exec(rest)![1]);
+    if (command === "purge") return this.#purgeDiverged();
+    if (command !== "wipe") return;
+    const ids = idsOf(world.recorded);
+    this.#change((state) => volumeCommands.wipe(state, "/web", ids[0]!, { keeps: rest.includes("--keep") }));
+  }
+
+  #accept(isHostOff: boolean, namesLoss: boolean): void {
+    const lineage = this.#world.recorded?.set?.lineage;
+    const accept = (state) => {
+      const accepted = volumeCommands.accept(state, "/web", 0, { isHostOff });
+      if (namesLoss) this.#world.stateLoss(lineage);
+      return accepted;
+    };
+    this.#change(accept);
+  }
+
+  /** The advice names writes that a recovery has left behind, so it must not lead to the newest ones. */
+  #purgeDiverged(): void {
+    const world = this.#world;
+    if (this.versions.length !== 1) return;
+    const [kept] = this.#kept(this.versions[0]!);
+    const lineage = kept?.set?.lineage ?? "";
+    const [named, others] = [true, false].map((isNamed) => world.volumes.filter(({ id }) => idsOf(kept).includes(id) === isNamed));
+    const latest = world.latest.get(lineage) ?? 0;
+    const isNewest = world.has(named!, latest) && !world.has(others!, latest) && !world.hasStatedLoss(lineage);
+    this.purge(this.versions[0]);
+    if (isNewest) throw new Violation("I72", "the advice has purged the newest data");
+  }
+
+  #switchOff(hosts: readonly string[]): void {
+    for (const host of hosts) this.#world.switchOff(this.#world.agentOn(host));
+  }
+
+  #kept(version: string) {
+    return this.#world.machine.command(this.#world.now, (state) => [...state.volumes.removals.get(`removed/web@${version}`)!.volumes.values()]);
+  }
+
+  /** Runs a command that may give the index other data, or destroy these volumes. It has effect even if its reply is lost. */
+  #change(run, destroyed: readonly string[] = []): void {
+    this.#world.command((state) => {
+      run(state);
+      this.#world.mayChangeLineage = true;
+      for (const id of destroyed) this.#world.requested.add(id);
+    });
+  }
+}
+
+/** The id of the volume, and those of its copies. */
+function idsOf(volume): string[] {
+  return volume === undefined ? [] : [volume, ...(volume.set?.copies ?? [])].map(({ token }) => `${token}-0`);
+}

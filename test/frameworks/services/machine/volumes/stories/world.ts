@@ -1,0 +1,254 @@
+/** Four hosts with one service, and what is really on their disks. It throws a `Violation` as soon as a promise about data is broken. */
+import { takenAtOf } from "../../../../../../src/core/model/copy-tasks.ts";
+import { BACKUP_SCRIPTS } from "../../../../../../src/frameworks/services/features/backups/backup-script.ts";
+import { isBackupTaskId } from "../../../../../../src/frameworks/services/machine/instances/task-ids.ts";
+import { TaskState } from "../../../../../../src/sdk/index.ts";
+import type { ScriptedAgent, SimulatedTask } from "../../../../kit/scripted-agent.ts";
+import { CopyCluster, instructionIn, MINUTE, SECOND } from "../copies/copy-cluster.ts";
+import type { ScriptedSet } from "../copies/scripted-sets.ts";
+import { Writes } from "./writes.ts";
+
+export const HOURLY = 3;
+const HOUR = 60 * MINUTE;
+const SETTINGS = { copyReplacementMs: 30 * SECOND, volumeRetentionMs: 50 * MINUTE };
+
+export class Violation extends Error {
+  constructor(invariant: string, what: string) {
+    super(`${invariant}: ${what}`);
+  }
+}
+
+interface Volume {
+  readonly id: string;
+  readonly agent: ScriptedAgent;
+  readonly set: ScriptedSet;
+}
+
+export class World extends CopyCluster {
+  readonly tree = new Writes();
+  /** The hosts without power, and those of them that never return. */
+  readonly off = new Set<ScriptedAgent>();
+  readonly lost = new Set<ScriptedAgent>();
+  /** The ids of the volumes that a user has asked to destroy. */
+  readonly requested = new Set<string>();
+  /** By lineage: its latest write, and the generation after which a loss of writes has been stated. */
+  readonly latest = new Map<string, number>();
+  readonly #statedAfter = new Map<string, number>();
+  /** Set by the commands that give an index other data. */
+  mayChangeLineage = true;
+  /** The data of the latest backup of the volume. */
+  backedUp: number | undefined;
+  /** How often each situation has occurred. */
+  readonly marks: Map<string, number>;
+  readonly #started = new Set<SimulatedTask>();
+  readonly #cutSince = new Map<ScriptedAgent, number>();
+  #lineage: string | undefined;
+  #volumes: Volume[] = [];
+  #totals: unknown[] = [];
+  /** What the last check found, and no user has given up. */
+  #promised: { data: number[]; hours: string[] } = { data: [], hours: [] };
+
+  constructor(marks: Map<string, number> = new Map()) {
+    super(4, SETTINGS, { watchHosts: true });
+    this.marks = marks;
+    this.onStep = () => this.#noteStatedLoss();
+  }
+
+  mark(name: string): void {
+    this.marks.set(name, (this.marks.get(name) ?? 0) + 1);
+  }
+
+  /** The record of the index. Only the checks read it: the user knows what the commands show. */
+  get recorded() {
+    return this.machine.command(this.now, (state) => state.services.get("/web")?.volumes.get(0));
+  }
+
+  /** The user has been told that the next generation of this data may lack writes. */
+  stateLoss(lineage: string | undefined): void {
+    const generations = [...this.sets.values()].flatMap(({ state }) =>
+      state?.lineage === lineage && state?.role === "writer" ? [state.generation] : [],
+    );
+    if (lineage !== undefined) this.#statedAfter.set(lineage, Math.max(0, ...generations));
+  }
+
+  hasStatedLoss(lineage: string): boolean {
+    return this.#statedAfter.has(lineage);
+  }
+
+  switchOff(agent: ScriptedAgent): void {
+    this.off.add(agent);
+    this.powerOff(agent);
+  }
+
+  switchOn(agent: ScriptedAgent): void {
+    if (this.lost.has(agent)) return;
+    this.off.delete(agent);
+    this.#cutSince.delete(agent);
+    this.setReachable(agent, true);
+  }
+
+  cut(agent: ScriptedAgent): void {
+    if (agent.isReachable) this.#cutSince.set(agent, this.now);
+    this.setReachable(agent, false);
+  }
+
+  loseDisk(agent: ScriptedAgent): void {
+    this.lost.add(agent);
+    this.switchOff(agent);
+    this.#promised = this.#inventory((volume) => !this.requested.has(volume.id));
+  }
+
+  /** The steps grow longer, because little happens late in a wait. */
+  pass(ms: number): void {
+    this.settle();
+    for (let passed = 0; passed < ms;) {
+      const stepMs = passed < 3 * SECOND ? 500 : passed < 12 * SECOND ? 1_500 : 4 * SECOND;
+      this.skip(stepMs - 250);
+      this.step();
+      passed += stepMs;
+    }
+    this.#checkDisks();
+  }
+
+  /** Passes a long time in one step, during which no host in contact times out. */
+  jump(ms: number): void {
+    const { settings } = this.scenario;
+    const { agentPingTimeoutMs } = settings;
+    this.pass(SECOND);
+    for (const agent of this.agents) this.scenario.state.deadlines.clear(`agent/${agent.id}`);
+    this.skip(ms);
+    this.#endLeases();
+    Object.assign(settings, { agentPingTimeoutMs: 2 * ms });
+    this.settle();
+    Object.assign(settings, { agentPingTimeoutMs });
+    for (const agent of this.agents) this.scenario.state.deadlines.set(`agent/${agent.id}`, this.monotonic);
+    this.pass(2 * SECOND);
+  }
+
+  /** The volumes that exist on hosts that can return. */
+  get volumes(): Volume[] {
+    return this.#volumes.filter(({ agent }) => !this.lost.has(agent));
+  }
+
+  has(volumes: readonly Volume[], write: number): boolean {
+    return volumes.some(({ set }) => dataOf(set).some((data) => this.tree.contains(data, write)));
+  }
+
+  override settle(): void {
+    super.settle();
+    // The constructor of the harness settles nothing, so the fields exist.
+    if (this.agents.some(({ total }, position) => total !== this.#totals[position])) this.#checkDestruction();
+  }
+
+  protected override step(): void {
+    this.#endLeases();
+    super.step();
+    for (const task of this.liveTasks()) if (isBackupTaskId(task.id) && task.status.state === TaskState.TASK_RUNNING) this.#runRestic(task);
+  }
+
+  protected override isInstance(task: SimulatedTask): boolean {
+    return instructionIn(task)?.action === "write";
+  }
+
+  protected override write(task: SimulatedTask): void {
+    const set = this.setOf(task);
+    const { lineage, generation } = instructionIn(task);
+    if (!this.#started.has(task)) this.#checkStart(task, set.writes, lineage, generation);
+    this.#started.add(task);
+    set.writes = this.tree.after(set.writes);
+    this.latest.set(lineage, set.writes);
+  }
+
+  #checkStart(task: SimulatedTask, data: number, lineage: string, generation: number): void {
+    const latest = this.latest.get(lineage) ?? 0;
+    const isStated = generation > (this.#statedAfter.get(lineage) ?? Infinity);
+    if (isStated) this.#statedAfter.delete(lineage);
+    if (!this.tree.contains(data, latest)) {
+      const wasPurged = [...this.requested].some((id) => dataOf(this.sets.get(id)).some((each) => this.tree.contains(each, latest)));
+      if (!isStated && !wasPurged) throw new Violation("I69", "an instance starts on old data, and no loss was stated");
+      this.mark(isStated ? "a start after a stated loss" : "a start on older data, because the user had destroyed the newest");
+    }
+    if (task.env["MARATHON_APP_ID"] !== "/web" || lineage === this.#lineage) return;
+    if (!this.mayChangeLineage) throw new Violation("I65", "an instance starts on other data without a request");
+    this.#lineage = lineage;
+    this.mayChangeLineage = lineage !== this.recorded?.set?.lineage;
+  }
+
+  /** A recovery shows its lost interval as soon as it has begun its generation. */
+  #noteStatedLoss(): void {
+    const set = this.recorded?.set;
+    if (set?.transfer?.stage !== "starting" || set.transfer.lost === undefined || set.from === undefined) return;
+    if (!this.#statedAfter.has(set.lineage)) this.#statedAfter.set(set.lineage, set.generation - 1);
+  }
+
+  /** A host that is cut off reaches neither its copy nor the framework. */
+  #endLeases(): void {
+    for (const [agent, since] of this.#cutSince) {
+      for (const task of this.tasksWith("write")) {
+        const isExpired = task.agent === agent && this.now >= since + (instructionIn(task).leaseSeconds ?? Infinity) * SECOND;
+        if (isExpired) this.report(task, { state: TaskState.TASK_FAILED });
+      }
+    }
+  }
+
+  #runRestic(task: SimulatedTask): void {
+    if (!task.agent.isReachable) return;
+    if (task.info.command?.value === BACKUP_SCRIPTS.restore) {
+      this.setOf(task).writes = this.backedUp ?? 0;
+      this.mark("a restore of a volume's backup");
+      return this.report(task, { state: TaskState.TASK_FINISHED });
+    }
+    const { volumeId, lineage, generation } = instructionIn(task);
+    const { state, writes } = this.sets.get(volumeId) ?? {};
+    const isAdmitted = state?.role === "writer" && state.lineage === lineage && state.generation === generation;
+    if (isAdmitted) this.backedUp = writes;
+    this.report(task, { state: isAdmitted ? TaskState.TASK_FINISHED : TaskState.TASK_FAILED });
+  }
+
+  /** Without a request, a volume goes only if hosts in contact have all of its data at that moment. */
+  #checkDestruction(): void {
+    const before = this.#volumes;
+    this.#totals = this.agents.map(({ total }) => total);
+    this.#volumes = this.agents.flatMap((agent) =>
+      agent.total.volumes().map(({ traits }) => {
+        const { id } = traits.volume!;
+        if (!this.sets.has(id)) this.sets.set(id, { writes: 0, snapshots: new Map() });
+        return { id, agent, set: this.sets.get(id)! };
+      }),
+    );
+    const inContact = this.#volumes.filter(({ agent }) => agent.isReachable);
+    for (const { id, set } of before.filter((old) => this.#volumes.every((each) => each.id !== old.id))) {
+      if (this.requested.has(id) || set.state === undefined) continue;
+      if (!dataOf(set).every((data) => this.has(inContact, data)))
+        throw new Violation("I72", "a volume is destroyed, and no host in contact has its data");
+      this.mark("a copy destroyed with proof");
+    }
+  }
+
+  /** Finds what the deletion of snapshots has lost, too. */
+  #checkDisks(): void {
+    const given = [...this.requested].flatMap((id) => (this.sets.has(id) ? [{ id, set: this.sets.get(id)! }] : []));
+    const all = [...this.volumes, ...given];
+    if (!this.#promised.data.every((data) => this.has(all, data))) throw new Violation("I72", "the last snapshot with some writes is deleted");
+    const hours = new Set(all.flatMap(({ set }) => hoursOf(set)));
+    const isDue = (hour: string): boolean => Number(hour.split(" ")[1]) > Math.floor(this.now / HOUR) - HOURLY;
+    if (!this.#promised.hours.filter(isDue).every((hour) => hours.has(hour))) throw new Violation("I82", "the only snapshot of an hour is lost");
+    this.#promised = this.#inventory((volume) => !this.requested.has(volume.id));
+  }
+
+  #inventory(isPromised: (volume: Volume) => boolean) {
+    const sets = this.volumes.filter(isPromised).flatMap(({ set }) => (set.state === undefined ? [] : [set]));
+    // A new service keeps no history, and the snapshots of a writer only serve its rounds.
+    const copies = sets.filter(({ state }) => state!.role === "copy" && state!.source !== undefined);
+    return { data: sets.flatMap(dataOf), hours: copies.flatMap(hoursOf) };
+  }
+}
+
+function dataOf(set: ScriptedSet | undefined): number[] {
+  if (set === undefined) return [];
+  return set.state === undefined || set.state.role === "writer" ? [set.writes, ...set.snapshots.values()] : [...set.snapshots.values()];
+}
+
+function hoursOf({ state, snapshots }: ScriptedSet): string[] {
+  return Array.from(snapshots.keys(), (id) => `${state?.lineage} ${Math.floor(takenAtOf(id) / HOUR)}`);
+}
