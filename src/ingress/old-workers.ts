@@ -1,9 +1,12 @@
 /** Tracks the connections that HAProxy's workers from before a reload still have to instances. */
-import { KEEP_ALIVE_PREFIX, SUCCESSOR, TERMINATION } from "./haproxy/names.ts";
+import { KEEP_ALIVE_PREFIX, SECOND_STEP, SUCCESSOR, TERMINATION } from "./haproxy/names.ts";
 import { type Control, MAX_SEPARATE_QUERIES, type StatRow } from "./haproxy/control.ts";
 import { TLS_PREFIX } from "./plan.ts";
 
 type Row = StatRow<"scur">;
+
+/** They lead to HAProxy itself. */
+const INTERNAL_BACKENDS = new Set([SECOND_STEP, SUCCESSOR, TERMINATION]);
 
 export class OldWorkers {
   readonly #control: Control;
@@ -42,7 +45,7 @@ export class OldWorkers {
   async #read(oldWorker: number, backend?: string): Promise<Row[]> {
     const rows = await this.#control.stats({ of: "servers", columns: ["scur"], oldWorker, backend });
     const busy: Row[] = [];
-    for (const row of rows.filter(({ proxy, scur }) => scur > 0 && proxy !== SUCCESSOR && proxy !== TERMINATION)) {
+    for (const row of rows.filter(({ proxy, scur }) => scur > 0 && !INTERNAL_BACKENDS.has(proxy))) {
       const isShared = row.proxy.startsWith(KEEP_ALIVE_PREFIX);
       const server = isShared ? await this.#control.instanceBehind(oldWorker, `${row.proxy}/${row.server}`) : row.server;
       if (server !== undefined) busy.push({ ...row, server });

@@ -6,7 +6,7 @@ import { MAPS, type Plan } from "../plan.ts";
 import type { IngressSettings } from "../settings.ts";
 import { pools } from "./backends.ts";
 import { SHARES_TABLE } from "./connection-shares.ts";
-import { ownFrontends, successor } from "./frontends.ts";
+import { ownFrontends, secondStep, successor } from "./frontends.ts";
 import { keepAliveSections, PURGE_INTERVAL_MS } from "./keep-alive-config.ts";
 import { maxConnections } from "./max-connections.ts";
 import { ACCESS_MAP, CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
@@ -40,7 +40,7 @@ export function* configFiles(
   yield [ACCESS_MAP, lines([...plan.accessLists.values()].flatMap(mapLines))];
   yield [PASSWORD_ENGINE_FILE, PASSWORD_ENGINE];
   yield [FLAGS_FILE, `readiness ${readiness}\n`];
-  const frontends = [...ownFrontends(plan, settings, hasTable), successor(settings)];
+  const frontends = [...ownFrontends(plan, settings, hasTable), successor(settings), secondStep(settings)];
   const backends = [PASSWORD_SECTIONS, ...pools(plan, settings), ...keepAliveSections(keepAlive.addresses, plan.slotCount, settings)];
   yield [CONFIG_FILE, lines([preamble(plan, settings), ...frontends, ...backends, SHARES_TABLE])];
 }

@@ -1,7 +1,7 @@
 /** The rules that apply the features of a route. They are the same for all routes, whose values come from maps; see route-maps.ts. */
 import { DIGEST_BYTES } from "../../frameworks/routing/table.ts";
 import { CLOSED, ROUTE_FIELDS } from "../route-maps.ts";
-import { ACCESS_MAP, mapFile } from "./names.ts";
+import { ACCESS_MAP, mapFile, SECOND_STEP } from "./names.ts";
 import { CHALLENGE, FITS_CHECK, IS_VERIFIED, PASSWORD_BACKEND } from "./password-rules.ts";
 import { PREFIX_RESPONSE_RULES } from "./prefix-responses.ts";
 import { respond } from "./responses.ts";
@@ -23,11 +23,12 @@ function isListed(list: string, ...parts: readonly string[]): string {
 
 const has = (name: string): string => `{ var(txn.${name}) -m found }`;
 
-/** `txn.backend` has the route's value before them, and its backend after them. */
-export function featureRules(responseTimeoutMs: number): string {
+const indented = (rules: readonly string[]): string => rules.map((rule) => `  ${rule}`).join("\n");
+
+/** The rules that may refuse or redirect a request. `txn.backend` has the route's value before them, and its backend after them. */
+export function featureChecks(responseTimeoutMs: number): string {
   const fields = ROUTE_FIELDS.map((name, index) => `http-request set-var(txn.${name},ifnotempty) var(txn.route),field(${index + 2},|)`);
-  const rules = [
-    `http-response allow unless ${has("route")}`,
+  return indented([
     "http-request set-var(txn.route) var(txn.backend)",
     ...fields,
     `${respond(404, "no service has a route for this host and path")} if ${has("except")} { str(.),concat(,txn.host),map_end(${mapFile("reserved")}) -m found }`,
@@ -42,11 +43,17 @@ export function featureRules(responseTimeoutMs: number): string {
     ...passwordRules(),
     ...redirectRules(),
     `${respond(503, "this route is closed")} if { var(txn.backend) -m str ${CLOSED} }`,
+  ]);
+}
+
+/** The rules that change a request and its response. If the request takes a second step, only that applies them. */
+export function featureChanges(): string {
+  return indented([
+    `http-response allow if ! ${has("route")} || { be_name ${SECOND_STEP} ${PASSWORD_BACKEND} }`,
     ...prefixRules(),
     ...stickyRules(),
     ...PREFIX_RESPONSE_RULES,
-  ];
-  return rules.map((rule) => `  ${rule}`).join("\n");
+  ]);
 }
 
 /** A service may read //admin, /%61dmin or /admin;x as /admin. If that path has a protected route, no shorter route may pass it on. */
@@ -113,6 +120,7 @@ function prefixRules(): string[] {
     // Example: in `/app|/app/cart`, the group takes the prefix. It is removed on both sides of the bar, which leaves /cart.
     String.raw`http-request set-path '%[var(txn.prefix),concat(|,txn.path),regsub("^([^|]+)[|]\1/*","/")]' if ${has("prefix")}`,
     `http-request set-var(txn.stripped) path if ${has("rewrites")}`,
+    `http-request set-var(txn.page) pathq if ${has("rewrites")} METH_GET { var(txn.path),strcmp(txn.prefix) eq 0 } { var(txn.prefix) -m len gt 1 }`,
     `http-request set-var(txn.authority) req.fhdr(host),lower if ${has("rewrites")}`,
   ];
 }
@@ -146,6 +154,4 @@ export function portRules(port: number): string[] {
 }
 
 /** They close the connection if `txn.allow` is set, and lacks the client's address. */
-export const TCP_ADDRESS_RULES = addressRules("tcp-request content", "src", "tcp-request content reject")
-  .map((rule) => `  ${rule}`)
-  .join("\n");
+export const TCP_ADDRESS_RULES = indented(addressRules("tcp-request content", "src", "tcp-request content reject"));

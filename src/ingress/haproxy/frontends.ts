@@ -7,6 +7,7 @@ import { CERTIFICATE_LIST, FLAGS_FILE, FRONTEND_PREFIX, mapFile, READY, SUCCESSO
 import { MISDIRECTED_RULE, passthroughRules, TERMINATION_SOCKET } from "./passthrough-config.ts";
 import { respond } from "./responses.ts";
 import { routingRules } from "./routing-rules.ts";
+import { SECOND_STEP_SOCKET, secondStepBackend } from "./second-step.ts";
 
 /** HAProxy's usual formats, between the client's address and the service. */
 const HTTP_FIELDS = "%cp [%tr] %ft %b/%s %TR/%Tw/%Tc/%Tr/%Ta %ST %B %CC %CS %tsc %ac/%fc/%bc/%sc/%rc %sq/%bq %hr %hs %{+Q}r";
@@ -45,7 +46,7 @@ export function frontend(port: number, settings: IngressSettings, mode: "http" |
 export function* ownFrontends(plan: Plan, settings: IngressSettings, hasTable: boolean): Generator<string> {
   const { httpPort, httpsPort, healthPort } = settings;
   const { ports } = plan;
-  if (ports.has(httpPort)) yield* [frontend(httpPort, settings, "http"), ...forwardingRules("http", settings), routingRules(settings)];
+  if (ports.has(httpPort)) yield* [frontend(httpPort, settings, "http"), ...forwardingRules("http", settings), routingRules(settings, "first")];
   if (ports.has(httpsPort)) yield* httpsFrontends(plan, settings);
   if (ports.has(healthPort)) yield healthFrontend(plan, settings, hasTable);
 }
@@ -60,7 +61,7 @@ function* httpsFrontends({ hasPassthrough, ports }: Plan, settings: IngressSetti
   } else {
     yield* [frontend(httpsPort, settings, "http", tls), ...(followsPassthrough === true ? [innerBind] : [])];
   }
-  yield* [...forwardingRules("https", settings), routingRules(settings, hasPassthrough ? [MISDIRECTED_RULE] : [])];
+  yield* [...forwardingRules("https", settings), routingRules(settings, "first", hasPassthrough ? [MISDIRECTED_RULE] : [])];
 }
 
 function healthFrontend({ ports }: Plan, settings: IngressSettings, hasTable: boolean): string {
@@ -116,5 +117,16 @@ ${settings.accessLog === undefined ? "  no log" : LOG_RULES.http.join("\n").repl
   # HAProxy loads only the maps that its configuration names, and the access log may be off.
   acl has_service be_name,map_str(${mapFile("services")}) -m found
   http-request set-var(txn.client) req.hdr_ip(x-real-ip)
-${routingRules(settings)}`;
+${routingRules(settings, "second")}`;
+}
+
+/** See second-step.ts. */
+export function secondStep(settings: IngressSettings): string {
+  return `${secondStepBackend(settings)}
+
+frontend second-step
+  bind ${SECOND_STEP_SOCKET} mode 600 accept-proxy
+${settings.accessLog === undefined ? "  no log" : LOG_RULES.http.join("\n").replace("%ft", `${FRONTEND_PREFIX}%fp`)}
+  http-request set-var(txn.client) req.hdr_ip(x-real-ip)
+${routingRules(settings, "second")}`;
 }

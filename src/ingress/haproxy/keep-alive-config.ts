@@ -18,6 +18,7 @@
 import type { IngressSettings } from "../settings.ts";
 import { KEEP_ALIVE_MAP, KEEP_ALIVE_PREFIX, TURNS_TABLE } from "./names.ts";
 import { PASSIVE_CHECK } from "./passive-check.ts";
+import { PASS_ON_CANCELLATION } from "./second-step.ts";
 
 export interface Lane {
   /** The start of its backends' names. */
@@ -51,7 +52,8 @@ const CONNECT_TIMEOUTS_PER_USER_TIMEOUT = 5;
 export const MAX_WRITE_BYTES = 32_768;
 
 const IS_READ = "{ method GET HEAD OPTIONS } !{ req.fhdr(content-length) -m found } !{ req.fhdr(transfer-encoding) -m found }";
-const IS_SMALL_WRITE = `{ method POST PUT PATCH DELETE } { req.hdr_val(content-length) le ${MAX_WRITE_BYTES} }`;
+/** A worker that stops has no second step, which would hide the failure of a reused connection from the client. */
+const IS_SMALL_WRITE = `{ method POST PUT PATCH DELETE } { req.hdr_val(content-length) le ${MAX_WRITE_BYTES} } !{ stopping }`;
 const MAY_SHARE = [
   // WebSockets and event streams cannot be repeated, and keep their connection for long.
   "!{ req.fhdr(upgrade) -m found } !{ req.fhdr(accept) -m beg text/event-stream }",
@@ -105,7 +107,7 @@ const READ_RULES = `  retry-on conn-failure empty-response
   http-request add-header connection close unless ${IS_BUSY}`;
 
 /** HAProxy counts a failure as one of the connection only while it has sent no byte of the request. */
-const WRITE_RULES = "  retry-on conn-failure";
+const WRITE_RULES = `  retry-on conn-failure\n${PASS_ON_CANCELLATION}`;
 
 /**
  * The instances have no weight, so they get a request only by name, and a second attempt goes to `retry.sock`. That is listed twice,

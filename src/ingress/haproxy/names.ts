@@ -10,6 +10,8 @@ export const KEEP_ALIVE_PREFIX = "keepalive-";
 export const KEEP_ALIVE_MAP = `${CONFIG_DIRECTORY}/keepalive.map`;
 /** The stick table that counts the requests of each slot, in each lane. */
 export const TURNS_TABLE = "turns";
+/** The backend through which a write reaches its second step. */
+export const SECOND_STEP = "writes";
 export const SUCCESSOR = "successor";
 /** The backend for the connections of the HTTPS port that are not passed through. */
 export const TERMINATION = "termination";

@@ -1,6 +1,7 @@
 /**
  * The rules that put a stripped prefix back into a response's redirect and cookies. A path that has the prefix already stays unchanged,
  * because the service may have read X-Forwarded-Prefix. They need `txn.stripped`, the path that the service got, and `txn.authority`.
+ * If a GET or HEAD names only the prefix, `txn.page` has its stripped path with the query.
  */
 import { mapFile } from "./names.ts";
 
@@ -35,9 +36,15 @@ const COOKIE_RULES = [
   String.raw`http-response replace-header set-cookie '^(.*?;\s*(?i:path)=)(?:([^|;]+)[|](?=\2(?:[/;\s]|$))|([^|;]+)[|])(.*)$' '\1\3\4'`,
 ];
 
+/** A browser would resolve the links of a page at /app against /. Other responses at /app, such as those of an API, stay unchanged. */
+const PAGE_RULE =
+  "http-response redirect code 307 location %[var(txn.prefix)]%[var(txn.page)] " +
+  "if { var(txn.page) -m found } { status 200 } { res.fhdr(content-type) -i -m beg text/html }";
+
 /** No rule for responses may follow them. */
 export const PREFIX_RESPONSE_RULES: readonly string[] = [
   "http-response allow unless { var(txn.stripped) -m found }",
+  PAGE_RULE,
   ...COOKIE_RULES,
   "http-response allow unless { res.fhdr(location) -m found }",
   ...REDIRECT_RULES,

@@ -108,6 +108,7 @@ test("the access log names the real client and the service of a request or TCP c
   await rig.get(`a.test/form?${"x".repeat(3_000)}`, { ...forwarded, method: "POST", body: "x" });
   await rig.get("b.test/missing", forwarded);
   t.regex(await lineWith("GET /page"), /: 192\.0\.2\.7:\d+ .* 200 .*\{a\.test\} "GET \/page HTTP\/1\.1" service=\/shop\/web$/);
+  t.regex(await lineWith("POST /form"), new RegExp(`: 192\\.0\\.2\\.7:[1-9]\\d* .* port-${rig.options.httpPort} slot-`));
   t.regex(await lineWith("POST /form"), / service=\/shop\/web$/);
   t.regex(await lineWith("GET /missing"), /: 192\.0\.2\.7:\d+ .* 404 .* service=-$/);
   t.regex(await send(port, { from: "127.0.0.3", header: PROXY_V1, target: "db/" }), /db$/);

@@ -265,6 +265,23 @@ test.serial("redirects and cookie paths get a stripped prefix back, unless they 
   t.deepEqual([received.location, ...received["set-cookie"]], [undefined, ...unchanged, "f=1; path=/app/admin; Secure", "g=1;Path=/app/apple"]);
 });
 
+test.serial("a page at a stripped prefix leads to the prefix with a slash, and other responses there do not", async (t) => {
+  const rig = await openRig(t);
+  const server = http.createServer(({ headers }, response) => response.setHeader("content-type", headers["x-type"]).end());
+  await once(server.listen(0, LOOPBACK), "listening");
+  t.teardown(() => server.close().closeAllConnections());
+  const routes = { "a.test/app": { stripPrefix: true, rewritesResponses: true }, "a.test/old": { stripPrefix: true } };
+  await rig.apply({ web: routed(routes, backendAt(server.address().port)) });
+  async function send(path, type = "text/html; charset=utf-8", method = "GET") {
+    const { status, headers } = await rig.request(`a.test${path}`, { method, headers: { "x-type": type } });
+    return headers.location ?? status;
+  }
+  t.deepEqual([await send("/app"), await send("/app?q=/a"), await send("/app", "text/html", "HEAD")], ["/app/", "/app/?q=/a", "/app/"]);
+  for (const request of [["/app/"], ["/app/x"], ["/old"], ["/app", "application/json"], ["/app", "text/html", "POST"]]) {
+    t.is(await send(...request), 200, String(request));
+  }
+});
+
 testBothWays("a cookie keeps a client on one instance, on every ingress, until that instance is gone", async (t, rig) => {
   const instances = { a: await rig.instance("a"), b: await rig.instance("b"), c: await rig.instance("c") };
   const table = (...backends) => ({ web: routed({ "a.test": { sticky: true }, "plain.test": {} }, ...backends) });

@@ -32,3 +32,13 @@ export function untilReused(rig, target, { requests }, options = {}) {
     return false;
   });
 }
+
+/** Treats all instances as if they had passed the probe. */
+export async function approveAll(rig) {
+  const candidates = await eventually("a busy pool", async () => {
+    await rig.seemBusy();
+    const found = await rig.ingress.writeCandidates();
+    return found.length > 0 && found;
+  });
+  await rig.ingress.approveForWrites(candidates);
+}

@@ -16,8 +16,9 @@ test("an owner at its share gets 503 on all its routes until a request ends, and
   await rig.apply({ ...ads, "/pay": of("pay", "pay.test"), "/new": of("new", "new.test") });
 
   const [lasting] = [await rig.webSocket("chat.test"), await rig.webSocket("any", port)];
-  const slow = Array.from({ length: 34 }, (_, i) => rig.get("slow.test/hold", { method: i % 2 === 0 ? "GET" : "POST" }));
-  await eventually("34 held requests", () => rig.held.length === 34);
+  // A write counts twice.
+  const slow = Array.from({ length: 24 }, (_, i) => rig.get("slow.test/hold", { method: i < 10 ? "POST" : "GET" }));
+  await eventually("24 held requests", () => rig.held.length === 24);
   const refused = await rig.request("chat.test", { agent: new Agent({ keepAlive: true }) });
   t.like(refused, { status: 503, body: "the owner of this service has too many open requests\n", headers: { connection: "close" } });
   const socket = connect(port, LOOPBACK).on("error", () => {});

@@ -5,21 +5,11 @@ import { BUSY_RATE, MAX_WRITE_BYTES } from "../../../src/ingress/haproxy/keep-al
 import { DELETE_AFTER_MS } from "../../../src/ingress/worker.ts";
 import { eventually } from "../../support/eventually.ts";
 import { IngressTools } from "../../support/host-programs.ts";
-import { recordingInstance, untilReused } from "./recording.ts";
+import { approveAll, recordingInstance, untilReused } from "./recording.ts";
 import { openRig, service } from "./rig.ts";
 
 const test = ava.serial.skipIf(IngressTools.missing);
 const POST = { method: "POST", body: "x" };
-
-/** Treats all instances as if they had passed the probe. */
-async function approveAll(rig) {
-  const candidates = await eventually("a busy pool", async () => {
-    await rig.seemBusy();
-    const found = await rig.ingress.writeCandidates();
-    return found.length > 0 && found;
-  });
-  await rig.ingress.approveForWrites(candidates);
-}
 
 function keptAgent(t) {
   const agent = new http.Agent({ keepAlive: true });
@@ -58,25 +48,6 @@ test("small writes reuse connections only while their pool is busy, and after it
   t.false(web.requests.slice(-5).some(({ isReused }) => isReused));
   await eventually("the counters", async () => (await rig.ingress.traffic()).get("web").hrsp_2xx === web.requests.length);
 });
-
-for (const close of ["destroy", "resetAndDestroy"]) {
-  test(`a write is not sent again if the instance ends its reused connection (${close})`, async (t) => {
-    const rig = await openRig(t);
-    const web = await recordingInstance(t, "web", ({ socket }, _response, isReused) => isReused && socket[close]());
-    await rig.apply({ web: service(["a.test"], web.backend) });
-    await approveAll(rig);
-    const results = [];
-    while (web.requests.filter(({ isReused }) => isReused).length < 3) {
-      await rig.seemBusy();
-      // HAProxy 3.0 and newer close the client's connection instead of responding with 502.
-      results.push(await rig.get("a.test", POST).catch(({ code }) => (code === "ECONNRESET" ? 502 : code)));
-    }
-    t.deepEqual(
-      results,
-      web.requests.map(({ isReused }) => (isReused ? 502 : "web")),
-    );
-  });
-}
 
 test("a write goes to another instance if an approved one refuses the connection", async (t) => {
   const rig = await openRig(t);

@@ -1,0 +1,53 @@
+/**
+ * The part of HAProxy's configuration that keeps a client from repeating a write.
+ *
+ * If an instance closes its connection without a response, HAProxy may close the client's connection too, or refuse its HTTP/2 stream.
+ * That asks the client to send the request again, and browsers, curl and gRPC do so. HAProxy 2.6.12 does it unless the request is an
+ * HTTP/1 connection's first. Later releases do it if the instance's connection was reused. No option turns it off.
+ *
+ * So a write passes two frontends, with a new connection in between. One of the two steps then responds with 502:
+ *
+ *     client ──> port-80 ── new connection ──> writes.sock ──> second-step ──> instance
+ *                   │                                             │
+ *          later releases, because                      2.6.12, because the
+ *          its connection is new                        request is the first
+ *
+ * Both steps apply the route's checks. The first one must, because HAProxy 2.6 loses a refusal that arrives while it still sends the body.
+ * Only the second one changes the path and the response, and writes the access log.
+ */
+import type { IngressSettings } from "../settings.ts";
+import { SECOND_STEP } from "./names.ts";
+
+export const SECOND_STEP_SOCKET = `unix@${SECOND_STEP}.sock`;
+
+/** The second step reports a timeout, so the first one waits longer, by more than the attempts to connect usually take. */
+const TIMEOUT_MARGIN_MS = 30_000;
+
+/** A worker that stops has closed the socket. Without an instance, the first step responds with 503 itself. */
+const CAN_STEP = "{ var(txn.backend) -m beg slot- } !{ stopping } { var(txn.backend),nbsrv gt 0 }";
+const WRITES = ["!{ method GET HEAD OPTIONS }", "{ req.fhdr(content-length) -m found }", "{ req.fhdr(transfer-encoding) -m found }"];
+
+/** They end the first step of a write, if `txn.backend` is a slot. */
+export const FIRST_STEP_RULES = `  http-request set-var(txn.backend) str(${SECOND_STEP}) if ${WRITES.map((write) => `${write} ${CAN_STEP}`).join(" || ")}
+  http-request allow if { var(txn.backend) -m str ${SECOND_STEP} }`;
+
+/**
+ * gRPC reports an error in headers that end the stream. Between the steps, HTTP/1.1 would add an empty body, which gRPC clients do not
+ * accept. With the status 204 it adds none.
+ */
+export const GRPC_ERROR_RULES = {
+  first: "  http-response set-status 200 if { status 204 } { res.fhdr(grpc-status) -m found }",
+  second: "  http-response set-status 204 if { var(txn.h2c) -m found } { status 200 } { res.fhdr(grpc-status) -m found }",
+} as const;
+
+/** For the backends of the second step, to which the first one reports a cancelled request only by closing its connection. */
+export const PASS_ON_CANCELLATION = "  option abortonclose";
+
+/** The PROXY header carries the client's port for the access log. */
+export function secondStepBackend({ responseTimeoutMs }: IngressSettings): string {
+  return `
+backend ${SECOND_STEP}
+  timeout server ${Math.ceil(responseTimeoutMs) + TIMEOUT_MARGIN_MS}
+  http-response set-log-level silent
+  server second-step ${SECOND_STEP_SOCKET} send-proxy-v2 pool-max-conn 0`;
+}
