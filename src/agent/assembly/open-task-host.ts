@@ -68,6 +68,7 @@ export async function openTaskHost({ options, paths, scope, clock, log }: Assemb
         disk: options.disk,
         diskLimiter: diskLimits.chosen,
         controlGroups,
+        swaps,
         gpus: options.gpus,
         runtime,
         tools,

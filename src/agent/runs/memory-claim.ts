@@ -2,14 +2,16 @@
 import { type AgentState, livingIn } from "../../core/agent/state.ts";
 import type { MemoryClaim } from "../../core/interfaces/containers.ts";
 import { limitsOfAll } from "./run-spec.ts";
-import { sharedGroupOf } from "./shared-limits.ts";
+import { sharedGroupOf, sharedLimitsOf } from "./shared-limits.ts";
 
-/** Undefined for the tasks that share the limits of their group, because each of them may use the reservations of the others. */
+/** A task that shares the limits of its group may use the reservations of the others, so it has the claim of the whole group. */
 export function memoryClaimOf(state: AgentState, runId: string): MemoryClaim | undefined {
   const run = state.runs.get(runId);
   const living = run === undefined ? [] : livingIn(run);
-  if (living.length === 0 || living.some((task) => sharedGroupOf(task) !== undefined)) return undefined;
+  if (living.length === 0) return undefined;
+  const group = sharedGroupOf(living[0]);
   const launches = living.flatMap(({ accepted }) => accepted.task ?? []);
   const parameters = launches.flatMap(({ container, executor }) => (container ?? executor?.container)?.docker?.parameters ?? []);
-  return { ...limitsOfAll(launches), hasOwnOomScore: parameters.some(({ key, value }) => key === "oom-score-adj" && value !== "0") };
+  const limits = group === undefined ? limitsOfAll(launches) : sharedLimitsOf(state, group);
+  return { ...limits, hasOwnOomScore: parameters.some(({ key, value }) => key === "oom-score-adj" && value !== "0") };
 }

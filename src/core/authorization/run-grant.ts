@@ -7,6 +7,7 @@ import { accept, type Checked, refuse } from "../model/checked.ts";
 import { mountsRequestedBy, privilegesRequestedBy } from "../model/container-requests.ts";
 import { coveringHostPath, describeRequest, isGranted, pathComponents } from "../model/privileges.ts";
 import type { Resources } from "../model/resources/resources.ts";
+import { THOUSANDTHS } from "../model/resources/scalars.ts";
 import { effectiveUser, splitUser } from "../model/run-user.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { CommandInfo, ContainerInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -32,6 +33,9 @@ const MAX_LISTED_USERS = 32;
 /** The agent checks each component of each volume's paths as root, before the task's own limits apply. */
 const MAX_VOLUMES = 256;
 const MAX_PATH = { length: 512, components: 16 };
+
+/** A required memory limit may reach the larger of these. Quota counts only requests, so any higher limit would be free. */
+const MAX_REQUIRED_LIMIT = { mebibytes: 4_096, factor: 2 };
 
 /** Returns the grant of the run, or undefined if the run is unrestricted. */
 export function authorizeRun(policy: Policy, launcher: Launcher, { command, container }: Runnable): Checked<RunGrant | undefined> {
@@ -66,16 +70,25 @@ export function authorizeRun(policy: Policy, launcher: Launcher, { command, cont
   return accept({ ...allowed, users: [...users], hostPaths: [...hostPaths] });
 }
 
-/** Returns the reason if a restricted task lacks the memory limit that the cluster requires. */
+/** Returns the reason if a restricted task lacks the memory limit that the cluster requires, or has one that is too high. */
 export function memoryLimitDenial(
   policy: Policy,
   grant: RunGrant | undefined,
   resources: Resources,
   limits: TaskInfo["limits"] | undefined,
 ): string | undefined {
-  const hasMemoryLimit = resources.scalar("mem") > 0 && limits?.["mem"]?.value !== Infinity;
-  if (grant === undefined || policy.requiresMemoryLimit !== true || hasMemoryLimit) return undefined;
-  return "this cluster requires a memory limit (--require-memory-limit): request mem, and set no infinite limit for it. In a Compose file, set mem_limit";
+  if (grant === undefined || policy.requiresMemoryLimit !== true) return undefined;
+  const requested = resources.scalar("mem") / THOUSANDTHS;
+  const limit = limits?.["mem"]?.value ?? requested;
+  if (requested === 0 || limit === Infinity) {
+    return "this cluster requires a memory limit (--require-memory-limit): request mem, and set no infinite limit for it. In a Compose file, set mem_limit";
+  }
+  const { mebibytes, factor } = MAX_REQUIRED_LIMIT;
+  if (limit <= Math.max(mebibytes, factor * requested)) return undefined;
+  return (
+    `this cluster allows a memory limit above ${mebibytes} MiB only up to ${factor} times the request (--require-memory-limit): ` +
+    `lower the limit, or request at least ${Math.ceil(limit / factor)} MiB of mem. In a Compose file, lower mem_limit or raise mem_reservation`
+  );
 }
 
 function volumeBoundError(container: ContainerInfo): string | undefined {

@@ -26,6 +26,12 @@ test("the masters' refusal of a service without a limit names mem_limit", (t) =>
   t.regex(memoryLimitDenial({ requiresMemoryLimit: true }, {}, { scalar: () => 1 }, { mem: { value: Infinity } }), /mem_limit/);
 });
 
+test("the masters accept the default limit of a service with any reservation", (t) => {
+  for (const { mem, resourceLimits } of withRequiredMemoryLimits(project, true).group.apps) {
+    t.is(memoryLimitDenial({ requiresMemoryLimit: true }, {}, { scalar: () => 1_000 * mem }, { mem: { value: resourceLimits.mem } }), undefined);
+  }
+});
+
 test("on other clusters, services stay unlimited", (t) => {
   t.deepEqual(limitsOf(withRequiredMemoryLimits(project, false)), ["unlimited", "unlimited", "unlimited", 64]);
 });

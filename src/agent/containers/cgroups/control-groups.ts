@@ -302,7 +302,9 @@ export class ControlGroups {
   /** Returns how many bytes the run uses, without its page cache. */
   usedMemory(runId: string): number {
     const { parent, memory } = this.#memoryOf(runId);
-    return memory.used((file) => numbersIn(join(limitedGroup(parent, runId), file)));
+    const read = (file: string): ReadonlyMap<string, number> => numbersIn(join(limitedGroup(parent, runId), file));
+    // Most of a leak's memory is in swap, if the host has any.
+    return memory.used(read) + memory.swapped(read);
   }
 
   /** Whether the OOM killer has killed a process of the run or of its runtime, for whatever limit. */

@@ -47,6 +47,8 @@ export interface MemoryController {
   isExceeded(read: ReadNumbers, limiting?: ReadNumbers): boolean;
   /** Returns the bytes of a group and its children that the kernel cannot drop: anonymous memory, and shared memory including tmpfs. */
   used(read: ReadNumbers): number;
+  /** Returns the bytes of a group and its children that are in swap. */
+  swapped(read: ReadNumbers): number;
 }
 
 /**
@@ -163,6 +165,7 @@ async function openUnified(root: string, base: string, name: string, countsProce
         isExceeded: (read, limiting = read) =>
           arePositive(read("memory.events"), "oom_kill") && arePositive(limiting("memory.events"), "oom") && limiting("memory.events.local").get("oom") !== 0,
         used: (read) => unifiedResidentBytes(read("memory.stat")) ?? 0,
+        swapped: (read) => read("memory.swap.current").get("") ?? 0,
       },
       limitFiles: ({ cpus, isBatch, cpuLimit, memoryBytes, keptMemoryBytes, swaps, processes }) => [
         ...weighProcessor(cpus, isBatch),
@@ -234,6 +237,7 @@ async function openLegacy(root: string, name: string, others: readonly string[])
         events: "memory.oom_control",
         isExceeded: (read, limiting = read) => arePositive(read("memory.oom_control"), "oom_kill") && arePositive(limiting("memory.failcnt"), ""),
         used: (read) => legacyResidentBytes(read("memory.stat")) ?? 0,
+        swapped: (read) => read("memory.stat").get("total_swap") ?? 0,
       },
       limitFiles: ({ memoryBytes, keptMemoryBytes, swaps }) => [
         ...settings(memoryBytes, (max) => [["memory.limit_in_bytes", Number.isFinite(max) ? max : -1]]),

@@ -1,14 +1,14 @@
 /**
- * Keeps runs without a memory limit from harming their host. When memory is short, it kills the run that is furthest beyond its
+ * Keeps runs that use more than their reservations from harming others. When memory is short, it kills the run that is furthest beyond its
  * reservation. A program can allocate faster than this polls, so it also ranks the runs for the kernel's OOM killer as memory dwindles.
  */
 import { writeFileSync } from "node:fs";
-import { freemem, totalmem } from "node:os";
+import { totalmem } from "node:os";
 import type { MemoryClaim } from "../../../core/interfaces/containers.ts";
 import type { Clock } from "../../../util/async/clock.ts";
 import { inTurns } from "../../../util/async/in-turns.ts";
 import type { ControlGroups, OuterMemoryLimit } from "./control-groups.ts";
-import { chooseVictim, isRanked, isShort, isUnlimited, type MemorySupply, type MemoryUse, rank } from "./memory-shortage.ts";
+import { chooseVictim, isRanked, isShort, mayExceedReservation, type MemorySupply, type MemoryUse, rank } from "./memory-shortage.ts";
 
 /** The runs are measured only when the available memory has fallen to this part of its peak, so a host at rest costs nothing. */
 const RANKING_STEP = 0.75;
@@ -17,10 +17,13 @@ const LIMITS_MAX_AGE_MS = 10_000;
 /** After this time a victim is chosen again, even if the last one has not ended. */
 const VICTIM_TIMEOUT_MS = 5_000;
 const TURN_MS = 5;
+const UNKNOWN_SUPPLY: MemorySupply = { totalBytes: totalmem(), availableBytes: totalmem() };
 
 export interface MemoryGuardOptions {
   readonly clock: Clock;
   readonly groups: Pick<ControlGroups, "outerMemoryLimits" | "usedMemory" | "processesIn">;
+  /** Undefined if it cannot be read. */
+  hostMemory(): MemorySupply | undefined;
   runs(): Iterable<string>;
   claimOf(runId: string): MemoryClaim | undefined;
   /** Never rejects. */
@@ -32,7 +35,7 @@ export class MemoryGuard {
   #outer: { readonly limits: readonly OuterMemoryLimit[]; readonly readAt: number } | undefined;
   /** The most that was available since the last ranking. */
   #peakBytes = Infinity;
-  /** The scores may differ from the initial ones, even if no unlimited run is left. */
+  /** The scores may differ from the initial ones, even if no run is left that may exceed its reservation. */
   #hasRanked = false;
   #victim: { readonly runId: string; readonly killedAt: number } | undefined;
 
@@ -81,15 +84,17 @@ export class MemoryGuard {
       const claim = this.#options.claimOf(runId);
       if (claim !== undefined && isRanked(claim)) claims.push({ ...claim, runId });
     });
-    if (!this.#hasRanked && !claims.some(isUnlimited)) return [];
+    if (!this.#hasRanked && !claims.some(mayExceedReservation)) return [];
     const uses: MemoryUse[] = [];
-    await inTurns(clock, TURN_MS, claims, (claim) => uses.push({ ...claim, usedBytes: isUnlimited(claim) ? groups.usedMemory(claim.runId) : 0 }));
+    await inTurns(clock, TURN_MS, claims, (claim) => {
+      uses.push({ ...claim, usedBytes: mayExceedReservation(claim) ? groups.usedMemory(claim.runId) : 0 });
+    });
     return uses;
   }
 
   #supplies(): MemorySupply[] {
     const outer = this.#outerLimits().map(({ limitBytes, usedBytes }) => ({ totalBytes: limitBytes, availableBytes: limitBytes - usedBytes() }));
-    return [{ totalBytes: totalmem(), availableBytes: freemem() }, ...outer];
+    return [this.#options.hostMemory() ?? UNKNOWN_SUPPLY, ...outer];
   }
 
   #outerLimits(): readonly OuterMemoryLimit[] {

@@ -4,7 +4,7 @@ import type { MemoryClaim, RunLimits } from "../../../core/interfaces/containers
 /** The memory of the host, or of a control group that limits all runs together. */
 export interface MemorySupply {
   readonly totalBytes: number;
-  /** Includes the page cache that the kernel can reclaim. */
+  /** Includes the caches that the kernel can reclaim, and the swap that runs may use. */
   readonly availableBytes: number;
 }
 
@@ -14,6 +14,8 @@ export interface MemoryUse extends MemoryClaim {
 }
 
 const KILLED_FIRST = 1_000;
+/** For a run that requests no memory. It equals the least reservation of those that do. */
+const DEFAULT_RESERVATION_BYTES = 32 * 1024 ** 2;
 /** Below this, the kernel would drop the code of the daemons from its cache again and again, long before it kills a process. */
 const RESERVE = { bytes: 256 * 1024 ** 2, share: 0.05 } as const;
 
@@ -21,12 +23,12 @@ export function isShort({ totalBytes, availableBytes }: MemorySupply): boolean {
   return availableBytes < Math.min(RESERVE.bytes, RESERVE.share * totalBytes);
 }
 
-/** Whether the run has a reservation, but no limit. */
-export function isUnlimited({ memoryBytes = Infinity, keptMemoryBytes }: RunLimits): boolean {
-  return keptMemoryBytes !== undefined && memoryBytes === Infinity;
+/** Whether the run's limit, if it has one, lets it use more than its reservation. */
+export function mayExceedReservation({ memoryBytes = Infinity, keptMemoryBytes = DEFAULT_RESERVATION_BYTES }: RunLimits): boolean {
+  return keptMemoryBytes < memoryBytes;
 }
 
-/** Returns the unlimited run that is furthest beyond its reservation, if any is beyond it. */
+/** Returns the run that is furthest beyond its reservation, if any is beyond it. */
 export function chooseVictim(uses: readonly MemoryUse[]): MemoryUse | undefined {
   return uses.filter((use) => excessOf(use) > 0).toSorted((a, b) => excessOf(b) - excessOf(a))[0];
 }
@@ -41,7 +43,7 @@ export function oomScoreOf({ memoryBytes = Infinity, keptMemoryBytes = memoryByt
 }
 
 /**
- * Returns the scores that put the unlimited runs beyond their reservations ahead of all others, by run id. The kernel compares single
+ * Returns the scores that put the runs beyond their reservations ahead of all others, by run id. The kernel compares single
  * processes, so with the initial scores it would spare a run whose memory is in many small processes or in a tmpfs.
  */
 export function rank(uses: readonly MemoryUse[], totalBytes: number): Map<string, number> {
@@ -55,10 +57,10 @@ export function rank(uses: readonly MemoryUse[], totalBytes: number): Map<string
 }
 
 /** Whether the run's score can differ from 0. */
-export function isRanked({ memoryBytes = Infinity, keptMemoryBytes = Infinity, isBatch }: RunLimits): boolean {
-  return keptMemoryBytes < (isBatch === true ? Infinity : memoryBytes);
+export function isRanked(limits: RunLimits): boolean {
+  return limits.isBatch === true || mayExceedReservation(limits);
 }
 
 function excessOf(use: MemoryUse): number {
-  return isUnlimited(use) ? use.usedBytes - use.keptMemoryBytes! : 0;
+  return mayExceedReservation(use) ? use.usedBytes - (use.keptMemoryBytes ?? DEFAULT_RESERVATION_BYTES) : 0;
 }

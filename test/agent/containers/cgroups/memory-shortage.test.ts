@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { hierarchyStrategies } from "../../../../src/agent/containers/cgroups/hierarchies.ts";
 import { numbersIn } from "../../../../src/agent/containers/cgroups/control-groups.ts";
+import { hostMemoryOf } from "../../../../src/agent/containers/cgroups/host-memory.ts";
 import { MemoryGuard } from "../../../../src/agent/containers/cgroups/memory-guard.ts";
 import { chooseVictim, rank } from "../../../../src/agent/containers/cgroups/memory-shortage.ts";
 import { memoryClaimOf } from "../../../../src/agent/runs/memory-claim.ts";
@@ -15,14 +16,28 @@ const farOver = { runId: "farOver", keptMemoryBytes: 10, usedBytes: 140 };
 const limited = { runId: "limited", keptMemoryBytes: 100, memoryBytes: 900, usedBytes: 300 };
 const batch = { runId: "batch", keptMemoryBytes: 50, memoryBytes: 50, usedBytes: 50, isBatch: true };
 
-test("the victim of a shortage has no limit, and is furthest beyond its reservation", (t) => {
-  t.is(chooseVictim([within, over, farOver, limited, batch]), farOver);
-  t.is(chooseVictim([within, limited, batch]), undefined);
+test("the victim of a shortage is furthest beyond its reservation, whatever its limit", (t) => {
+  t.is(chooseVictim([within, over, farOver, batch]), farOver);
+  t.is(chooseVictim([within, over, farOver, limited, batch]), limited);
+  t.is(chooseVictim([within, { ...limited, usedBytes: 100 }, batch]), undefined);
 });
 
-test("unlimited runs beyond their reservations rank ahead of all others, even of batch tasks", (t) => {
+test("a run that requests no memory has the least reservation", (t) => {
+  const unreserved = (mebibytes) => ({ runId: "unreserved", usedBytes: mebibytes * 1024 ** 2 });
+  t.is(chooseVictim([over, unreserved(32)]), over);
+  t.like(chooseVictim([over, unreserved(33)]), { runId: "unreserved" });
+});
+
+test("free swap and the cache of ZFS count as available", (t) => {
+  const meminfo = "MemTotal:        1000 kB\nMemAvailable:      10 kB\nSwapTotal:        500 kB\nSwapFree:         200 kB\n";
+  const zfs = "name   type data\nc_min   4    1024\nc_max   4    90000\nsize    4    5120\ndata_size   4    77\n";
+  const kibibytes = (stats, swaps) => hostMemoryOf(meminfo, stats, swaps).availableBytes / 1024;
+  t.deepEqual([kibibytes("", false), kibibytes("", true), kibibytes(zfs, false)], [10, 210, 14]);
+});
+
+test("runs beyond their reservations rank ahead of all others, even of batch tasks", (t) => {
   const scores = (...uses) => Object.fromEntries(rank(uses, 1_000));
-  t.deepEqual(scores(within, over, farOver, limited, batch), { within: 600, over: 1000, farOver: 1000, limited: 900, batch: 950 });
+  t.deepEqual(scores(within, over, farOver, limited, batch), { within: 600, over: 1000, farOver: 1000, limited: 1000, batch: 950 });
   t.deepEqual(scores(within, batch), { within: 600, batch: 1000 });
   t.deepEqual(scores({ ...over, hasOwnOomScore: true }), {});
 });
@@ -40,9 +55,10 @@ test("in version 2, too, shared memory counts as used, and the page cache does n
   t.teardown(() => rmSync(root, { recursive: true }));
   writeFileSync(join(root, "cgroup.controllers"), "");
   writeFileSync(join(root, "memory.stat"), "anon 200\nfile 9000\nshmem 5000\n");
+  writeFileSync(join(root, "memory.swap.current"), "70\n");
   const [{ memory, usage }] = await hierarchyStrategies(root, "tasks")[0]();
   const read = (file) => numbersIn(join(root, file));
-  t.is(memory.used(read), 5200);
+  t.deepEqual([memory.used(read), memory.swapped(read)], [5200, 70]);
   t.like(usage(read), { memRssBytes: 5200n, memAnonBytes: 200n });
 });
 
@@ -55,6 +71,7 @@ function guarded(...uses) {
       usedMemory: (runId) => ((world.measured += 1), world.uses.get(runId).usedBytes),
       processesIn: () => [],
     },
+    hostMemory: () => ({ totalBytes: 9_000, availableBytes: 9_000 }),
     runs: () => world.uses.keys(),
     claimOf: (runId) => world.uses.get(runId),
     kill: async (runId) => void world.killed.push(runId),

@@ -106,6 +106,14 @@ test("6.10: --require-memory-limit refuses a restricted task without a finite li
   t.is(start({ policy }).launch()[0].task.taskId.value, "t1");
 });
 
+test("6.10: a required memory limit is at most 4 GiB, or twice the request", (t) => {
+  const policy = { requiresMemoryLimit: true };
+  const limited = (value) => ({ limits: { mem: { value } } });
+  t.regex(start({ policy }).launch(limited(4097)), /request at least 2049 MiB/);
+  t.is(start({ policy }).launch(limited(4096))[0].task.taskId.value, "t1");
+  t.is(start().launch(limited(4097))[0].task.taskId.value, "t1");
+});
+
 test("--task-privileges reports the location of each error", (t) => {
   const error = (entry) => readTaskPrivileges({ grants: [{ principals: ["ads"], ...entry }] }).error;
   t.regex(error({ allow: ["root"] }), /^grants\[0\]\.allow\[0\]: "root" must be one of privileged, /);
