@@ -19,6 +19,7 @@ import type {
   SharedLimits,
 } from "../../core/interfaces/containers.ts";
 import type { ControlGroups } from "./cgroups/control-groups.ts";
+import { readHostMemory } from "./cgroups/host-memory.ts";
 import { MemoryGuard } from "./cgroups/memory-guard.ts";
 import { exceededMemoryLimit, recordSurvivedOomKills, wasKilledInShortage } from "./cgroups/memory-limit.ts";
 import { OomWatch } from "./cgroups/oom-watch.ts";
@@ -63,6 +64,8 @@ export interface ProcessContainersOptions {
   readonly diskLimiter?: Pick<DiskLimiter, "how" | "except"> | undefined;
   /** Keeps limits and leaves nothing of a task behind. Without: process groups only. */
   readonly controlGroups?: ControlGroups | undefined;
+  /** False if runs may not use swap. */
+  readonly swaps?: boolean | undefined;
   /** Absent: runs that ask for some get what any other has. */
   readonly gpus?: Gpus | undefined;
   /** Makes containers of runs that ask for it. Without: they are refused. */
@@ -126,6 +129,7 @@ export class ProcessContainers implements Containers, InnerCommands {
       new MemoryGuard({
         clock: this.#clock,
         groups: options.controlGroups,
+        hostMemory: () => readHostMemory(options.swaps ?? true),
         runs: () => this.liveRuns(),
         claimOf: (runId) => this.#memoryClaimOf(runId),
         kill: (runId) => this.#killInShortage(runId).catch((problem: unknown) => this.#report(`kill of run ${runId}`, problem)),
@@ -280,9 +284,12 @@ export class ProcessContainers implements Containers, InnerCommands {
     return found;
   }
 
-  async listeningPorts(runIds: readonly string[]): Promise<ReadonlyMap<string, readonly number[]>> {
+  async listeningPorts(
+    runIds: readonly string[],
+    isRelayed?: (runId: string, port: number) => boolean,
+  ): Promise<ReadonlyMap<string, readonly number[]>> {
     const groups = this.#options.controlGroups;
-    return groups === undefined ? new Map() : this.#listeners.of(runIds, (runId) => groups.processesIn(runId));
+    return groups === undefined ? new Map() : this.#listeners.of(runIds, (runId) => groups.processesIn(runId), isRelayed);
   }
 
   async portsOf(runId: string): Promise<readonly number[]> {

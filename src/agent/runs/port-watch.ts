@@ -1,7 +1,7 @@
 import { delay } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import type { Input } from "../../core/agent/input.ts";
-import { unallocatedPorts } from "../../core/agent/ports.ts";
+import { isRelayedPort, unallocatedPorts } from "../../core/agent/ports.ts";
 import type { AgentState } from "../../core/agent/state.ts";
 import { runLogFields } from "../reporting/run-log-fields.ts";
 import type { Containers } from "../../core/interfaces/containers.ts";
@@ -27,12 +27,13 @@ export async function watchPorts(options: PortWatchOptions, signal: AbortSignal)
   const { intervalMs, isEnforced, state, containers, deliver, clock, log } = options;
   /** The ports that have already been logged, by run id. */
   let logged = new Map<string, string>();
+  const isRelayed = (runId: string, port: number): boolean => isRelayedPort(state, runId, port);
   for (;;) {
     await delay(intervalMs, signal, clock);
     try {
       const running = [...state.runs.values()].filter(({ phase }) => phase === "running").map(({ id }) => id);
       const violations = new Map<string, string>();
-      for (const [runId, listening] of (await containers.listeningPorts?.(running)) ?? []) {
+      for (const [runId, listening] of (await containers.listeningPorts?.(running, isRelayed)) ?? []) {
         const run = state.runs.get(runId);
         const ports = run === undefined ? [] : unallocatedPorts(run, listening);
         if (ports.length === 0) continue;

@@ -35,8 +35,7 @@ function loopbackPortsOf({ name, project, notes }: Draft, targets: readonly Draf
       const address = hostIp || "127.0.0.1";
       for (let offset = 0; offset < count; offset++) {
         const port = { ...(address !== "127.0.0.1" && { address }), port: published + offset, service, targetPort: target + offset };
-        // A port for all addresses is mostly meant for other clients, so a conflict on one host must not stop this service.
-        ports.set(`${address} ${port.port}`, hostIp === "" ? { ...port, optional: true } : port);
+        ports.set(`${address} ${port.port}`, port);
       }
       notes.push(`loopback: on its host, port ${describePort({ ...entry, target: published })} leads every program to ${service}`);
     }

@@ -1,4 +1,6 @@
 /** Tasks in the host's network may listen only on their allocated ports, as with the Mesos isolator `network/ports`. */
+import { labelOf } from "../model/labels.ts";
+import { LOOPBACK_PORTS_LABEL, parseLoopbackPorts } from "../model/loopback-ports.ts";
 import { Resources } from "../model/resources/resources.ts";
 import { includesPort } from "../validation/port-mappings.ts";
 import type { DaemonPortTaken } from "./input.ts";
@@ -13,6 +15,15 @@ export function unallocatedPorts(run: Run, listening: readonly number[]): number
   const shared = [...hosts].flatMap((host) => [...livingIn(host), ...[...host.members.values()].filter(({ ended }) => !ended)]);
   const allocated = Resources.sum([...own, ...shared].map(({ resources }) => resources));
   return listening.filter((port) => !includesPort(allocated, port));
+}
+
+/** Whether a task of the run has asked the agent to relay this loopback port. A port that is allocated to a task stays that task's. */
+export function isRelayedPort(state: AgentState, runId: string, port: number): boolean {
+  const wanted = livingIn(state.runs.get(runId)).flatMap(
+    ({ accepted }) => parseLoopbackPorts(labelOf(accepted.task, LOOPBACK_PORTS_LABEL) ?? "[]") ?? [],
+  );
+  if (!wanted.some((entry) => entry.port === port)) return false;
+  return !state.tasks.values().some(({ ended, resources }) => !ended && includesPort(resources, port));
 }
 
 export function portsTaken(state: AgentState, step: Step, runId: string, ports: readonly number[]): void {

@@ -247,7 +247,7 @@ export interface Containers extends AsyncDisposable {
   usage?(runIds: readonly string[]): Promise<ReadonlyMap<string, RunUsage>>;
 
   /** TCP ports of the host at which anything in these runs listens, by run. Nothing is known where there are no control groups. */
-  listeningPorts?(runIds: readonly string[]): Promise<ReadonlyMap<string, readonly number[]>>;
+  listeningPorts?(runIds: readonly string[], isRelayed?: (runId: string, port: number) => boolean): Promise<ReadonlyMap<string, readonly number[]>>;
 
   /** The same for one run, also without control groups. It may miss ports, so it serves only to explain a failure. */
   portsOf?(runId: string): Promise<readonly number[]>;

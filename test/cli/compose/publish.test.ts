@@ -69,7 +69,7 @@ test("a service on the host's network gets the others' published ports on loopba
   const { apps, warnings } = published(ports, proxy, { publishes: false });
   t.deepEqual(
     apps.proxy.loopbackPorts.map((entry) => Object.values(entry).join(" ").trim()),
-    ["8001 web 8000", "::1 9000 web 90", "::1 9001 web 91", "1883 web 1883 true"],
+    ["8001 web 8000", "::1 9000 web 90", "::1 9001 web 91", "1883 web 1883"],
   );
   t.regex(warnings.join("\n"), /^.*use that port themselves.*connect to web:80\.\n.*only TCP.*web:53\.$/);
   t.is(apps.web.loopbackPorts, undefined);

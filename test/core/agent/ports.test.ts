@@ -1,5 +1,6 @@
 import test from "ava";
-import { unallocatedPorts } from "../../../src/core/agent/ports.ts";
+import { isRelayedPort, unallocatedPorts } from "../../../src/core/agent/ports.ts";
+import { LOOPBACK_PORTS_LABEL } from "../../../src/core/model/loopback-ports.ts";
 import { TaskState, TaskStatus_Reason as Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentWorld, exited, launchId, RUNNING } from "./agent-world.ts";
 
@@ -27,6 +28,21 @@ test("a task that listens on an unallocated port fails with that reason, even ac
     status?.limitation?.resources.map(({ name, ranges }) => [name, ranges?.range.map(({ begin }) => Number(begin))]),
     [["ports", [22, 1002]]],
   );
+});
+
+test("the loopback ports that the agent relays for a task are its own, unless another task holds them", (t) => {
+  const world = AgentWorld.started();
+  const link = world.confirmed();
+  link.launch(1);
+  link.launch(2, { resources: "cpus:1;ports:[1000-1001]" });
+  const { state } = world.machine;
+  const value = JSON.stringify([5432, 1000].map((port) => ({ port, service: "db", targetPort: 1 })));
+  state.tasks.get(launchId(1)).accepted.task.labels = { labels: [{ key: LOOPBACK_PORTS_LABEL, value }] };
+  t.deepEqual(
+    [5432, 5433, 1000].map((port) => isRelayedPort(state, launchId(1), port)),
+    [true, false, false],
+  );
+  t.false(isRelayedPort(state, launchId(2), 5432));
 });
 
 test("a port violation after a kill request still results in TASK_KILLED", (t) => {

@@ -17,7 +17,8 @@ const RETRY_MS = 5_000;
 /**
  * It writes to descriptor 3 why the container must not start, closes that when it listens, and exits when its input ends.
  * Several containers of a group may have the same port on one host. The relay that binds an abstract socket with the port's name serves
- * all of them. The others stay connected to that socket, and try again when it closes.
+ * all of them. The others stay connected to that socket, and try again when it closes. A second abstract socket, whose name lacks the
+ * target, marks the port as relayed. So a relay for another target refuses to start, even if the port is optional.
  */
 const RELAY = `
   const { ports, nameservers, user, isRestricted } = JSON.parse(process.argv[1]);
@@ -59,21 +60,26 @@ const RELAY = `
     }
     const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (client) => forward(client, entry));
     server.maxConnections = ${MAX_CONNECTIONS};
-    const error = await listen(server, { host: address, port });
+    const mark = net.createServer((socket) => socket.destroy());
+    const isRelayed = Boolean(await listen(mark, { path: "\\0mesarch-relayed-" + address + "-" + port }));
+    const error = isRelayed || (await listen(server, { host: address, port }));
     if (!error) return;
+    mark.close();
     claim.close();
     for (const socket of standbys) socket.destroy();
     setTimeout(open, ${RETRY_MS}, entry);
-    const reason = error.code === "EADDRINUSE" ? "another program on this host has it" : error.code;
+    const otherwise = error.code === "EADDRINUSE" ? "another program on this host has it" : error.code;
+    const reason = isRelayed ? "it leads to another service on this host" : otherwise;
     const remedy = "Choose another port, or connect to the service by its name";
-    return util.format("port %d of %s cannot lead to %s: %s. %s", port, address, name.split(".")[0], reason, remedy);
+    const message = util.format("port %d of %s cannot lead to %s: %s. %s", port, address, name.split(".")[0], reason, remedy);
+    return { message, isFatal: isRelayed || !entry.optional };
   }
 
   Promise.all(ports.map(open)).then((problems) => {
     if (!isRestricted) dropRights();
-    for (const [at, problem] of problems.entries()) {
-      if (problem && ports[at].optional) console.error("mesarch: " + problem);
-      else if (problem) { fs.writeSync(3, problem); process.exit(1); }
+    for (const { message, isFatal } of problems.filter(Boolean)) {
+      if (isFatal) { fs.writeSync(3, message); process.exit(1); }
+      console.error("mesarch: " + message);
     }
     fs.writeSync(3, "ready");
     fs.closeSync(3);

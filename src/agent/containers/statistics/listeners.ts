@@ -6,13 +6,25 @@ const TCP_LISTEN = "0A";
 const MAX_PROCESSES = 16;
 const MAX_DESCRIPTORS = 256;
 
+/** ::1, or an address in 127.0.0.0/8, in the table's notation on a little-endian host. */
+const LOOPBACK_ADDRESS = /^(?:0{24}01000000|[\dA-F]{6}7F):/;
+
+type Socket = [inode: string, port: number, isLoopback: boolean];
+
 export class Listeners {
   /** Maps the inode of each listening socket at the last scan to the run that owns it, if any. */
   #owners = new Map<string, string | undefined>();
 
-  /** Returns the listening ports by run. The descriptors of processes are scanned only when a new socket appears. */
-  async of(runIds: readonly string[], processesIn: (runId: string) => readonly number[]): Promise<Map<string, number[]>> {
-    const sockets = new Map((await Promise.all(["tcp", "tcp6"].map(readTable))).flat());
+  /**
+   * Returns the listening ports by run, without the loopback sockets for which `isRelayed` holds. The descriptors of processes are
+   * scanned only when a new socket appears.
+   */
+  async of(
+    runIds: readonly string[],
+    processesIn: (runId: string) => readonly number[],
+    isRelayed: (runId: string, port: number) => boolean = () => false,
+  ): Promise<Map<string, number[]>> {
+    const sockets = new Map((await Promise.all(["tcp", "tcp6"].map(readTable))).flat().map((socket) => [socket[0], socket]));
     if ([...sockets.keys()].some((inode) => !this.#owners.has(inode))) {
       this.#owners = new Map([...sockets.keys()].map((inode) => [inode, undefined]));
       for (const runId of runIds) {
@@ -20,9 +32,10 @@ export class Listeners {
       }
     }
     const ports = new Map<string, Set<number>>();
-    for (const [inode, port] of sockets) {
+    for (const [inode, port, isLoopback] of sockets.values()) {
       const runId = this.#owners.get(inode);
-      if (runId !== undefined) ports.set(runId, (ports.get(runId) ?? new Set()).add(port));
+      if (runId === undefined || (isLoopback && isRelayed(runId, port))) continue;
+      ports.set(runId, (ports.get(runId) ?? new Set()).add(port));
     }
     return new Map([...ports].map(([runId, all]) => [runId, [...all].sort((a, b) => a - b)]));
   }
@@ -36,10 +49,10 @@ export async function portsOfProcesses(pids: readonly number[]): Promise<number[
 }
 
 /** The kernel lists listening sockets first, so the connections of a busy host are not read. */
-async function readTable(name: string): Promise<[inode: string, port: number][]> {
+async function readTable(name: string): Promise<Socket[]> {
   // A host may have no IPv6.
   await using file = await open(`/proc/self/net/${name}`).catch(() => undefined);
-  const sockets: [inode: string, port: number][] = [];
+  const sockets: Socket[] = [];
   for await (const row of file?.readLines() ?? []) {
     const [socket] = listening(row);
     if (socket !== undefined) sockets.push(socket);
@@ -49,10 +62,10 @@ async function readTable(name: string): Promise<[inode: string, port: number][]>
 }
 
 /** Returns the listening sockets of a table in the format of /proc/net/tcp. */
-export function listening(table: string): [inode: string, port: number][] {
+export function listening(table: string): Socket[] {
   return table.split("\n").flatMap((line) => {
     const [, local = "", , state, , , , , , inode = ""] = line.trim().split(/\s+/);
-    return state === TCP_LISTEN ? [[inode, parseInt(local.split(":")[1]!, 16)] as [string, number]] : [];
+    return state === TCP_LISTEN ? [[inode, parseInt(local.split(":")[1]!, 16), LOOPBACK_ADDRESS.test(local)] as Socket] : [];
   });
 }
 

@@ -83,6 +83,15 @@ test("a port of another program keeps the container from starting, unless it is 
   }
 });
 
+test("a port that leads to another service keeps the container from starting, even if it is optional", async (t) => {
+  const [port] = await freePorts(1);
+  const entry = { port, targetPort: await echoServer(t), optional: true };
+  t.true((await start(t, relayOf([{ ...entry, service: "first" }]))).hasStarted);
+  const second = await start(t, relayOf([{ ...entry, service: "second" }]));
+  t.false(second.hasStarted);
+  t.regex(await second.stop(), /cannot lead to second: it leads to another service/);
+});
+
 ava("only a container on the host's network gets a relay, and only on loopback", (t) => {
   const entry = { port: 1, service: "app", targetPort: 2 };
   t.like(relayOf([entry]).ports, [{ address: LOOPBACK, name: "app.shop.test" }]);

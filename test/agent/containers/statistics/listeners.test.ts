@@ -8,7 +8,7 @@ const TABLE = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->whe
 `;
 
 test("only listening sockets are parsed from the table", (t) => {
-  t.deepEqual(listening(TABLE), [["4711", 8080]]);
+  t.deepEqual(listening(TABLE), [["4711", 8080, true]]);
   t.deepEqual(listening(""), []);
 });
 
@@ -25,4 +25,20 @@ test("a run's ports are reported for as long as its processes listen on them", a
   t.deepEqual(await scan(), [["mine", all]]);
   await new Promise((resolve) => server.close(resolve));
   t.deepEqual(await scan(), before.length === 0 ? [] : [["mine", before]]);
+});
+
+test.serial("a relayed port is left out only on loopback", async (t) => {
+  for (const [address, isReported] of [
+    ["127.0.0.1", false],
+    ["0.0.0.0", true],
+  ]) {
+    await using server = createServer();
+    await new Promise((resolve) => server.listen(0, address, resolve));
+    const found = await new Listeners().of(
+      ["mine"],
+      () => [process.pid],
+      () => true,
+    );
+    t.is(found.get("mine")?.includes(server.address().port) ?? false, isReported, address);
+  }
 });

@@ -10,6 +10,7 @@ import type { Service, State } from "../state.ts";
 import { chooseDisks } from "../volumes/disks.ts";
 import { isNeededOn } from "./drain-capacity.ts";
 import { heldPortRule } from "./held-port-rule.ts";
+import { loopbackPortRule } from "./loopback-port-rule.ts";
 
 export interface Task {
   readonly app: App;
@@ -36,6 +37,7 @@ export function rulesOf(state: State, { app, principal, siblings, isPinned, purp
     ...(isStateful(app) && purpose !== "copy" ? [guestRoomRule(state, app, principal)] : []),
     storeRule(state, principal),
     ...(purpose === "copy" ? [] : [heldPortRule(state, { app, principal, isTrial: purpose === "trial" })]),
+    ...(purpose === "copy" || app.loopbackPorts === undefined ? [] : [loopbackPortRule(state, app, principal)]),
   ];
 }
 
@@ -54,7 +56,12 @@ export function volumeRules(state: State, service: Service, volume: VolumeRecord
   };
   // Its resources are reserved, so it makes no claim.
   const available: PlacementRule = { obstacle, claim: () => undefined };
-  return [available, heldPortRule(state, { app, principal: service.record.owner.principal, volume, isTrial: purpose === "trial" })];
+  const { principal } = service.record.owner;
+  return [
+    available,
+    heldPortRule(state, { app, principal, volume, isTrial: purpose === "trial" }),
+    ...(purpose === "copy" || app.loopbackPorts === undefined ? [] : [loopbackPortRule(state, app, principal)]),
+  ];
 }
 
 /** A claim needs to name only the window, because the masters make no room on a draining agent. */

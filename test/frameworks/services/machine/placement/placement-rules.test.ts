@@ -50,3 +50,16 @@ test("after scaling, the explanation divides the new number of instances among t
   t.is(cluster.liveTasks().length, 2);
   t.like((await view()).waiting, [{ causes: [{ code: "in_use" }] }]);
 });
+
+test("a loopback port belongs to one project on each host, and another project waits for it", async (t) => {
+  const { cluster, deploy, call } = start([SMALL]);
+  const relaying = (id, port) => ({ id, cpus: 0.1, container: { docker: { image: "app" } }, loopbackPorts: [{ port, service: "db" }] });
+  const ports = { "/shop/app": 5432, "/shop/worker": 5432, "/blog/other": 5433 };
+  for (const [id, port] of Object.entries(ports)) deploy(relaying(id, port));
+  deploy(relaying("/blog/app", 5432));
+  t.deepEqual([cluster.liveTasks().length, cluster.liveTasks("/blog/app").length], [3, 0]);
+  t.regex(JSON.stringify(await call("GET /mesarch/v1/services/blog/app")), /port 5432 at localhost leads to another project/);
+  for (const id of ["/shop/app", "/shop/worker"]) deploy({ ...relaying(id, 5432), instances: 0 }, { force: true });
+  cluster.run(2 * MINUTE);
+  t.is(cluster.liveTasks("/blog/app").length, 1);
+});
