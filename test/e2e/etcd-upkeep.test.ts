@@ -4,8 +4,10 @@ import test from "ava";
 import { keepEtcdDefragmented } from "../../src/cli/daemons/etcd-defragmentation.ts";
 import { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
 import { hostPaths } from "../../src/cli/host/layout.ts";
+import { compactEtcd } from "../../src/cli/host/compact-etcd.ts";
+import { reportedFreeBytes } from "../../src/cli/host/etcd-disks.ts";
 import { EtcdAdmin, probeMember } from "../../src/master/etcd/admin.ts";
-import { defragmentIfWorthwhile, shouldDefragment } from "../../src/master/etcd/defragment.ts";
+import { defragmentIfWorthwhile, risksCorruption, shouldDefragment } from "../../src/master/etcd/defragment.ts";
 import { openEtcd } from "../../src/master/etcd/endpoint.ts";
 import { EtcdGateway } from "../support/etcd-gateway.ts";
 import { eventually } from "../support/eventually.ts";
@@ -38,6 +40,31 @@ async function fragment(): Promise<void> {
     await eventually("free pages", async () => (await etcd.put("tick").value("")) && (await admin.status()).inUseBytes < MIB);
   }
 }
+
+test("a release that a snapshot can corrupt is not defragmented during heavy writes", (t) => {
+  t.deepEqual([risksCorruption("3.4.23", 400 * MIB, 200), risksCorruption("3.4.23", 400 * MIB, 20)], [true, false]);
+  t.false(risksCorruption("3.6.5", 400 * MIB, 200));
+});
+
+test.serial("compact-etcd skips a member whose disk lacks room, and names it", async (t) => {
+  await fragment();
+  const [{ name, endpoint }] = cluster.etcd.members;
+  const disks = [
+    { host: name, path: "/var", freeBytes: MIB },
+    { host: name, path: "/", freeBytes: 1e12 },
+    { host: name, path: "/var/li", freeBytes: 1e12 },
+  ];
+  const freeDiskOf = async (member) => reportedFreeBytes(disks, member, "/var/lib/etcd");
+  const message = new RegExp(`lacks room: ${name} needs [^,]*, and has [^,]*$`);
+  await t.throwsAsync(
+    compactEtcd({ endpoints: cluster.etcd.endpoints }, () => {}, freeDiskOf),
+    { code: "exhausted", message },
+  );
+  for (const each of cluster.etcd.endpoints) {
+    using admin = new EtcdAdmin(each, undefined);
+    t.is((await admin.status()).fileBytes > 2 * MIB, each === endpoint, each);
+  }
+});
 
 test("a member is defragmented only if that gains much, fits on the disk, and cannot block the cluster for long", (t) => {
   const decide = (file, inUse, voters, free) =>

@@ -171,7 +171,9 @@ function defineCompact(command: Command, io: Io): void {
     .action(async () => {
       const compiled = await compileOptions(command, hostEtcdOptions, io, () => [], hostEtcdSources);
       const { compactEtcd } = await import("../host/compact-etcd.ts");
-      await compactEtcd(await etcdAccess(await etcdConfigOf(compiled, command, io)), (line) => void io.stderr.write(`${line}\n`));
+      const { etcdDisks } = await import("../host/etcd-disks.ts");
+      const etcd = await etcdAccess(await etcdConfigOf(compiled, command, io));
+      await compactEtcd(etcd, (line) => void io.stderr.write(`${line}\n`), await etcdDisks(compiled.values.root, io));
     });
 }
 

@@ -1,6 +1,7 @@
 /** Judges what the members of etcd report. */
 import type { MemberReport } from "../../master/etcd/inspect.ts";
 import { doubtsOf, storeCluster } from "../../master/etcd/membership.ts";
+import { hasUnsafeDefragmentation, SAFE_DEFRAGMENTATION_VERSIONS } from "../../master/etcd/versions.ts";
 import { isLoopback } from "../../core/model/host-port.ts";
 import { limits } from "../../core/model/limits.ts";
 import { ETCD_WARNING_SHARE } from "../../core/model/problems/cluster.ts";
@@ -29,6 +30,7 @@ export function checkEtcdMembers(members: readonly MemberReport[], hasClientCert
     ...reached.flatMap(checkSyncs),
     ...checkBatches(reached),
     ...checkUpgradePath(reached),
+    ...checkDefragmentation(reached),
     ...exposed.map(({ address }) => warning("etcd-security", `${address} accepts clients without a certificate`, remedy)),
   ];
 }
@@ -92,6 +94,15 @@ function checkUpgradePath(members: readonly MemberReport[]): Finding[] {
     return [warning("etcd-upgrade", `etcd 3.5.${patch} does not persist that joined members vote, so they may not start on 3.6`, remedy)];
   }
   return [{ ...ok("etcd-upgrade", `etcd 3.5.${patch} works, but should not be upgraded directly to 3.6`), remedy }];
+}
+
+/** Only a hint, because the masters avoid the risk, and distributions ship these releases. A single member never receives a snapshot. */
+function checkDefragmentation(members: readonly MemberReport[]): Finding[] {
+  const unsafe = members.find(({ status, voters = 1 }) => voters > 1 && hasUnsafeDefragmentation(status!.version));
+  if (unsafe === undefined) return [];
+  const message = `etcd ${unsafe.status!.version} can corrupt a member that is defragmented during heavy writes`;
+  const remedy = `Run mesarch host compact-etcd only while the cluster is quiet, or upgrade etcd to one of ${SAFE_DEFRAGMENTATION_VERSIONS} or later.`;
+  return [{ ...ok("etcd-upgrade", message), remedy }];
 }
 
 /** etcd's default limit works, so this is only a hint and does not change the exit code. */

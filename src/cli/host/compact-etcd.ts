@@ -1,10 +1,11 @@
 /** Recovers from a full etcd: discards its history, shrinks each member's file, and clears the alarm. It needs no master. */
 import { MesarchError } from "../../util/base/errors.ts";
 import { adminFailure, EtcdAdmin } from "../../master/etcd/admin.ts";
-import { defragmentMember } from "../../master/etcd/defragment.ts";
+import { defragmentMember, roomToDefragment } from "../../master/etcd/defragment.ts";
 import { QUOTA_METRIC, readMemberMetrics } from "../../master/etcd/member-metrics.ts";
 import type { EtcdOptions } from "../../master/etcd/options.ts";
 import { measuredSize } from "../output/render.ts";
+import type { FreeDiskOf } from "./etcd-disks.ts";
 
 const METRICS_TIMEOUT_MS = 5_000;
 /** The leader accepts launches again below this share of the quota (13.3). */
@@ -17,17 +18,25 @@ interface Target {
   readonly admin: EtcdAdmin;
 }
 
-/** Safe to repeat. If a member is down or remains too full, it does the rest and then rejects. */
-export async function compactEtcd(etcd: EtcdOptions, note: (line: string) => void): Promise<void> {
+/** Safe to repeat. If a member is down, lacks disk space or remains too full, it does the rest and then rejects. */
+export async function compactEtcd(etcd: EtcdOptions, note: (line: string) => void, freeDiskOf: FreeDiskOf): Promise<void> {
   using connections = new DisposableStack();
   const first = connections.use(await EtcdAdmin.connect(etcd));
   const { revision } = await explained(first, first.position());
   const { targets, missing } = await findMembers(first, etcd, connections);
   const tooFull: string[] = [];
+  const lackingRoom: string[] = [];
   // With the leader last, etcd's leadership moves only once.
   for (const { id, name, admin } of targets.toSorted((a, b) => Number(a.isLeader) - Number(b.isLeader))) {
     note(`compacting and defragmenting ${name}`);
     await explained(admin, admin.compact(revision));
+    const neededBytes = roomToDefragment((await explained(admin, admin.status())).inUseBytes);
+    const freeBytes = (await freeDiskOf(name)) ?? Infinity;
+    if (freeBytes < neededBytes) {
+      note("  not defragmented, because its disk lacks room");
+      lackingRoom.push(`${name} needs ${measuredSize(neededBytes)}, and has ${measuredSize(freeBytes)}`);
+      continue;
+    }
     const { beforeBytes, afterBytes } = await explained(admin, defragmentMember(admin, targets.find((other) => other.id !== id)?.id));
     note(`  from ${measuredSize(beforeBytes)} to ${measuredSize(afterBytes)}`);
     const metrics = await readMemberMetrics(admin.endpoint, etcd.tls, METRICS_TIMEOUT_MS).catch(() => undefined);
@@ -36,6 +45,11 @@ export async function compactEtcd(etcd: EtcdOptions, note: (line: string) => voi
   }
   // A member that is still full raises the alarm again at its next write.
   await explained(first, first.clearSpaceAlarms());
+  if (lackingRoom.length > 0) {
+    throw new MesarchError("exhausted", `a defragmentation writes a second database, for which a disk lacks room: ${lackingRoom.join(", ")}`, {
+      remedy: "Free space on the disk of /var/lib/mesarch/etcd on that host, and repeat this command there.",
+    });
+  }
   if (tooFull.length > 0) {
     throw new MesarchError("exhausted", `etcd has too little free space: ${tooFull.join(", ")}`, {
       remedy:

@@ -17,3 +17,17 @@ export function isTooOld(version: string): boolean {
   if (major !== 3) return major < 3;
   return minor < FIRST_MINOR || patch < (FIRST_PATCHES.get(minor) ?? 0);
 }
+
+/** By minor version. Before these, a member can be corrupted if it receives a snapshot while it is being defragmented. */
+const SAFE_DEFRAGMENTATION_PATCHES: ReadonlyMap<number, number> = new Map([
+  [4, 38],
+  [5, 23],
+  [6, 5],
+]);
+
+export const SAFE_DEFRAGMENTATION_VERSIONS: string = Array.from(SAFE_DEFRAGMENTATION_PATCHES, ([minor, patch]) => `3.${minor}.${patch}`).join(", ");
+
+export function hasUnsafeDefragmentation(version: string): boolean {
+  const [, minor, patch] = /^3\.(\d+)\.(\d+)/.exec(version) ?? [];
+  return Number(patch) < (SAFE_DEFRAGMENTATION_PATCHES.get(Number(minor)) ?? 0);
+}

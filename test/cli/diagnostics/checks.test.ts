@@ -136,3 +136,11 @@ test("a lost etcd member leads to host remove while there is a quorum, and to th
   t.regex(remedyWith({ serves: false, inUseBytes: 1, version: "3.5.21" }), /mesarch snapshot restore/);
   t.regex(remedyWith(undefined), /mesarch snapshot restore/);
 });
+
+test("doctor hints at an etcd that a defragmentation can corrupt", (t) => {
+  const hasHint = (version) => {
+    const members = [1, 2, 3].map((n) => member(n, { status: { ...status, version } }));
+    return checkEtcdMembers(members, true).some(({ message }) => message.includes("defragmented"));
+  };
+  t.deepEqual(["3.4.23", "3.4.38", "3.5.22", "3.6.5", "3.7.0"].map(hasHint), [true, false, true, false, false]);
+});

@@ -19,7 +19,7 @@ const GROWTH_PERIOD_MS = 300_000;
 
 export interface DiskUseOptions extends Pick<DiskBounds, "intervalMs"> {
   readonly clock: Clock;
-  /** Contains each run's sandbox as `<run id>/sandbox`, its writable layer as `<run id>/written`, and its anonymous volumes. */
+  /** Contains each run's sandbox as `<run id>/sandbox`, its writable layers as `<run id>/written*`, and its anonymous volumes. */
   readonly directory: string;
   /** The paths that count for `$run`, as shell arguments. Default: those three. */
   readonly measured?: string;
@@ -52,7 +52,7 @@ interface Scan {
 const LONG_MS = 1_000;
 /** After a scan, a sandbox is skipped for this multiple of the scan's duration, so that a large one does not keep the disk busy. */
 const PAUSE_FACTOR = 9;
-const PATHS_OF_RUN = '"$run/sandbox/." "$run/written/." "$run/container/anonymous"';
+const PATHS_OF_RUN = '"$run/sandbox/." "$run"/written*/. "$run/container/anonymous"';
 
 /** Runs du(1) at idle I/O priority, without crossing mount points. Exits when its output is closed. */
 function scanScript(measured: string): string {

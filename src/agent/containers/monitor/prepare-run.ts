@@ -11,6 +11,7 @@ import type { HostTools } from "../host/host-tools.ts";
 import { launchScript, type LaunchSpec } from "./launch-script.ts";
 import { type AgentEntry, createLedger } from "./ledger.ts";
 import { writeForMonitor } from "./local-file.ts";
+import type { RootMount } from "../../../core/interfaces/run-container.ts";
 import { writeMonitorScript } from "./monitor-script.ts";
 
 /** The errors of opening a directory, a symbolic link, a pipe or socket, and a running program. A task can put each in place of its log. */
@@ -33,7 +34,8 @@ export async function prepareRun(
   const script = launchScript(spec, tools);
   // An attended run uses the sandbox of another run.
   const isOwnSandbox = spec.attended !== true;
-  const written = writtenLayer(spec.container);
+  const written = writtenLayer(spec.container?.root?.mounts ?? []);
+  const imageLayers = (spec.container?.images ?? []).flatMap(({ mounts }) => writtenLayer(mounts) ?? []);
   await Promise.all([prepareLedger(runDirectory, entries), isOwnSandbox && makeSandbox(spec.sandbox, account)]);
   await Promise.all([
     writeForMonitor(join(runDirectory, "launch"), script),
@@ -42,6 +44,7 @@ export async function prepareRun(
     isOwnSandbox && link(runDirectory, "sandbox", spec.sandbox),
     spec.holder !== undefined && link(runDirectory, "holder", join("..", spec.holder)),
     written !== undefined && link(runDirectory, "written", written),
+    ...imageLayers.map((layer, index) => link(runDirectory, `written-${index}`, layer)),
   ]);
 }
 
@@ -79,14 +82,14 @@ export async function makeSandbox(sandbox: string, account: Account | undefined)
   if (account) await chown(sandbox, account.uid, account.gid);
 }
 
-/** Returns the directory of a container's writable layer, if it has an image. */
-function writtenLayer(container: RunSpec["container"]): string | undefined {
-  const options = container?.root?.mounts.flatMap((mount) => (mount.type === "overlay" ? mount.options : [])) ?? [];
+/** Returns the directory of the writable layer of a container's root, or of an image that it mounts. */
+function writtenLayer(mounts: readonly RootMount[]): string | undefined {
+  const options = mounts.flatMap((mount) => (mount.type === "overlay" ? mount.options : []));
   return options.find((option) => option.startsWith("upperdir="))?.slice("upperdir=".length);
 }
 
 /** Links to the run's files from its directory, for its monitor, log rotation, disk usage measurement and operators. */
-async function link(runDirectory: string, name: "sandbox" | "written" | "holder", target: string): Promise<void> {
+async function link(runDirectory: string, name: "sandbox" | "written" | `written-${number}` | "holder", target: string): Promise<void> {
   await symlink(target, join(runDirectory, name)).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "EEXIST") throw error;
   });

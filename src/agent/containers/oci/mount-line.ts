@@ -23,6 +23,13 @@ export function mountLine({ type, source, options }: RootMount, directory: strin
   return shared === undefined ? line : `(cd ${quote(shared)} && ${line})`;
 }
 
+/** With `metacopy`, an overlay does not copy the data of a file whose owner or mode changes. Linux has that option since 4.19. */
+export function mountLineForNewOwners(mount: RootMount, directory: string): string {
+  const plain = mountLine(mount, directory);
+  if (mount.type !== "overlay") return plain;
+  return `{ ${mountLine({ ...mount, options: [...mount.options, "metacopy=on"] }, directory)} 2> /dev/null || ${plain}; }`;
+}
+
 /**
  * Binds a directory in which running tasks could plant symbolic links while root writes there. Through the new mount, no link is
  * followed. That needs Linux 5.10 and util-linux 2.38; earlier ones ignore the option.

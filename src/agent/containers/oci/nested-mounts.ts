@@ -38,7 +38,7 @@ export function nestedVolumesOf(container: RunContainer): string[] {
 
 /**
  * Applies `container.mountAccess` to mounts that only this run has. The files of a restricted run always belong to its user.
- * Of an image, only those that the user could not use otherwise change their owner, because that copies them.
+ * In an image, only the files that the user could not use otherwise change their owner, because each takes an inode.
  */
 export function mountAccessLines(
   container: RunContainer,

@@ -159,7 +159,7 @@ export class ContainerRuntime {
       grant === undefined
         ? await stageReplaceableVolumes(container, sandbox, user, join(bundle, VOLUMES))
         : await stageVolumes(container, { sandbox, grant }, user, join(bundle, VOLUMES));
-    const images = await prepareImageVolumes(container.images, join(bundle, IMAGES));
+    const images = await prepareImageVolumes(container, join(bundle, IMAGES));
     const secrets = await prepareSecretVolumes(container, bundle, user, grant);
     const copies = imageCopyLines(container, own.volumes, rootDirectory, grant && user);
     const docker = await readyDockerVolumes(spec.runId, container, { bundle, root: rootDirectory, named: namedVolumes });

@@ -12,7 +12,7 @@ import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { quote } from "../monitor/launch-script.ts";
 import type { ContainerUser } from "./configuration.ts";
 import { VOLUME_FUNCTIONS } from "./docker-volumes.ts";
-import { mountLine } from "./mount-line.ts";
+import { mountLine, mountLineForNewOwners } from "./mount-line.ts";
 import { nestedVolumesOf } from "./nested-mounts.ts";
 import { checkPathInVolume, openInSandbox, orFail, stageVolume } from "./volume-sources.ts";
 
@@ -88,12 +88,15 @@ async function checkTargets({ root, volumes, images = [], secrets = [] }: RunCon
  * cannot mount them itself, because the layer paths of an image may be too long for it.
  */
 export async function prepareImageVolumes(
-  images: RunContainer["images"] = [],
+  { images = [], mountAccess = [] }: RunContainer,
   directory: string,
 ): Promise<{ volumes: RunVolume[]; lines: string[] }> {
   const volumes = images.map(({ target, isReadOnly }, at) => ({ source: join(directory, String(at)), target, isReadOnly }));
   for (const { source } of volumes) await makeDirectory(source, 0o700);
-  const lines = images.flatMap(({ mounts }, at) => mounts.map((mount) => mountLine(mount, volumes[at]!.source)));
+  const adapted = new Set(mountAccess.map(({ path }) => path));
+  const lines = images.flatMap(({ mounts, target }, at) =>
+    mounts.map((mount) => (adapted.has(target) ? mountLineForNewOwners : mountLine)(mount, volumes[at]!.source)),
+  );
   if (images.some(({ path }) => path !== undefined)) lines.push(VOLUME_FUNCTIONS);
   for (const [at, { path, target }] of images.entries()) {
     if (path === undefined) continue;

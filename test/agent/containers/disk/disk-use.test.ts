@@ -49,6 +49,10 @@ test("disk usage is measured periodically and forgotten with the run", async (t)
   await writeFile(join(directory, RUNS[1]!, "written/file"), Buffer.alloc(MEBIBYTE, 1));
   clock.advance(15_000);
   t.true((await counts.next(([runId]) => runId === RUNS[1]))[1] >= bytes + MEBIBYTE);
+  // And that of an image that it mounts.
+  await mkdir(join(directory, RUNS[1]!, "written-0"));
+  await writeFile(join(directory, RUNS[1]!, "written-0/file"), Buffer.alloc(MEBIBYTE, 1));
+  await eventually(() => (clock.advance(15_000), use.bytesOf(RUNS[1]!)! >= bytes + 2 * MEBIBYTE), "the mounted image counts");
   runs.delete(RUNS[1]!);
   clock.advance(15_000);
   t.is(use.bytesOf(RUNS[1]!), undefined);

@@ -1,10 +1,12 @@
 import test from "ava";
+import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { mountLine } from "../../../../src/agent/containers/oci/mount-line.ts";
 import { prepareImageVolumes, prepareVolumes, stageReplaceableVolumes } from "../../../../src/agent/containers/oci/volumes.ts";
+import { Root } from "../../../support/prerequisites.ts";
 
 const user = { uid: process.getuid(), gid: process.getgid(), groups: [] };
 
@@ -53,11 +55,11 @@ test("a sandbox path that leads through a file is an error of the task, not of t
 test("an image volume is mounted like a root image, and that mount is the volume's source", async (t) => {
   const bundle = await directory(t);
   const mounts = [{ type: "overlay", source: "overlay", options: ["lowerdir=/layers/2/fs:/layers/1/fs"] }];
-  const ready = await prepareImageVolumes([{ target: "/tool", mounts, isReadOnly: true }], join(bundle, "images"));
+  const ready = await prepareImageVolumes({ images: [{ target: "/tool", mounts, isReadOnly: true }] }, join(bundle, "images"));
   const [{ source }] = ready.volumes;
   t.deepEqual(ready, { volumes: [{ source, target: "/tool", isReadOnly: true }], lines: [mountLine(mounts[0], source)] });
   t.true(existsSync(source));
-  t.deepEqual(await prepareImageVolumes(undefined, join(bundle, "none")), { volumes: [], lines: [] });
+  t.deepEqual(await prepareImageVolumes({}, join(bundle, "none")), { volumes: [], lines: [] });
   t.false(existsSync(join(bundle, "none")));
 });
 
@@ -67,4 +69,17 @@ test("a directory inside a persistent volume is mounted only if it is still the 
   const { volumes, lines } = await stageReplaceableVolumes({ root: { mounts: [], layers: [] }, volumes: own }, sandbox, user, staging);
   t.like(volumes, [{ source: within }, { source: join(staging, "1") }]);
   t.regex(lines.at(-1), /volume uploads was replaced/);
+});
+
+test.skipIf(Root.missing)("new owners for the files of an image volume copy none of their data", async (t) => {
+  const cwd = await directory(t);
+  const mounts = [{ type: "overlay", source: "overlay", options: ["lower", "upper", "work"].map((name) => `${name}dir=${cwd}/layers/${name}`) }];
+  const container = { images: [{ target: "/files", mounts, isReadOnly: true }], mountAccess: [{ path: "/files", mode: "755" }] };
+  const { volumes, lines } = await prepareImageVolumes(container, join(cwd, "images"));
+  // The file system has no room for a second copy.
+  const script = `mkdir layers; mount -t tmpfs -o size=3m layers layers; mkdir layers/lower layers/upper layers/work
+    head -c 2M /dev/zero > layers/lower/private
+    ${lines.join("\n")}
+    cd ${volumes[0].source}; chown 70 private; stat -c %u private; wc -c < private`;
+  t.is(execFileSync("unshare", ["--mount", "sh", "-ec", script], { cwd, encoding: "utf8" }), "70\n2097152\n");
 });
