@@ -137,9 +137,9 @@ export const COMPOSE_DIFFERENCES: readonly ComposeDifference[] = [
     here: "Refused, with a remedy",
   },
   {
-    keys: "a writable local directory that a container has written to",
+    keys: "a file of a writable local directory that a container has changed",
     here: "`apply` sends local edits only with `--overwrite`. See [local directories](../apps/compose.md#local-directories)",
     named: /\.\/data /,
-    seen: [/^update local-files\/data file \/m\/data\/seed: (.*) two => \1 one$/],
+    seen: [/^update local-files\/data file \/m\/data\/seed: (.*) two => \1 written$/],
   },
 ];

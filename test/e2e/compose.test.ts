@@ -118,14 +118,21 @@ step("an image's health check runs, and its volume outlasts an update", async (t
   t.like(JSON.parse(await sh("mesarch service status bare/store -o json")).counts, { healthy: 1 });
 });
 
+step("a one-off command writes into its service's volume, unless it asks for none", async (t) => {
+  await sh("mesarch service run bare/store -- 'echo kept >> /srv/rows/log'");
+  await sh("mesarch service run --no-volumes bare/store -- 'echo lost >> /srv/rows/log'");
+  t.is(await inside("bare/store", "tail -n 2 /srv/rows/log"), "two\nkept");
+});
+
 step("services share named volumes and local directories, whose data outlasts an update", async (t) => {
   const apply = (level: string) => sh(`mesarch service apply -p media shop/sharing.yaml --var LEVEL=${level}`);
   await apply("one");
   await inside("media/app", "echo written >> /site/css/a; echo state > /state.json");
-  await sh("echo changed > /root/shop/site/css/a");
+  await sh("echo changed > /root/shop/site/css/a; echo new > /root/shop/site/index");
   const output = await apply("two");
   t.regex(output, /site has changed here.*left out: \.\/site\/css\/a/);
-  t.is(await inside("media/app", "echo $LEVEL; cat /state.json"), "two\nstate");
+  await t.throwsAsync(apply("two --require-edits"), { message: /not all local edits/ });
+  t.is(await inside("media/app", "echo $LEVEL; cat /state.json /site/index"), "two\nstate\nnew");
   t.regex(await inside("media/cdn", "cat /uploads/log /css/a; wc -c < /large"), /^seeded\nlocal\s*written\n7000\d$/);
   await sh(/run: (mesarch .*)$/.exec(output)[1]);
   t.regex(await inside("media/cdn", "cat /css/a /css/a.*"), /^changed\nlocal\s*written$/);

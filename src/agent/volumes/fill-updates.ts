@@ -1,5 +1,5 @@
 /**
- * Lets a filled directory follow the changes of its image, as long as no task has written to it (24.9). Beside its marker, it has:
+ * Lets a filled directory follow the changes of its image, except in the files that a task has changed (24.9). Beside its marker, it has:
  *
  *     <name>.files       the list of the image that it got last
  *     <name>.state       the image that each service named last, and the outcome of the last update
@@ -8,7 +8,7 @@
  *
  * The files that updates have removed stay in `removed/<time>/<path in the volume>`, until a user deletes them.
  */
-import { type FileHandle, opendir, rename } from "node:fs/promises";
+import { type FileHandle, rename } from "node:fs/promises";
 import { posix } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { type FillUpdates, isOverwriting, type LeftOutEdits } from "../../core/model/local-mounts.ts";
@@ -35,8 +35,7 @@ const REPORTED = { names: 10, nameLength: 120 } as const;
 /** Bounds each list of the state, so that it fits one line. */
 const MAX_REMEMBERED = 128;
 const MAX_MOUNT_POINT_LENGTH = 256;
-/** A new directory with more subdirectories than this counts as data. */
-const MAX_EMPTY_DIRECTORIES = 256;
+const GIT_PATH = /^\.git(?:\/|$)/;
 const ITEMS_PER_STEP = 2_000;
 
 export interface UpdateRequest extends Omit<FillUpdates, "target"> {
@@ -68,7 +67,8 @@ interface UpdateState {
 
 interface Comparison {
   readonly versions: Versions;
-  readonly isWritten: boolean;
+  /** The paths whose content a task has changed, to something other than the next version. */
+  readonly written: ReadonlySet<string>;
   readonly hasList: boolean;
 }
 
@@ -142,14 +142,17 @@ export class DirectoryUpdate {
     const { state, target, path, signal } = this.#directory;
     const next = await listFiles(draft, { signal, includes: (name) => !this.#isSeparate(name) });
     const mountPoints = new Set(this.#stateWith(undefined, undefined).mountPoints);
-    const { versions, isWritten, hasList } = await this.#compare(next, mountPoints);
-    const edits: string[] = [];
-    await inSteps(namesOf(versions), (name) => void (isEdited(versions, name, soleOwner === undefined) && edits.push(name)));
+    const { versions, written, hasList } = await this.#compare(next, mountPoints);
     const overwrites = this.#overwrites;
-    if (edits.length > 0 && isWritten && !overwrites) return this.#record(undefined, edits, !hasList);
-    await markPrivateFiles(state, path, next);
+    const comparesOwners = soleOwner === undefined;
+    if (overwrites) await restoreReplacedDirectories(versions, await editsOf(versions, comparesOwners));
+    const wanted = await editsOf(versions, comparesOwners);
+    if (wanted.length > 0 && written.size > 0 && !hasList && !overwrites) return this.#record(undefined, wanted, true);
+    const conflicts = overwrites ? new Set<string>() : await conflictsOf(versions, wanted, written);
+    const edits = wanted.filter((name) => !conflicts.has(name));
+    await markPrivateFiles(state, path, await revert(versions, conflicts));
     if (hasList && !overwrites) await inSteps(next.keys(), (name) => markIfArrivedFirst(versions, name));
-    if (edits.length === 0) return this.#record(next);
+    if (edits.length === 0) return this.#record(next, [...conflicts]);
     const { uid, gid } = await state.stat();
     const createFor = { uid, gid, groups: [] };
     await using displaced = await walkPath(pathIn(state), [`${this.#name}.updating`], { createFor });
@@ -160,21 +163,14 @@ export class DirectoryUpdate {
     await returnDisplaced(displaced, target, false, signal);
     await runProgram("/bin/sh", ["-c", "sync -f /proc/self/fd/3/."], { timeoutMs: BULK_TIMEOUT_MS, descriptor: state.fd });
     // The edits that were left out stay edits.
-    return this.#record(await revert(versions, leftOut), leftOut);
+    return this.#record(await revert(versions, leftOut), [...conflicts, ...leftOut]);
   }
 
-  /** An entry that has the next version already holds back no update: it may be from an interrupted one, or that of an outer directory. */
+  /** An entry that has the next version already does not count as written: it may be from an interrupted update, or that of an outer directory. */
   async #compare(next: FileList, mountPoints: ReadonlySet<string>): Promise<Comparison> {
     const { state, target, signal } = this.#directory;
     const recorded = await readList(state, `${this.#name}.files`);
-    const budget = { directories: MAX_EMPTY_DIRECTORIES };
-    let isWritten = false;
-    const includes = async (name: string, parent: FileHandle): Promise<boolean> => {
-      if (this.#isSeparate(name)) return false;
-      if (next.has(name) || recorded?.has(name) === true) return true;
-      isWritten ||= await this.#hasData(parent, name, mountPoints, budget);
-      return false;
-    };
+    const includes = (name: string): boolean => !this.#isSeparate(name) && (next.has(name) || recorded?.has(name) === true);
     const current = await listFiles(target, { signal, includes });
     const base: FileList = new Map();
     await inSteps(recorded ?? current, ([name, file]) => {
@@ -182,26 +178,13 @@ export class DirectoryUpdate {
       base.set(name, recorded === undefined ? assumedBase(file, next.get(name)!, mountPoints.has(name)) : recordedBase(file, next.get(name)));
     });
     const versions = { base, next, current };
+    const written = new Set<string>();
     await inSteps(namesOf(versions), (name) => {
-      isWritten ||= ![base, next].some((list) => list.get(name)?.content === current.get(name)?.content);
+      if (![base, next].some((list) => list.get(name)?.content === current.get(name)?.content)) written.add(name);
       // Without a list, a file that the image has added looks the same as one that a task has deleted.
-      isWritten ||= recorded === undefined && !current.has(name) && next.get(name)?.content !== DIRECTORY;
+      if (recorded === undefined && !current.has(name) && next.get(name)?.content !== DIRECTORY) written.add(name);
     });
-    return { versions, isWritten, hasList: recorded !== undefined };
-  }
-
-  /** Mount points, empty directories, sockets and pipes are no data. */
-  async #hasData(parent: FileHandle, name: string, mountPoints: ReadonlySet<string>, budget: { directories: number }): Promise<boolean> {
-    if (this.#isSeparate(name)) return false;
-    const stats = await entryOf(parent, posix.basename(name));
-    if (stats === undefined || stats.isSymbolicLink()) return true;
-    if (!stats.isDirectory()) return stats.isFile() && (stats.size > 0 || !mountPoints.has(name));
-    if ((budget.directories -= 1) < 0) return true;
-    await using directory = await walkPath(pathIn(parent), [posix.basename(name)]);
-    for await (const entry of await opendir(pathIn(directory))) {
-      if (await this.#hasData(directory, `${name}/${entry.name}`, mountPoints, budget)) return true;
-    }
-    return false;
+    return { versions, written, hasList: recorded !== undefined };
   }
 
   #isSeparate(name: string): boolean {
@@ -216,7 +199,7 @@ export class DirectoryUpdate {
 
   async #record(list: FileList | undefined, edits: readonly string[] = [], includesWrites: boolean = false): Promise<LeftOut | undefined> {
     const { state } = this.#directory;
-    const shown = edits.filter((name) => !/^\.git(?:\/|$)/.test(name));
+    const shown = edits.filter((name) => !GIT_PATH.test(name));
     const names = shown.slice(0, REPORTED.names).map((name) => name.slice(0, REPORTED.nameLength));
     const leftOut = shown.length === 0 ? undefined : { names: names.sort(), count: shown.length, ...(includesWrites && { includesWrites }) };
     if (list !== undefined) await writeLines(state, `${this.#name}.files`, list);
@@ -246,6 +229,33 @@ export async function removeFromState(state: FileHandle, name: string): Promise<
   await runProgram("/bin/sh", ["-c", 'cd /proc/self/fd/3 && rm -rf "$0"', name], { timeoutMs: BULK_TIMEOUT_MS, descriptor: state.fd });
 }
 
+async function editsOf(versions: Versions, comparesOwners: boolean): Promise<string[]> {
+  const edits: string[] = [];
+  await inSteps(namesOf(versions), (name) => void (isEdited(versions, name, comparesOwners) && edits.push(name)));
+  return edits;
+}
+
+/** Returns the edits that would replace what a task has written. The files of a Git repository only make sense together. */
+async function conflictsOf({ base, next }: Versions, edits: readonly string[], written: ReadonlySet<string>): Promise<Set<string>> {
+  const isGitWritten = written.values().some((name) => GIT_PATH.test(name));
+  const conflicts = new Set<string>();
+  await inSteps(edits, (name) => {
+    const replacesWrite = written.has(name) && base.get(name)?.content !== next.get(name)?.content;
+    if (replacesWrite || (isGitWritten && GIT_PATH.test(name))) conflicts.add(name);
+  });
+  return conflicts;
+}
+
+/** If a task has put a link or a file in the place of a directory that has edits, that directory becomes an edit too. */
+async function restoreReplacedDirectories({ base, next, current }: Versions, edits: readonly string[]): Promise<void> {
+  await inSteps(edits, (name) => {
+    for (let parent = posix.dirname(name); parent !== "."; parent = posix.dirname(parent)) {
+      const isReplaced = current.has(parent) && current.get(parent)!.content !== DIRECTORY;
+      if (isReplaced && next.get(parent)?.content === DIRECTORY && base.get(parent)?.content === DIRECTORY) base.delete(parent);
+    }
+  });
+}
+
 /** For a directory without a list. A file that differs from the image may have been written by a task, and each keeps its owner. */
 function assumedBase(found: ListedFile, next: ListedFile, isMountPoint: boolean): ListedFile {
   const isKnown = [next.content, DIRECTORY].includes(found.content) || (isMountPoint && found.content === EMPTY_FILE);
@@ -270,7 +280,7 @@ function markIfArrivedFirst({ base, next, current }: Versions, name: string): vo
 }
 
 /** Gives these names their entries of `base` in `next`, and returns that. */
-async function revert({ base, next }: Versions, names: readonly string[]): Promise<FileList> {
+async function revert({ base, next }: Versions, names: Iterable<string>): Promise<FileList> {
   await inSteps(names, (name) => void (base.has(name) ? next.set(name, base.get(name)!) : next.delete(name)));
   return next;
 }

@@ -96,9 +96,10 @@ export const define: Define = (command, io) => {
     .option("--prune", "remove the services in the file's groups that the file does not list")
     .option(
       "--overwrite <path>",
-      "Compose: send the edits of this writable local path although a container has written to it; may be repeated",
+      "Compose: send the edits of this writable local path although a container has changed the same files; may be repeated",
       (value: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), value],
     )
+    .addOption(new Option("--require-edits", "Compose: fail if an edit of a writable local path is left out").conflicts(["detach", "dryRun"]))
     .option("--build", "Compose: also build the services that have both build and image")
     .addOption(
       new Option("--builder <program>", "Compose: the program for build; default: the first that works").choices(["docker", "podman", "buildah"]),

@@ -9,6 +9,8 @@ export interface FileFlags {
   readonly publish?: boolean;
   /** Only for `apply`. */
   readonly overwrite?: readonly string[];
+  /** Only for `apply`. */
+  readonly requireEdits?: boolean;
 }
 
 export function withFileOptions(command: Command): Command {

@@ -1,6 +1,7 @@
 /** Ends `apply` of a Compose project by naming the local edits that did not arrive, and the command that sends them. */
 import { hasMountAnnotations, isOverwriting, type LeftOutEdits } from "../../core/model/local-mounts.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import type { Client } from "../client.ts";
 import type { WritablePath } from "../compose/draft.ts";
@@ -17,12 +18,19 @@ export interface AppliedProject extends Pick<Translation, "group" | "writablePat
   readonly flags: FileFlags & ImageFlags;
 }
 
+/** With `--require-edits`, it rejects unless all edits are known to have arrived. */
 export async function noteLocalEdits(client: Client, project: AppliedProject, isRolledOut: boolean): Promise<void> {
   const hasMounts = JSON.stringify(project.group).includes('"annotation"');
   const path = `${API}/services?${new URLSearchParams({ group: project.group.id })}`;
-  // The change has succeeded, whatever happens to this request.
-  const views = isRolledOut && hasMounts ? ((await call(client, { path }).catch(() => [])) as ServiceView[]) : [];
-  for (const line of localEditLines(project, views)) client.note(printable(line));
+  // The change has succeeded, whatever happens to this request, but only its response shows that the edits have arrived.
+  const onError = (error: unknown): Promise<never> | [] => (project.flags.requireEdits === true ? Promise.reject(error) : []);
+  const views = isRolledOut && hasMounts ? ((await call(client, { path }).catch(onError)) as ServiceView[]) : [];
+  const lines = localEditLines(project, views);
+  for (const line of lines) client.note(printable(line));
+  if (project.flags.requireEdits !== true || lines.length === 0) return;
+  throw new MesarchError("conflict", "the services were updated, but not all local edits are known to have arrived (--require-edits)", {
+    remedy: "See the lines above.",
+  });
 }
 
 /** `views` is empty if the new instances have not started. */
@@ -57,7 +65,7 @@ function describeUnreported({ group }: AppliedProject, { name, images, unsentRea
   if (unsentReason !== undefined) return `warning: ${name} has changed here, but its edits were left out, because ${unsentReason}`;
   const next = images && deployedUpload(group, images.next);
   if (isReported || next === undefined || next === images!.deployed || isOverwriting(next)) return undefined;
-  return `${name} has changed here. Its edits arrive when its services start, unless a container has written to its volume`;
+  return `${name} has changed here. Its edits arrive when its services start, except in the files that a container has changed`;
 }
 
 function describeLeftOut({ name, mounts }: WritablePath, { names, count, error, target, includesWrites }: LeftOutEdits): string {
@@ -67,7 +75,7 @@ function describeLeftOut({ name, mounts }: WritablePath, { names, count, error, 
   const paths = names.map((each) => (each === "." || target.startsWith("/.mesarch/files/") ? name : `${name}/${each}`));
   const more = count > names.length ? ` and ${count - names.length} more` : "";
   if (includesWrites === true) return `warning: these files differ between ${name} and its volume, and were not sent: ${paths.join(", ")}${more}`;
-  return `warning: ${name} has changed here, but its volume may hold data of a container, so these edits were left out: ${paths.join(", ")}${more}`;
+  return `warning: ${name} has changed here, but a container has changed the same files, so these edits were left out: ${paths.join(", ")}${more}`;
 }
 
 function cautionFor({ name }: WritablePath): string {

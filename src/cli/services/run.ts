@@ -34,11 +34,13 @@ const runOptions = {
 interface RunFlags extends ExecFlags {
   readonly detach?: boolean;
   readonly latest?: boolean;
+  readonly volumes: boolean;
 }
 
 const HELP = `
 A single word is run as a command line by /bin/sh. Several words are passed to the image's entry point, if it has one. The task gets
-no persistent volumes and no requests. Ctrl-C kills it, but it continues if this program is cut off. The exit code is the command's.
+no requests. Ctrl-C kills it, but it continues if this program is cut off. The exit code is the command's.
+It gets a service's persistent volumes only beside its one running instance, and then ends when that instance stops.
 
   mesarch service run shop/web -- ./manage.py clearsessions
   mesarch service run -it shop/web -- bin/rails console`;
@@ -50,6 +52,7 @@ export function defineRun(parent: Command, io: Io): void {
     .option("-t, --tty", "allocate a terminal for the command")
     .option("-d, --detach", "print the task's id, and return when it has started")
     .option("--latest", "after a stopped rollout, use the latest version instead of the one that still serves")
+    .option("--no-volumes", "run without the service's persistent volumes, on any host")
     .passThroughOptions()
     .addHelpText("after", HELP)
     .action((id: string, given: string[], flags: RunFlags) =>
@@ -59,12 +62,13 @@ export function defineRun(parent: Command, io: Io): void {
 
 async function run(client: Client, id: string, argv: string[], options: RunFlags & Values<typeof runOptions>): Promise<void> {
   const { io, operator } = client;
-  const { interactive = false, tty = false, detach = false, latest = false } = options;
+  const { interactive = false, tty = false, detach = false, latest = false, volumes } = options;
   if (interactive && !tty) throw new UsageError("-i needs -t. To send a file to a command, use mesarch service exec -i");
   if (tty && !detach && !io.stdin.isTTY) throw new UsageError("-t requires standard input to be a terminal; omit it in scripts");
   // A lost terminal must not interrupt a migration, so SIGHUP is ignored.
   using stop = stopSignal(io, () => {});
-  const taskId = await submit(client, id, latest, {
+  const query = new URLSearchParams({ latest: String(latest), volumes: String(volumes) });
+  const taskId = await submit(client, id, query, {
     ...(argv.length === 1 ? { cmd: argv[0] } : { args: argv }),
     tty,
     timeLimitSeconds: Math.ceil(options.timeLimit / 1_000),
@@ -88,8 +92,8 @@ async function run(client: Client, id: string, argv: string[], options: RunFlags
 }
 
 /** The request is never repeated, because the command must not run twice. */
-async function submit(client: Client, id: string, latest: boolean, body: OneOffCommand): Promise<string> {
-  const path = `${pathOf("run", id)}?latest=${latest}`;
+async function submit(client: Client, id: string, query: URLSearchParams, body: OneOffCommand): Promise<string> {
+  const path = `${pathOf("run", id)}?${query}`;
   try {
     const { taskId, earlierVersion } = (await call(client, { method: "POST", path, body })) as OneOffView;
     if (earlierVersion !== undefined)

@@ -59,24 +59,30 @@ test.skipIf(Root.missing)(
   },
 );
 
-test.skipIf(Root.missing)("a directory to which a task has written stays as it is, until an image overwrites it (24.9)", async (t) => {
+test.skipIf(Root.missing)("only the files that a task has changed keep their edits back, until an image overwrites them (24.9)", async (t) => {
   const { sh, edit, fill } = makeWorld(t);
+  edit("for name in deleted dropped gone; do echo old > $name; done");
   await fill("1");
-  edit("echo ONE > a; echo new > c; rm -r sub");
-  const writes = [
-    [": > d/upload", "rm d/upload"],
-    ["mv d/sub/b b; rm d/a", "mv b d/sub/b; echo one > d/a"],
-    ["cp -p d/a a; echo own > d/a; touch -r a d/a; echo own > d/sub/b; echo own > d/upload", ":"],
-  ];
-  for (const [at, [write, undo]] of writes.entries()) {
-    const before = sh(`${write}; ${FILES}`);
-    const leftOut = await fill(`2.${at}`);
-    t.true(leftOut.names.includes("a"));
-    t.deepEqual([sh(FILES), await fill(`2.${at}`, { service: "other", image: undefined })], [before, leftOut]);
-    sh(undo);
-  }
-  t.is(await fill("2-overwrite"), undefined);
-  t.is(sh(FILES), "a:ONE a.mesarch-kept:own c:new sub/b:own upload:own");
+  sh("cp -p d/a a; echo own > d/a; touch -r a d/a; rm d/deleted; for name in dropped taken upload; do echo own > d/$name; done");
+  edit("echo ONE > a; echo TWO > sub/b; rm dropped gone; for name in c deleted taken; do echo new > $name; done");
+  const leftOut = await fill("2");
+  t.deepEqual(leftOut, { names: ["a", "deleted", "dropped", "taken"], count: 4 });
+  t.is(sh(FILES), "a:own c:new dropped:own sub/b:TWO taken:own upload:own");
+  t.deepEqual(await fill("2", { service: "other", image: undefined }), leftOut);
+  edit("echo newer > c");
+  t.deepEqual([await fill("3"), sh("cat d/c")], [leftOut, "newer"]);
+  t.is(await fill("3-overwrite"), undefined);
+  t.is(sh(FILES), "a:ONE a.mesarch-kept:own c:newer deleted:new dropped:own sub/b:TWO taken:new taken.mesarch-kept:own upload:own");
+});
+
+test.skipIf(Root.missing)("a Git repository that a task has changed gets none of its edits (24.9)", async (t) => {
+  const { sh, edit, fill } = makeWorld(t);
+  edit("mkdir .git; echo old > .git/HEAD; echo old > .git/object");
+  await fill("1");
+  sh("echo own > d/.git/HEAD");
+  edit("rm .git/object; echo ONE > a");
+  t.is(await fill("2"), undefined);
+  t.is(sh(FILES), ".git/HEAD:own .git/object:old a:ONE sub/b:two");
 });
 
 test.skipIf(Root.missing)("--overwrite outlasts a crash, but applies to neither a rollback nor a restored backup (24.9)", async (t) => {
@@ -211,8 +217,9 @@ test.skipIf(Root.missing)("an update follows no symbolic link, and gives a restr
   await fill("1", restricted);
   sh("rm -r d/sub; ln -s ../../outside d/sub");
   edit("echo TWO > sub/b; echo x > c; chmod 4755 c");
-  t.deepEqual((await fill("2-overwrite", restricted)).names, ["sub/b"]);
-  t.is(sh("ls -A ../outside; stat -c %a:%u d/c"), "755:70");
+  t.deepEqual((await fill("2", restricted)).names, ["sub/b"]);
+  t.is(await fill("2-overwrite", restricted), undefined);
+  t.is(sh("echo $(ls -A ../outside; stat -c %a:%u d/c; cat d/sub/b; readlink d/sub.mesarch-kept-*)"), "755:70 TWO ../../outside");
 });
 
 test.skipIf(Root.missing)("a task starts with the earlier files if an update does not fit (24.9)", async (t) => {

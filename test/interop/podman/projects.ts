@@ -220,7 +220,7 @@ secrets:
   prepare: `mkdir conf/empty; ln -s main.conf conf/link; ln -s main.js app/link
     chmod 700 conf/private; chmod 600 conf/private/key key.pem; chmod 640 large/file password; chmod 777 data; chmod 755 start.sh
     chown -R 1234:50 conf/private key.pem large data/seed password`,
-  write: { data: "echo written > /m/data/new; echo written > /m/empty.db" },
+  write: { data: "echo written > /m/data/new; echo written > /m/data/seed; echo written > /m/empty.db" },
   crash: { "read-only": 1, code: 1, data: 1, configured: 1 },
   change: `rm conf/removed.conf app/removed.js
     for file in conf/main.conf conf/added.conf key.pem large/file app/main.js app/added.js data/seed settings.ini start.sh password; do echo two > $file; done`,

@@ -5,7 +5,7 @@ import { parseDocumentInSteps } from "../../common/documents/parse.ts";
 import { json, type Routes } from "../../common/routes.ts";
 import { inTurns, takeTurn } from "../../common/turns.ts";
 import { limits } from "../definitions/limits.ts";
-import { oneOffAppOf, type OneOffCommand } from "../launch/one-off.ts";
+import { keepsOwnData, oneOffAppOf, oneOffAppWithVolumes, type OneOffCommand } from "../launch/one-off.ts";
 import { launchRequestOf } from "../launch/task-info.ts";
 import { parseOneOffTaskId } from "../machine/instances/task-ids.ts";
 import { type ApiContext, notFound, requireOnServices, targetOf, visibleService } from "./access.ts";
@@ -23,11 +23,12 @@ export const oneOffRoutes: Routes<ApiContext> = {
     if (definition === undefined) throw notFound(id);
     await user.require("change", targetOf(definition));
     await user.require("readSecrets", targetOf(definition));
-    const app = oneOffAppOf(definition.app, command);
+    const hasVolumes = flag(request, "volumes") && keepsOwnData(definition.app);
+    const app = (hasVolumes ? oneOffAppWithVolumes : oneOffAppOf)(definition.app, command);
     await user.authorizeLaunch(launchRequestOf(app));
     await takeTurn();
     const { version } = definition;
-    const view = await context.services.startOneOff({ app, version, timeLimitSeconds: command.timeLimitSeconds });
+    const view = await context.services.startOneOff({ app, version, timeLimitSeconds: command.timeLimitSeconds, hasVolumes });
     return json({ ...view, earlierVersion: version === latest?.version ? undefined : version }, 201);
   },
   "GET /mesarch/v1/runs/:task": async (context, { user }, taskId) => {

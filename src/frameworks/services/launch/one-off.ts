@@ -1,6 +1,7 @@
 /** Builds the task of `mesarch service run` from a service's definition. */
-import type { TaskInfo } from "../../../sdk/index.ts";
-import type { App } from "../definitions/app.ts";
+import { MesarchError, type TaskInfo } from "../../../sdk/index.ts";
+import { type App, persistentVolumes, sharedVolumes, type Volume } from "../definitions/app.ts";
+import { isKeptMount } from "../definitions/image-volumes.ts";
 import type { Launch } from "./launch.ts";
 import { appWithCommand } from "./release-step.ts";
 import { taskInfoOf, taskName } from "./task-info.ts";
@@ -12,6 +13,42 @@ export interface OneOffCommand extends Pick<App, "cmd" | "args" | "tty"> {
 
 export function oneOffAppOf(service: App, command: OneOffCommand): App {
   return { ...appWithCommand(service, command), tty: command.tty };
+}
+
+/** Whether `oneOffAppOf` leaves out data that the instances keep. */
+export function keepsOwnData(service: App): boolean {
+  return persistentVolumes(service).length > 0 || sharedVolumes(service).some((volume) => isKeptMount(service, volume));
+}
+
+/** Like `oneOffAppOf`, but the command also mounts the data of the service's instance, as its guest. Throws `refused` if it cannot. */
+export function oneOffAppWithVolumes(service: App, command: OneOffCommand): App {
+  const app = oneOffAppOf(service, command);
+  const names = new Set(persistentVolumes(service).map(({ containerPath }) => containerPath));
+  const unmounted = new Set(names);
+  const volumes = service.container!.volumes.flatMap((volume): Volume[] => {
+    if ("persistent" in volume) return [];
+    if (!("hostPath" in volume)) return [volume];
+    const { hostPath, ...mount } = volume;
+    const name = hostPath.split("/", 1)[0]!;
+    if (!names.has(name)) return [volume];
+    if (!mount.containerPath.startsWith("/")) return [];
+    unmounted.delete(name);
+    return [{ ...mount, sharedPath: hostPath }];
+  });
+  if (service.container!.docker === undefined || unmounted.size > 0) {
+    throw volumesRefusal(
+      service.id,
+      "its instances use them through their sandboxes",
+      `Run it in an instance with mesarch service exec ${service.id}.`,
+    );
+  }
+  return { ...app, volumesFrom: service.volumesFrom ?? service.id, container: { ...app.container!, volumes } };
+}
+
+export function volumesRefusal(id: string, reason: string, remedy: string): MesarchError {
+  return new MesarchError("refused", `the command cannot get the volumes of ${id}, because ${reason}`, {
+    remedy: `${remedy} If the command does not need the volumes, add --no-volumes.`,
+  });
 }
 
 export function oneOffTaskOf(launch: Launch, timeLimitSeconds: number): TaskInfo {

@@ -7,9 +7,10 @@ import { reserveFor } from "../../../../util/base/reserve.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { type App, roleOf } from "../../definitions/app.ts";
 import type { Launch } from "../../launch/launch.ts";
-import { oneOffTaskOf } from "../../launch/one-off.ts";
+import { oneOffTaskOf, volumesRefusal } from "../../launch/one-off.ts";
 import type { OneOffView } from "../../views.ts";
 import { holderWait } from "../volumes/guests/guest-views.ts";
+import { runningInstanceOf } from "../volumes/guests/holders.ts";
 import { servingVersion } from "../rollout/rollout-view.ts";
 import { isRemoving, type Service, type State } from "../state.ts";
 import { learnImage } from "./images.ts";
@@ -24,6 +25,8 @@ export interface OneOffRequest {
   readonly timeLimitSeconds: number;
   /** `app` is the result of `backupAppOf` instead, which has network groups of its own. */
   readonly isForBackups?: boolean;
+  /** `app` is the result of `oneOffAppWithVolumes` instead. */
+  readonly hasVolumes?: boolean;
 }
 
 /** A command that waits or has ended is forgotten when its client has not asked about it for this long. */
@@ -31,11 +34,13 @@ const LEASE_MS = 15_000;
 const MAX_PER_OWNER = 100;
 const MAX_TOTAL = 2_000;
 
-export function startOneOff(state: State, { app, version, timeLimitSeconds, isForBackups = false }: OneOffRequest): OneOffView {
+export function startOneOff(state: State, request: OneOffRequest): OneOffView {
+  const { app, version, timeLimitSeconds, isForBackups = false, hasVolumes = false } = request;
   const service = state.services.get(app.id);
   if (service === undefined || isRemoving(service) || ![servingVersion(service), service.record.version].includes(version)) {
     throw new MesarchError("conflict", `${app.id} has changed, or is being removed`, { remedy: "Repeat the command." });
   }
+  if (hasVolumes) checkVolumes(state, service, app);
   checkCount(state, service.record.owner.principal);
   const taskId = newOneOffTaskId(state, app.id);
   state.instances.oneOffs.set(taskId, { service, role: roleOf(app), launched: { app, version }, isForBackups });
@@ -106,6 +111,21 @@ function drop(state: State, taskId: string): void {
   state.instances.oneOffs.delete(taskId);
   state.deadlines.clear(`oneOff:${taskId}`);
   state.tracker.remove(taskId);
+}
+
+/** A command gets volumes only beside their running instance, which keeps them on its host and ends the command before they move. */
+function checkVolumes(state: State, service: Service, { id, volumesFrom }: App): void {
+  const { indexes } = service.record;
+  const isGuest = volumesFrom !== id;
+  // A command has the index 0, and each index of a guest has its own directories.
+  if (indexes.length > 1 || (isGuest && indexes.some((index) => index !== 0))) {
+    throw volumesRefusal(id, "each of its instances has its own", `Run it in an instance with mesarch service exec ${id}.`);
+  }
+  if (isGuest || runningInstanceOf(state, service) !== undefined) return;
+  const remedy =
+    "Start the service first. If it cannot start without this command, apply it with the entry point sleep and the argument infinity, " +
+    `run the command with mesarch service exec ${id}, and then apply the original definition.`;
+  throw volumesRefusal(id, "its instance is not running", remedy);
 }
 
 function checkCount({ instances: { oneOffs } }: State, principal: string): void {
