@@ -15,6 +15,8 @@ const forms: Readonly<Record<string, string | Uint8Array>> = {
   "JSON in UTF-16": Buffer.from(`\ufeff${JSON_TEXT}`, "utf16le"),
   "JSON with comments and trailing commas": '// header\n{"name": "caf\\u00e9", /* two */ "sizes": [1, 2,],}',
   YAML: "---\n# header\nname: caf\u00e9\nsizes:\n  - 1\n  - 2\n...\n",
+  "YAML in flow style": "{name: caf\u00e9, sizes: [1, 2]}",
+  "YAML that begins like JSON": '{"sizes": [1, 2], # two\n name: caf\u00e9}',
   "YAML with a merge key": "<<: &defaults { name: other, sizes: [1, 2] }\nname: caf\u00e9\n",
 };
 for (const [name, content] of Object.entries(forms)) {
@@ -26,6 +28,7 @@ test("several YAML documents are a list", (t) => t.deepEqual(plain(parseDocument
 const bomb = Array.from({ length: 30 }, (_, level) => `a${level + 1}: &a${level + 1} [*a${level}, *a${level}]`).join("\n");
 const errors: [name: string, content: string | Uint8Array, message: RegExp, remedy: RegExp][] = [
   ["a missing comma", '{\n "a": 1\n "b": 2}', /^line 3, column 2: invalid JSON: expected a comma$/, /Correct the syntax/],
+  ["a missing value in JSON", '{"instances": , "a": 1}', /invalid JSON/, /Correct the syntax/],
   ["a placeholder in JSON", '{"instances": ${COUNT}}', /^line 1, column 15/, /placeholder/],
   ["a placeholder in YAML", "instances: {{ count }}", /^line 1, column 12/, /placeholder/],
   ["typographic quotes", "{\u201cid\u201d: 1}", /^line 1, column 2/, /double quotes/],

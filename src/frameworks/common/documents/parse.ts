@@ -5,7 +5,13 @@ import { DocumentError, documentLimits, type DocumentNode } from "./document.ts"
 import { parseJson } from "./parse-json.ts";
 import { parseYaml } from "./parse-yaml.ts";
 
-/** The content decides the format: a document that begins with a bracket or a JavaScript comment is JSON. Throws `DocumentError`. */
+/** A key without quotes, a comment, or an anchor. A missing or unquoted value is more likely a mistake in JSON. */
+const YAML_SYNTAX = /^(?:[A-Za-z_][\w.-]*\s*:|[#&])/;
+
+/**
+ * The content decides the format: a document that begins with a bracket or a JavaScript comment is JSON, unless its first deviation from
+ * JSON shows YAML's flow style. Throws `DocumentError`.
+ */
 export function parseDocument(content: string | Uint8Array, yamlTags?: readonly string[]): DocumentNode {
   return runToEnd(parseDocumentInSteps(content, yamlTags));
 }
@@ -24,9 +30,26 @@ export function* parseDocumentInSteps(content: string | Uint8Array, yamlTags?: r
       remedy: "Remove the lines with ```.",
     });
   }
-  if (/^(?:[{[]|\/[/*])/.test(text.trimStart())) return parseJson(text);
+  const json = /^(?:[{[]|\/[/*])/.test(text.trimStart()) ? parseJsonUnlessYaml(text) : undefined;
+  if (json !== undefined) return json;
   checkSize(text.length, documentLimits.yamlBytes, "Split it into smaller documents, or write it as JSON, which may be larger.");
   return yield* parseYaml(text, yamlTags);
+}
+
+function parseJsonUnlessYaml(text: string): DocumentNode | undefined {
+  try {
+    return parseJson(text);
+  } catch (error) {
+    const position = error instanceof DocumentError ? error.problem.position : undefined;
+    const rest =
+      position &&
+      text
+        .split("\n", position.line)
+        .at(-1)!
+        .slice(position.column - 1);
+    if (rest !== undefined && text.length <= documentLimits.yamlBytes && YAML_SYNTAX.test(rest)) return undefined;
+    throw error;
+  }
 }
 
 function checkSize(size: number, limit: number, remedy: string): void {

@@ -8,6 +8,9 @@ const MAX_CHAT_LINE_LENGTH = 500;
 const ZERO_WIDTH_SPACE = "\u200b";
 /** The characters that begin a mention, an entity, a Markdown link's target, a channel's name, a URL's rest, or a domain's ending. */
 const ACTIVE_CHARACTERS = /[@&\]]|[#~](?=\p{L})|:(?=[/\p{L}])|\.(?=\p{L}{2})/gu;
+/** A command without the characters of a mention, of markup or of a URL's scheme. */
+const COMMAND = "`mesarch (?:[\\w /.=,+'-]|:(?!/))+`";
+const FINAL_COMMANDS = new RegExp(` Run ${COMMAND}(?: or ${COMMAND})*$`);
 const LOOK_ALIKES: Readonly<Record<string, string>> = { "<": "‹", ">": "›", "`": "'" };
 
 export function mailText({ title, items, cluster, time }: Notification): { readonly subject: string; readonly text: string } {
@@ -21,12 +24,18 @@ export function chatText({ title, items, cluster }: Notification): string {
   const footer = `mesarch cluster \`${inert(cluster)}\``;
   let length = lines[0]!.length + footer.length;
   for (const [index, item] of items.entries()) {
-    const line = `• \`${inert(describeItem(item))}\``;
+    const line = chatLine(describeItem(item));
     length += line.length + 1;
     lines.push(length > MAX_CHAT_LENGTH ? `and ${items.length - index} more` : line);
     if (length > MAX_CHAT_LENGTH) break;
   }
   return [...lines, footer].join("\n");
+}
+
+/** The commands of the remedy stay unchanged, so that they can be pasted. A tenant's text is never at the end of a message. */
+function chatLine(text: string): string {
+  const start = FINAL_COMMANDS.exec(text)?.index ?? text.length;
+  return `• \`${inert(text.slice(0, start))}\`${text.slice(start)}`;
 }
 
 /**

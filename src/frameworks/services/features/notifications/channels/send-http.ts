@@ -10,6 +10,8 @@ import { ChannelWideError, connectionFailure, quote } from "./delivery-errors.ts
 /** A short body is a reason, such as Slack's `invalid_token`. A longer one is a page, and is not read to its end. */
 const MAX_REASON_BYTES = 512;
 const MAX_RETRY_AFTER_MS = 3_600_000;
+const DISCORD_HOST = /(?:^|\.)discord(?:app)?\.com$/;
+const MAX_DISCORD_PAUSE_MS = 300_000;
 /** Healthchecks.io answers this, with the status 200, if the URL belongs to no check. */
 const UNKNOWN_CHECK = "OK (not found)";
 
@@ -40,8 +42,15 @@ export async function sendHttp({ url: address, ca }: HttpChannel, content: objec
   const reason = quote(url, await readReason(response));
   if (isSuccess && reason !== UNKNOWN_CHECK) return /^(ok)?$/i.test(reason) ? undefined : reason;
   const message = `${url.host} responded with status ${status}${reason === "" ? "" : `: ${reason}`}`;
-  const retryAfterMs = Math.min(parseRetryAfter(response.headers["retry-after"], response.headers.date, clock.wall()) ?? 0, MAX_RETRY_AFTER_MS);
-  throw statusFailure(status, message, retryAfterMs);
+  throw statusFailure(status, message, Math.min(pauseMsOf(url, response, clock.wall()), MAX_RETRY_AFTER_MS));
+}
+
+/** At a URL without an API version, Discord gives Retry-After in milliseconds. Its own header is always in seconds. */
+function pauseMsOf({ hostname }: URL, { statusCode, headers }: IncomingResponse, now: number): number {
+  const resetAfterSeconds = Number(headers["x-ratelimit-reset-after"]);
+  if (statusCode === 429 && resetAfterSeconds > 0) return Math.ceil(resetAfterSeconds * 1_000);
+  const pauseMs = parseRetryAfter(headers["retry-after"], headers.date, now) ?? 0;
+  return DISCORD_HOST.test(hostname) ? Math.min(pauseMs, MAX_DISCORD_PAUSE_MS) : pauseMs;
 }
 
 function statusFailure(status: number, message: string, retryAfterMs: number): MesarchError {

@@ -78,6 +78,21 @@ test("a tenant's text cannot mention anyone or form a link in a chat, and a long
   t.regex(long, /^and 97 more$/m);
 });
 
+test("the commands of a remedy stay unchanged in a chat, even after a long cause, unless they could mention or link", (t) => {
+  const lineOf = (message) => chatText({ ...PROBLEM, items: [{ kind: "job", subject: "j", message }] }).split("\n")[1];
+  const commands = " Run `mesarch service status /example.org/web` or `mesarch data recover /db --host h1.example.org`";
+  t.true(lineOf(`${"x".repeat(600)}.${commands}`).endsWith(`…\`${commands}`));
+  for (const message of ["Run `mesarch a.example`. See its log.", "Run `mesarch @all`", "Run `mesarch https://a.example`"]) {
+    t.notRegex(lineOf(message), /a\.example|@all/);
+  }
+});
+
+test("a rate limit's X-RateLimit-Reset-After goes before a Retry-After in milliseconds", async (t) => {
+  await using hook = await webhookServer();
+  hook.respond = (response) => response.writeHead(429, { "retry-after": "1500", "x-ratelimit-reset-after": "1.5" }).end();
+  t.is((await (await start(t)).failure({ kind: "slack", url: hook.url })).retryAfterMs, 1_500);
+});
+
 test("channels and their results survive a takeover as secrets, and adding one again changes nothing", async (t) => {
   await using hook = await webhookServer();
   const first = await start(t);
