@@ -23,6 +23,8 @@ export interface WritablePath {
   readonly images?: { readonly next: string; readonly deployed: string | undefined };
   /** Set if it has changed, but is not uploaded. */
   readonly unsentReason?: string;
+  /** It has edits that not even `--overwrite` sends. The translation has warned of that. */
+  readonly isTooLarge?: boolean;
   /** An earlier release has filled its volume, so `--overwrite` would also replace the files that only a container has changed. */
   readonly hasNoList?: boolean;
 }

@@ -92,6 +92,7 @@ function editedContentOf(use: VolumeUse, stored: StoredVolume, store: StoreConte
   if (entries.length > MAX_UPDATED_ENTRIES) {
     const remedy = "Send single files with mesarch service cp. If no service writes there, add :ro to its mounts.";
     report.warn(mount.field, `${name} has changed here, but a volume with more than ${MAX_UPDATED_ENTRIES} files is not updated`, remedy);
+    writablePaths.push({ name, mounts: [], isTooLarge: true });
     return unchanged;
   }
   if (isLarge && !overwrites) {

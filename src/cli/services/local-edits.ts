@@ -27,7 +27,8 @@ export async function noteLocalEdits(client: Client, project: AppliedProject, is
   const views = isRolledOut && hasMounts ? ((await call(client, { path }).catch(onError)) as ServiceView[]) : [];
   const lines = localEditLines(project, views);
   for (const line of lines) client.note(printable(line));
-  if (project.flags.requireEdits !== true || lines.length === 0) return;
+  const isComplete = lines.length === 0 && !project.writablePaths.some(({ isTooLarge }) => isTooLarge === true);
+  if (project.flags.requireEdits !== true || isComplete) return;
   throw new MesarchError("conflict", "the services were updated, but not all local edits are known to have arrived (--require-edits)", {
     remedy: "See the lines above.",
   });
