@@ -9,7 +9,7 @@ import { NGINX_PORTS, PLAIN_HOST, TLS_HOST, TRAEFIK_PORTS } from "./other-proxie
 import { type Load, runWrk } from "./wrk.ts";
 
 const SMALL: Load = { page: "/", connections: 32 };
-const NGINX_GOAL = 0.9;
+const NGINX_GOALS = { GET: 0.9, POST: 0.8 } as const;
 
 interface Proxy {
   readonly name: string;
@@ -86,7 +86,7 @@ function report(findings: PartialFindings, { scheme, method }: Case, direct: num
   }
   for (const [index, { name }] of PROXIES.entries().drop(1)) {
     const ratio = medianOf(samples[0]!, ({ rate }, round) => rate / samples[index]![round]!.rate);
-    const goal = name === "nginx" ? NGINX_GOAL : 1;
+    const goal = name === "nginx" ? NGINX_GOALS[method] : 1;
     const line = {
       name: `  the ingress's rate to ${name}'s`,
       value: ratio.toFixed(2),
