@@ -45,7 +45,7 @@ function decide(state: State, service: Service, recorded: Writer): void {
   if (!isComplete || !isProven(choice)) return noteAwaited(state, recorded, choice);
   const found = choice.writer === "recorded" ? undefined : choice.writer!;
   const needsGeneration = found?.state.role === "copy" || (isChosen && choice.sets.length > 0);
-  const changes = needsGeneration ? raised(state, recorded, choice) : {};
+  const changes = { ...catchUp(recorded, choice), ...(needsGeneration && raised(state, recorded, choice)) };
   const writer = verify(state, service, recorded, found, changes);
   if (writer.token !== recorded.token) {
     recordTransferEvent(state, writer, `continues on ${writer.host}, where it had gone after the restored backup of etcd was made`);
@@ -64,6 +64,13 @@ export function acceptInventory(state: State, service: Service, recorded: Writer
   const writer = verify(state, service, recorded, found, changes);
   const data = times.lost === undefined ? "the data" : `the snapshot of ${new Date(times.lost.from).toISOString()}`;
   recordTransferEvent(state, writer, `continues with ${data} on ${writer.host}, without any later writes on hosts that have not reported`);
+}
+
+/** The backup may lack the report that the recorded generation has begun, and a running instance does not repeat it. */
+function catchUp({ token, set }: Writer, { sets, writer }: WriterChoice): Partial<SetRecord> {
+  const own = sets.find((each) => each.token === token);
+  const hasBegun = writer === "recorded" && own?.state.role === "writer" && own.state.generation === set.generation;
+  return hasBegun ? { ...reportedBy(own), from: undefined } : {};
 }
 
 function raised(state: State, { set }: Writer, { sets }: WriterChoice): Partial<SetRecord> {

@@ -364,3 +364,14 @@ test("21.7: the data of a service that the backup lacks is shown as kept, and ca
     else t.deepEqual([volumeId(cluster), readyOn(cluster).length], [id, 1]);
   }
 });
+
+test("21.7: a writer whose start the backup lacks gets its copy, although its instance does not report again", (t) => {
+  const cluster = CopyCluster.running();
+  cluster.move();
+  cluster.runUntil(() => cluster.liveTasks("/web")[0]?.agent.id === "agent1");
+  const restore = cluster.backUp();
+  cluster.run(20 * SECOND);
+  restore();
+  cluster.run(3 * MINUTE);
+  t.like(cluster.view(), { host: "agent1", transfer: { stage: "done" }, copies: [{ state: "current" }] });
+});

@@ -15,7 +15,7 @@ export const PLANTED_BUGS: readonly SourceBug[] = [
     name: "an old decision destroys a copy when its host returns",
     file: `${COPIES}/upkeep.ts`,
     find: "!isFirstRound && isCopyAvailable(state, copy) &&",
-    replace: "!isFirstRound &&",
+    replace: "!isFirstRound && copy.isSurplus !== true &&",
     also: [
       { file: `${COPIES}/copy-offers.ts`, find: "isContained(state, service, writer, copy);", replace: "true;" },
       { file: `${COPIES}/surplus.ts`, find: "byHistory(keeper, copy) > 0", replace: "isGood(state, writer, copy) && byHistory(keeper, copy) > 0" },

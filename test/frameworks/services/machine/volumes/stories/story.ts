@@ -90,7 +90,9 @@ export function storyOf(seed: number): Story {
   const restore = (): Step[] => [step("back up etcd", 0), ...some(1 + below(5)), step("restore etcd"), ...some(below(5))];
   const restores = [0, 1, 1, 1, 1, 1, 1, 2][below(8)]!;
   const steps = restores === 0 ? some(5 + below(9)) : [...some(below(4)), ...Array.from({ length: restores }, restore).flat()];
-  return { recoversAutomatically: below(4) === 0, hasBackups: below(4) === 0, steps };
+  const setup = { recoversAutomatically: below(4) === 0, hasBackups: below(4) === 0 };
+  // The copy then has an hour of history that no later copy can have.
+  return { ...setup, steps: below(3) === 0 ? [step("wait an hour", 0), ...steps] : steps };
 }
 
 /** Returns what has gone wrong, if anything. */
