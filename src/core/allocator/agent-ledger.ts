@@ -63,6 +63,11 @@ export class AgentLedger {
     return this.hold === undefined ? this.free : this.free.subtract(this.heldBack)!;
   }
 
+  /** Free, held back or offered. */
+  get unused(): Resources {
+    return this.holdings.values().reduce((sum, { offered }) => sum.add(offered), this.free);
+  }
+
   get overCommitted(): boolean {
     return this.#counted() === "short";
   }

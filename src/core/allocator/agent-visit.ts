@@ -16,6 +16,14 @@ export class AgentVisit {
   onlyOwed: boolean = false;
   /** If it is set, this stage of the visit serves only the clients that it accepts. */
   admits: ((client: Client) => boolean) | undefined = undefined;
+  /** In the first attempt of a visit, clients that have declined the resources before let others go first (turns.ts). */
+  isFirstAttempt: boolean = true;
+  /** The turn of the decline of the first client that was passed over. */
+  passedOverTurn: number | undefined = undefined;
+  /** A client that has not declined has had its turn since then. No later client may overtake it, so the first attempt ends. */
+  isBlocked: boolean = false;
+  /** The hold will be met as soon as the outstanding offers are declined, so it is not lifted for the clients that were passed over. */
+  keepsHold: boolean = false;
   isWithheld: boolean = false;
   /** Whether the unreserved resources are worth an offer by themselves. */
   hasUnreserved: boolean = false;

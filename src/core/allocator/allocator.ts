@@ -2,7 +2,7 @@
  * Decides which framework is offered which agent: Dominant Resource Fairness with weights over the tree of roles (DRF:
  * Ghodsi et al. 2011; hierarchy and coarse offers as in Mesos). An offer is all that remains of one agent and is usable
  * in the role, reduced to what quota allows. Driven by events: a pass looks only at agents that changed, or at all of them for frameworks that newly
- * want offers. The same calls in the same order give the same offers. Keeps no history and knows no clock.
+ * want offers. The same calls in the same order give the same offers. It knows no clock.
  * A call that contradicts the books (an agent added twice, more released than held) is a bug of the caller and throws.
  */
 import { assert } from "../../util/base/assert.ts";
@@ -227,7 +227,10 @@ export class Allocator {
     agent.unoffer(client, resources);
     this.#state.countOffered(client, resources, -1);
     const duration = refusalMs(filterSeconds);
-    if (duration > 0 && client.subscribed) this.#state.filters.add(client, agent, resources, now + duration);
+    if (duration > 0 && client.subscribed) {
+      this.#state.filters.add(client, agent, resources, now + duration);
+      this.#state.turns.declined(client, agent, resources);
+    }
     this.#state.uncount(agent, client, resources);
   }
 
@@ -235,7 +238,9 @@ export class Allocator {
   convertOffer(frameworkId: string, role: string, agentId: string, resources: Resources): void {
     if (resources.isEmpty) return;
     const client = this.#state.clients.ensure(frameworkId, role);
-    this.#state.agent(agentId).convert(client, resources);
+    const agent = this.#state.agent(agentId);
+    agent.convert(client, resources);
+    this.#state.turns.launched(client, agent);
     this.#state.countOffered(client, resources, -1);
   }
 

@@ -1,5 +1,5 @@
 import { UNRESERVED, isRefined, isRevocable, isShared } from "../model/resources/resource-traits.ts";
-import type { Resources } from "../model/resources/resources.ts";
+import { Resources } from "../model/resources/resources.ts";
 import type { AgentLedger } from "./agent-ledger.ts";
 import { refusedUntil } from "./filters.ts";
 import { type QuotaScope, chop } from "./quota-tree.ts";
@@ -24,7 +24,11 @@ export function explain(
   if (reason !== undefined) return { reason };
   const free = usableResources(agent, client);
   if (!agent.heldBack.usableBy(client.role).isEmpty) return { reason: "claimed" };
-  if (!isWorthOffering(free, agent, client, settings.minimum)) return whyTooSmall(agent, client, free);
+  if (!isWorthOffering(free, agent, client, settings.minimum)) {
+    const returned = agent.unused.subtract(agent.holdings.get(client)?.offered ?? Resources.none)!;
+    const isOfferedToOthers = isWorthOffering(usableResources(agent, client, returned), agent, client, settings.minimum);
+    return isOfferedToOthers ? { reason: "offeredToOthers" } : whyTooSmall(agent, client, free);
+  }
   const { resources, shortages } = chop(quota, free);
   const [shortage] = shortages;
   if (shortage !== undefined && !isWorthOffering(resources, agent, client, settings.minimum)) return shortage.account.cause(shortage.reservedTo);

@@ -62,7 +62,7 @@ export class Forecast {
     // A new hold would replace this one.
     if (hold !== undefined) changes.push([hold.role, hold.isFirm === true ? hold.resources : heldBack, -1]);
     return {
-      unused: offers.reduce((sum, [, offered]) => sum.add(offered), agent.free),
+      unused: agent.unused,
       offeredToClaimant: agent.holdings.get(client)?.offered ?? Resources.none,
       usable: (resources) => usableResources(agent, client, resources),
       isWithinQuota: (wanted, freed) => quota.quotas.size === 0 || quota.wouldAllow(role, wanted, [...changes, ...changesByRole(freed, -1)]),

@@ -89,6 +89,12 @@ export class OfferSearch {
     );
     if (agent.hold !== undefined) this.#serveHold(agent.hold, visit, out);
     this.#serveAll(visit, out);
+    if (visit.passedOverTurn === undefined) return;
+    // The clients that were passed over get what is left.
+    visit.isFirstAttempt = false;
+    visit.isBlocked = false;
+    if (agent.hold !== undefined && !visit.keepsHold) this.#serveHold(agent.hold, visit, out);
+    this.#serveAll(visit, out);
   }
 
   /** Lifts the hold for the clients that come before the claimant, and then for the claimant, if all that it waits for is free. */
@@ -107,18 +113,23 @@ export class OfferSearch {
     }
     const { resources } = chop(this.#quotaOf(claimant), usableResources(agent, claimant));
     const isWanted = hold.isPaused !== true && claimant.wantsOffers && mismatchReason(agent, claimant.wishes, this.#state.settings) === undefined;
-    if (isWanted && resources.contains(hold.resources)) out.push({ ...this.#allocate(claimant, visit, resources), meetsHold: true });
+    const isMet = isWanted && resources.contains(hold.resources);
+    const isAhead = !visit.isFirstAttempt || visit.passedOverTurn === undefined;
+    if (isMet && (isAhead || this.#takesTurn(claimant, visit, resources)))
+      out.push({ ...this.#allocate(claimant, visit, resources), meetsHold: true });
     else this.#state.setHold(agent, hold);
+    visit.keepsHold = isWanted && !isAhead && !isMet && usableResources(agent, claimant, agent.unused).contains(hold.resources);
     visit.update();
   }
 
   #serveAll(visit: AgentVisit, out: Allocation[]): void {
+    if (visit.isBlocked) return;
     if (visit.hasUnreserved && this.#state.quota.hasUnmetGuarantee) {
       visit.onlyOwed = true;
       this.#serve(this.#state.tree.root, visit, out);
       visit.onlyOwed = false;
     }
-    if (!visit.isOver) this.#serve(this.#state.tree.root, visit, out);
+    if (!visit.isOver && !visit.isBlocked) this.#serve(this.#state.tree.root, visit, out);
     if (visit.isWithheld && !visit.isOver) this.#state.withheld.add(visit.agent);
   }
 
@@ -131,7 +142,7 @@ export class OfferSearch {
       this.#budget -= 1;
       if (!(next instanceof Client)) this.#serve(next, visit, out);
       else if (!visit.onlyFresh || next.fresh) this.#offer(next, visit, out);
-      if (visit.isOver) return;
+      if (visit.isOver || visit.isBlocked) return;
     }
   }
 
@@ -175,7 +186,18 @@ export class OfferSearch {
     const { agent } = visit;
     if (!isWorthOffering(resources, agent, client, this.#state.settings.minimum)) return;
     if (refusedUntil(client, agent, resources) !== undefined) return;
-    out.push(this.#allocate(client, visit, resources));
+    if (this.#takesTurn(client, visit, resources)) out.push(this.#allocate(client, visit, resources));
+  }
+
+  /** Whether the client gets the resources now. Otherwise it records in the visit why not. */
+  #takesTurn(client: Client, visit: AgentVisit, resources: Resources): boolean {
+    if (!visit.isFirstAttempt) return true;
+    if (visit.isBlocked) return false;
+    const { turn, hasDeclined } = this.#state.turns.last(client, visit.agent, resources);
+    if (hasDeclined) visit.passedOverTurn ??= turn;
+    if (visit.passedOverTurn === undefined || turn < visit.passedOverTurn) return true;
+    visit.isBlocked = !hasDeclined;
+    return false;
   }
 
   #allocate(client: Client, visit: AgentVisit, resources: Resources): Allocation {

@@ -105,6 +105,8 @@ export type Explanation =
   | { readonly reason: "gpus" | "remoteRegion" | "constraints" }
   /** Everything usable in the role is held; `free` is what remains, below what an offer has at least. */
   | { readonly reason: "belowMinimum"; readonly free: Resources }
+  /** Enough is unused, but other clients have not answered their offers of it yet. */
+  | { readonly reason: "offeredToOthers" }
   | QuotaCause
   /** The free resources are held back for a claim. */
   | { readonly reason: "claimed" }

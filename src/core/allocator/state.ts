@@ -8,6 +8,7 @@ import { ResourceNames } from "./quantities.ts";
 import { QuotaTree } from "./quota-tree.ts";
 import type { AllocatorHold, AllocatorSettings } from "./settings.ts";
 import { type Client, ShareTree } from "./share-tree.ts";
+import { Turns } from "./turns.ts";
 import { WithheldAgents } from "./withheld-agents.ts";
 import { intersection } from "../model/resources/fits.ts";
 
@@ -16,6 +17,7 @@ export class AllocatorState {
   readonly names: ResourceNames = new ResourceNames();
   readonly tree: ShareTree = new ShareTree(this.names);
   readonly filters: Filters = new Filters();
+  readonly turns: Turns = new Turns();
   readonly agents: Map<string, AgentLedger> = new Map();
   readonly clients: Clients = new Clients(this.tree, this.filters);
   /** Agents that have changed since their last visit. */

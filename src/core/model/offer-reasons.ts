@@ -21,6 +21,7 @@ const offerReasons: Readonly<Record<string, string>> = {
   remoteRegion: "the agent is in another region, and the framework lacks the capability REGION_AWARE",
   constraints: "the framework's offer constraints exclude the agent",
   belowMinimum: "the agent has too few free resources",
+  offeredToOthers: "its unused resources are offered to another framework or role, which has not answered yet",
   claimed: "free resources of the agent are held back for a waiting task",
   filtered: "the framework declined these resources of the agent",
 };

@@ -26,6 +26,8 @@ const REMEDIES: Readonly<Record<string, string>> = {
     "It has nothing to launch, or its tasks do not fit: compare their resources and constraints with the agents.",
   constraints: "Compare the constraints with the attributes of the agents.",
   belowMinimum: MORE_AGENTS,
+  offeredToOthers:
+    "Frameworks take turns. If this lasts, one keeps its offers: set --offer-timeout on the masters.",
   overCommitted: MORE_AGENTS,
   quotaLimit: "Raise the limit with mesarch quota set, or end tasks of that role.",
   quotaHeadroom: "Lower that guarantee, give this role a guarantee of its own, or add agents.",
