@@ -15,6 +15,6 @@ mkdir "$work/classes"
 find drivers/java/src/main/java -name '*.java' >"$work/sources"
 javac -J-XX:TieredStopAtLevel=1 --release 8 -Xlint:-options -encoding UTF-8 -d "$work/classes" \
   -cp .tools/mesos-jars/mesos-1.11.0.jar:.tools/mesos-jars/protobuf-java-3.5.0.jar "@$work/sources"
-jar cf "$work/driver.jar" -C "$work/classes" .
+jar cfm "$work/driver.jar" drivers/java/MANIFEST.MF -C "$work/classes" .
 # The rename is atomic, so a running program never sees a partial jar.
 mv "$work/driver.jar" $target/mesarch-mesos-driver.jar

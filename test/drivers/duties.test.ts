@@ -25,6 +25,6 @@ for (const [duty, scenario] of Object.entries(scenarios)) {
     }));
 
   test.serial.skipIf(JavaPrograms.missing)(`the Java driver ${duty}`, (t) =>
-    run(t, scenario, (master) => programs().start(t, "DutiesClient", [master])),
+    run(t, scenario, (master) => programs().start(t, "DutiesClient", [master], { env: { MESARCH_FAILOVER_CALLBACKS: "mesos" } })),
   );
 }

@@ -28,6 +28,8 @@ export interface JavaOptions {
   /** The Mesos jar on the class path. Default: current. */
   readonly mesos?: keyof typeof JARS;
   readonly jvmFlags?: readonly string[];
+  /** The driver is not on the class path. */
+  readonly omitsDriver?: boolean;
 }
 
 export class JavaProgram extends LineClient {
@@ -80,8 +82,9 @@ export class JavaPrograms implements AsyncDisposable {
   }
 
   /** The program ends with the test. Its output is shown if the test fails. */
-  start(t: ExecutionContext, name: string, args: readonly string[], { env, mesos = "current", jvmFlags = [] }: JavaOptions = {}): JavaProgram {
-    const program = new JavaProgram([...jvmFlags, "-cp", this.#classPath(mesos), `example.${name}`, ...args], env);
+  start(t: ExecutionContext, name: string, args: readonly string[], options: JavaOptions = {}): JavaProgram {
+    const { env, mesos = "current", jvmFlags = [], omitsDriver } = options;
+    const program = new JavaProgram([...jvmFlags, "-cp", this.#classPath(mesos, omitsDriver), `example.${name}`, ...args], env);
     t.teardown(() => {
       if (!t.passed) console.error([`--- ${name}`, ...program.lines.items, ...program.log.items].join("\n"));
       program.child.kill("SIGKILL");
@@ -93,8 +96,8 @@ export class JavaPrograms implements AsyncDisposable {
     await rm(this.directory, { recursive: true, force: true });
   }
 
-  #classPath(mesos: keyof typeof JARS): string {
-    return [DRIVER, ...JARS[mesos], "."].map((name) => join(this.directory, name)).join(":");
+  #classPath(mesos: keyof typeof JARS, omitsDriver = false): string {
+    return [...(omitsDriver ? [] : [DRIVER]), ...JARS[mesos], "."].map((name) => join(this.directory, name)).join(":");
   }
 }
 

@@ -78,7 +78,7 @@ test.serial.skipIf(JavaPrograms.missing)("a framework given one address keeps it
   // The only master that the framework was given crashes.
   const crashed = await cluster.leader();
   await cluster.kill(crashed);
-  t.is(await framework.printed("reregistered"), await leaderPort());
+  t.is(await framework.printed("leader", 2), await leaderPort());
   crashed.start();
   await cluster.whole();
 
@@ -90,9 +90,9 @@ test.serial.skipIf(JavaPrograms.missing)("a framework given one address keeps it
   hung.resume();
   await cluster.whole();
 
-  const resubscriptions = framework.matching("reregistered").length;
+  const resubscriptions = framework.matching("leader").length;
   await cluster.operator.stepDown();
-  t.is(await framework.printed("reregistered", resubscriptions + 1), await leaderPort());
+  t.is(await framework.printed("leader", resubscriptions + 1), await leaderPort());
 
   // A task finishes while its agent is down.
   await cluster.kill(cluster.agents[0]!);
@@ -110,7 +110,7 @@ test.serial.skipIf(JavaPrograms.missing)("a framework given one address keeps it
   t.is(await framework.printed("exit"), "DRIVER_STOPPED");
   const frameworks = (await cluster.operator.frameworks()).map((each) => [each.id, each.record?.standing?.$case]);
   t.deepEqual(frameworks, [[id, "removedAt"]]);
-  t.is(framework.matching("disconnected").length, framework.matching("reregistered").length);
+  t.deepEqual(new Set(framework.matching("registered")), new Set([`registered ${id}`]));
   t.deepEqual(
     framework.matching("update").filter((line) => !/TASK_(RUNNING|KILLED|FINISHED)/.test(line)),
     [],
@@ -139,14 +139,59 @@ test.serial.skipIf(JavaPrograms.missing)("a framework on the Mesos 1.0 jar finds
   t.is(await framework.printed("exit"), "DRIVER_ABORTED");
 });
 
-test.serial.skipIf(JavaPrograms.missing)("a framework and its executor run on the Mesos 0.22 jar", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("a framework and its executor run on the Mesos 0.22 jar, and with the driver as a Java agent", async (t) => {
   const [agentHttp, ...httpPorts] = await freePorts(2);
-  await ownCluster(t, { masters: 1, agents: 1, etcd: { members: 1 }, httpPorts, agentFlags: [`--http-port=${agentHttp}`] });
-  const framework = programs().start(t, "ExampleScheduler", [`127.0.0.1:${httpPorts[0]}`], { mesos: "oldest" });
-  framework.send("launch last");
-  const executor = await framework.printed("update last TASK_RUNNING");
-  framework.send("kill last");
-  t.is(await framework.printed("update last TASK_KILLED"), executor);
+  const env = { JAVA_TOOL_OPTIONS: `-javaagent:${programs().driverJar}` };
+  const agentFlags = [`--http-port=${agentHttp}`, `--executor-environment-variables=${JSON.stringify(env)}`];
+  await ownCluster(t, { masters: 1, agents: 1, etcd: { members: 1 }, httpPorts, agentFlags });
+  for (const options of [{ mesos: "oldest" }, { mesos: "oldest", env, omitsDriver: true }, { env, omitsDriver: true }] as const) {
+    const framework = programs().start(t, "ExampleScheduler", [`127.0.0.1:${httpPorts[0]}`], options);
+    framework.send("launch last");
+    const executor = await framework.printed("update last TASK_RUNNING");
+    framework.send("kill last");
+    t.is(await framework.printed("update last TASK_KILLED"), executor);
+    framework.child.stdin.end();
+    await framework.printed("exit");
+  }
+});
+
+const failoverCallbacks = {
+  quiet: ["registered", "rescinded gone", "rescinded kept", "reregistered", "registered"],
+  mesos: ["registered", "rescinded gone", "disconnected", "reregistered", "disconnected", "registered"],
+  reregistered: ["registered", "rescinded gone", "disconnected", "reregistered", "disconnected", "reregistered"],
+};
+for (const [mode, expected] of Object.entries(failoverCallbacks)) {
+  test.serial.skipIf(JavaPrograms.missing)(`the callbacks "${mode}" after a broken stream and after a change of leader`, async (t) => {
+    using cluster = await ScriptedCluster.start();
+    const env = mode === "quiet" ? {} : { MESARCH_FAILOVER_CALLBACKS: mode };
+    const client = programs().start(t, "DutiesClient", [cluster.first.address], { env, jvmFlags: ["-DnamesCallbacks=true"] });
+    await client.printed("subscribed");
+    const ids = { frameworkId: { value: "f" }, agentId: { value: "agent" }, hostname: "h" };
+    const offers = ["used", "gone", "kept"].map((value) => ({ id: { value }, ...ids }));
+    cluster.first.send(Event.fromPartial({ type: Event_Type.OFFERS, offers: { offers } }));
+    cluster.first.send({ type: Event_Type.RESCIND, rescind: { offerId: { value: "gone" } } });
+    await client.printed("rescinded");
+    client.send("launch used task");
+    await cluster.accepted("ACCEPT");
+    cluster.first.endStream();
+    await client.printed("subscribed", 2);
+    cluster.first.crash();
+    cluster.second.announce(cluster.second, 2);
+    await client.printed("subscribed", 3);
+    const callbacks = client.lines.items.filter((line) => !line.startsWith("offer")).map((line) => line.replace(/^subscribed \S+ /, ""));
+    t.deepEqual(callbacks, expected);
+  });
+}
+
+test.serial.skipIf(JavaPrograms.missing)("the scheduler gets disconnected once an outage has lasted", async (t) => {
+  using cluster = await ScriptedCluster.start();
+  const client = programs().start(t, "DutiesClient", [cluster.first.address]);
+  const id = await client.printed("subscribed");
+  cluster.first.crash();
+  await client.printed("disconnected");
+  cluster.second.announce(cluster.second, 2);
+  await client.printed("subscribed", 2);
+  t.deepEqual(client.lines.items, [`subscribed ${id}`, "disconnected", `subscribed ${id}`]);
 });
 
 test.serial.skipIf(JavaPrograms.missing)("a framework survives a rejected launch, and keeps its settings and tasks across failovers", async (t) => {
@@ -164,7 +209,7 @@ test.serial.skipIf(JavaPrograms.missing)("a framework survives a rejected launch
   for (const command of ["rename renamed", "suppress", "message before"]) first.send(command);
   await first.printed("message before");
   await cluster.operator.stepDown();
-  await first.printed("reregistered");
+  await first.printed("registered", 2);
   const { record } = (await cluster.operator.frameworks())[0]!;
   t.deepEqual([record?.info?.name, record?.suppressedRoles], ["renamed", ["web"]]);
 

@@ -28,6 +28,7 @@ import org.apache.mesos.SchedulerDriver;
 public final class DutiesClient implements Scheduler {
   private static final SlaveID AGENT = SlaveID.newBuilder().setValue("agent").build();
   private static final ExecutorID EXECUTOR = ExecutorID.newBuilder().setValue("executor").build();
+  private static final boolean NAMES_CALLBACKS = Boolean.getBoolean("namesCallbacks");
   private String frameworkId;
 
   public static void main(String[] args) throws IOException {
@@ -76,11 +77,11 @@ public final class DutiesClient implements Scheduler {
 
   public void registered(SchedulerDriver driver, FrameworkID id, MasterInfo master) {
     frameworkId = id.getValue();
-    reregistered(driver, master);
+    System.out.println("subscribed " + frameworkId + (NAMES_CALLBACKS ? " registered" : ""));
   }
 
   public void reregistered(SchedulerDriver driver, MasterInfo master) {
-    System.out.println("subscribed " + frameworkId);
+    System.out.println("subscribed " + frameworkId + (NAMES_CALLBACKS ? " reregistered" : ""));
   }
 
   public void disconnected(SchedulerDriver driver) {
@@ -100,7 +101,9 @@ public final class DutiesClient implements Scheduler {
     for (Offer offer : offers) System.out.println("offer " + Base64.getEncoder().encodeToString(offer.toByteArray()));
   }
 
-  public void offerRescinded(SchedulerDriver driver, OfferID offer) {}
+  public void offerRescinded(SchedulerDriver driver, OfferID offer) {
+    System.out.println("rescinded " + offer.getValue());
+  }
 
   public void frameworkMessage(SchedulerDriver driver, ExecutorID executor, SlaveID agent, byte[] data) {}
 

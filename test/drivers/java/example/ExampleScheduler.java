@@ -121,6 +121,7 @@ public final class ExampleScheduler implements Scheduler {
 
   public void registered(SchedulerDriver driver, FrameworkID id, MasterInfo master) {
     System.out.println("registered " + id.getValue());
+    System.out.println("leader " + master.getPort());
   }
 
   public void reregistered(SchedulerDriver driver, MasterInfo master) {

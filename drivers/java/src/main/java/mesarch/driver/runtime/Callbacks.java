@@ -35,6 +35,11 @@ public final class Callbacks {
     executor.allowCoreThreadTimeOut(true);
   }
 
+  /** False once the driver has stopped or aborted. No further callback may begin then. */
+  public boolean isRunning() {
+    return lifecycle.isRunning();
+  }
+
   /** Blocks while the queue is full, which applies backpressure to the event stream. */
   public synchronized void post(int bytes, Callback callback) {
     while (lifecycle.isRunning() && !Threads.await(this, 100, () -> queuedBytes < MAX_QUEUED_BYTES)) {

@@ -47,6 +47,14 @@ public final class Call {
     return new Encoder().id(1, frameworkId).number(2, type.number).bytes(type.field, type.field == 0 ? null : arguments).toBytes();
   }
 
+  /** Returns the ids of the offers that the call accepts or declines. */
+  List<String> answeredOffers() {
+    List<String> ids = new ArrayList<>();
+    if (type != Type.ACCEPT && type != Type.DECLINE) return ids;
+    for (byte[] id : Fields.of(arguments).repeated(1)) ids.add(Fields.of(id).string(1));
+    return ids;
+  }
+
   /** Returns the TaskInfo of each task that the call launches. */
   List<Fields> launchedTasks() {
     List<Fields> tasks = new ArrayList<>();

@@ -60,6 +60,7 @@ public final class SchedulerSession implements DriverCore.Session, LeaderTracker
 
   /** Never blocks. */
   public void send(Call call) {
+    events.answered(call.answeredOffers());
     if (!sender.enqueue(call)) fail("More than 64 MiB of calls are waiting for a master: " + tracker.describe());
   }
 
@@ -156,7 +157,7 @@ public final class SchedulerSession implements DriverCore.Session, LeaderTracker
       sender.use(current);
       Log.print("framework " + registration.frameworkId + " subscribed to " + current.leader.address);
       if (isFirst) renewal.start();
-      events.subscribed(subscribed, isFirst);
+      events.subscribed(subscribed);
     } else if (event.number(1) == UPDATE_OPERATION_STATUS) {
       onOperationStatus(event.message(11).message(1));
     } else {

@@ -10,6 +10,7 @@ import mesarch.driver.discovery.MasterSpec;
 import mesarch.driver.http.Security;
 import mesarch.driver.runtime.DriverCore;
 import mesarch.driver.scheduler.Call;
+import mesarch.driver.scheduler.FailoverCallbacks;
 import mesarch.driver.scheduler.Registration;
 import mesarch.driver.scheduler.SchedulerEvents;
 import mesarch.driver.scheduler.SchedulerSession;
@@ -84,7 +85,7 @@ public class MesosSchedulerDriver implements SchedulerDriver {
   @Override
   public Status start() {
     return core.start(callbacks -> {
-      SchedulerEvents events = new SchedulerEvents(scheduler, this, callbacks, this::afterUpdate);
+      SchedulerEvents events = new SchedulerEvents(scheduler, this, callbacks, FailoverCallbacks.of(System.getenv()), this::afterUpdate);
       return new SchedulerSession(MasterSpec.resolve(master), Security.forScheduler(System.getenv(), password), registration, events, core::fail);
     });
   }
