@@ -186,8 +186,9 @@ function taskOf(spec: RunSpec | undefined): string {
   return spec?.environment["MESOS_TASK_ID"] ?? "";
 }
 
+/** A command also has this variable, but is no executor. */
 function executorOf(spec: RunSpec | undefined): string {
-  return spec?.environment["MESOS_EXECUTOR_ID"] ?? "";
+  return taskOf(spec) === "" ? (spec?.environment["MESOS_EXECUTOR_ID"] ?? "") : "";
 }
 
 /** A host's containers as one agent process uses them: nothing of it after the process has died. */

@@ -17,7 +17,7 @@ import { needsScanBefore } from "../core/agent/checks.ts";
 import { needsOtherPorts } from "../core/agent/diagnosis.ts";
 import type { DaemonPortTaken, Input } from "../core/agent/input.ts";
 import { AgentMachine } from "../core/agent/machine.ts";
-import { executorGraceOf, graceOf } from "../core/agent/launches.ts";
+import { graceOf } from "../core/agent/launches.ts";
 import type { Output } from "../core/agent/output.ts";
 import type { AgentSettings } from "../core/agent/settings.ts";
 import { type AgentState, executorKey, hasProcess, isExecutor, livingIn, latestUpdate, type Run, runIdOf } from "../core/agent/state.ts";
@@ -46,12 +46,12 @@ import { MasterLinks } from "./links.ts";
 import { MesosReport, type AgentProcessInfo } from "./reporting/mesos-report.ts";
 import { AgentObserver } from "./reporting/observer.ts";
 import type { TaskContainer } from "./nested/nested-containers.ts";
-import { executorEnvironment } from "./runs/executor-environment.ts";
+import { mesosVariables } from "./runs/executor-environment.ts";
 import { LaunchVolumes, needsContainerForVolumes, runVolumesOf } from "./runs/launch-volumes.ts";
 import type { StepDependencies } from "./runs/preparation/steps.ts";
 import { networkRunIdOf, probeOf } from "./runs/probe.ts";
 import { memoryClaimOf } from "./runs/memory-claim.ts";
-import { commandBehind, containerBehind, diskLimitOf, limitsOfAll, noGpuVariables, ownerBehind, runSpecOf } from "./runs/run-spec.ts";
+import { commandBehind, containerBehind, diskLimitOf, limitsOfAll, noGpuVariables, ownerBehind, runSpecOf, withCpuCap } from "./runs/run-spec.ts";
 import { type PortWatchSettings, watchPorts } from "./runs/port-watch.ts";
 import { type ContainerRequest, Provisioner } from "./runs/provisioner.ts";
 import { sharedGroupOf, sharedLimitsOf } from "./runs/shared-limits.ts";
@@ -455,7 +455,7 @@ export class Agent implements Component {
       case "scan":
         return void this.#scan(output.task);
       case "resize":
-        return this.#runner.resize(output.runId, limitsOfAll(output.launches));
+        return this.#runner.resize(output.runId, limitsOfAll(output.launches.map((launch) => withCpuCap(launch, this.#settings))));
       case "freeNetworks":
         return this.#runner.freeNetworks(output.runId);
       case "collect":
@@ -486,14 +486,16 @@ export class Agent implements Component {
     if (host !== undefined && host !== run) void this.#ports.sandboxes.showTask(runId, host.id, task.task?.taskId?.value ?? "");
     const { introduceTo } = this.#ports;
     const isOfExecutor = isExecutor({ accepted: task });
-    const ofExecutor = isOfExecutor ? executorEnvironment(task, this.#settings, agentId, executorGraceOf(this.#settings, task)) : {};
+    const ofMesos = mesosVariables(task, this.#settings, agentId);
     // Until it has a network of its own.
     const address = { MESOS_CONTAINER_IP: this.#settings.ip };
     const gpus = noGpuVariables(task, this.#settings);
-    const more = { ...address, ...gpus, ...ofExecutor, ...this.#proofOf(runId, task) };
+    const more = { ...ofMesos, ...address, ...gpus, ...this.#proofOf(runId, task) };
     const sharedGroup = sharedGroupOf(this.state.tasks.get(task.launchId));
     const inheritedTelemetry = telemetryEnvironment(task, agentId, this.#exporter);
-    const spec = { ...runSpecOf(task, sandbox, agentId, context, more), ...(inheritedTelemetry && { inheritedTelemetry }), ...(sharedGroup !== undefined && { sharedGroup }) };
+    // An executor is capped with its first task, whose cpus it may need in order to start.
+    const capped = isOfExecutor ? task : { ...task, task: withCpuCap(task.task!, this.#settings) };
+    const spec = { ...runSpecOf(capped, sandbox, agentId, context, more), ...(inheritedTelemetry && { inheritedTelemetry }), ...(sharedGroup !== undefined && { sharedGroup }) };
     this.#copies?.starting(runId);
     const request = { ...this.#wishOf(task), heldAddresses: () => heldAddresses(this.state, task) };
     this.#runner.start(runId, spec, request, isOfExecutor && introduceTo ? () => introduceTo(sandbox) : undefined);
@@ -523,8 +525,9 @@ export class Agent implements Component {
     const { which, task, timeoutMs } = order;
     const networks = this.state.runs.get(runIdOf(task))?.networks;
     const group = this.state.tasks.get(task.launchId)?.host?.id;
-    const gpus = noGpuVariables(task, this.#settings);
-    const probe = probeOf(order, this.#ports.sandboxes.path(runIdOf(task)), this.state.identity.agentId, networks, this.#settings.ip, group, gpus);
+    const { agentId } = this.state.identity;
+    const variables = { ...mesosVariables(task, this.#settings, agentId), ...noGpuVariables(task, this.#settings) };
+    const probe = probeOf(order, this.#ports.sandboxes.path(runIdOf(task)), agentId, networks, this.#settings.ip, group, variables);
     const finding = await this.#ports.checks.run(probe, timeoutMs, this.#scope.signal);
     if (needsScanBefore(this.state.tasks.get(task.launchId), which, finding)) await this.#scan(task);
     this.#mailbox.deliver({ kind: "checked", launchId: task.launchId, which, finding });

@@ -61,6 +61,7 @@ async function world(
   telemetry: Telemetry = telemetryOff(createLogger({ service: "a", role: "agent", name: "a", level: "silent" })),
   provisioner = new Provisioner({ isolation: new Set() }),
   { host, disk } = { host: new SimulatedHost(), disk: new MemoryDisk() },
+  moreSettings = {},
 ) {
   const schedule = scheduleOf(systemClock);
   const network = new Network(schedule, new Chance(1, "network"), { latencyMs: 0, keepaliveMs: 200 });
@@ -77,6 +78,7 @@ async function world(
     ip: "127.0.0.1",
     bootId: "boot",
     incarnation: { starts: checkpoint.starts, nonce: "n" },
+    ...moreSettings,
   };
   const forgotten = new Arrivals<readonly [runId: string, owner: SandboxOwner | undefined]>();
   const sandboxes = {
@@ -165,6 +167,22 @@ test("life of a task: started with its context, running, ended, acknowledged, it
   await master.heardOf("forgotten");
   t.deepEqual(await w.forgotten.next(), [launchId(1), { owner: "ads", roles: ["*"], user: "web" }]);
   t.is(w.agent.state.tasks.size, 0);
+});
+
+test("Mesos 11.4: with the CPU cap, a task is limited to its cpus unless it has a limit of its own", async (t) => {
+  await using w = await world(undefined, undefined, undefined, { capsCpus: true });
+  const master = await w.peer();
+  await master.adopt(5);
+  const limits = [{}, { cpus: { value: 3 } }, { cpus: { value: Infinity } }];
+  for (const [index, own] of limits.entries()) {
+    master.say(launchOrder(index + 1, { resources: "cpus:1", task: { limits: own } }));
+    await master.heardOf("update");
+  }
+  t.deepEqual(
+    [1, 2, 3].map((number) => w.host.run(launchId(number)).spec!.limits!.cpuLimit),
+    [1, 3, undefined],
+  );
+  t.like(w.host.run(launchId(1)).spec!.environment, { LIBPROCESS_IP: "127.0.0.1", MESOS_EXECUTOR_ID: "task-1" });
 });
 
 test("a task has its networks until it ends; those of runs that are forgotten are given up at the start", async (t) => {

@@ -126,6 +126,10 @@ export interface AgentOptions {
   readonly serviceNames?: CompiledAgentOptions["serviceNames"];
   /** Whether a task may use swap beyond its memory limit. Default true. */
   readonly swaps?: boolean;
+  /** Whether a task without a CPU limit is limited to its `cpus`. Requires cgroups. Default false. */
+  readonly capsCpus?: boolean;
+  /** For the environment of executors and of commands on the host. */
+  readonly executorVariables?: Readonly<Record<string, string>> | undefined;
   /** A file in Docker's format that replaces the built-in seccomp filter of containers. */
   readonly seccompProfile?: string | undefined;
   /** Maximum number of processes and threads per task; 0 means unlimited. Requires cgroups. Default: 15 % of the host's maximum. */
@@ -183,6 +187,8 @@ export interface CompiledAgentOptions {
   readonly images: ImageSettings;
   readonly seccompProfile: SeccompProfile | undefined;
   readonly commonLimits: CommonLimits;
+  readonly capsCpus: boolean;
+  readonly executorVariables: AgentOptions["executorVariables"];
   readonly allowDrills: boolean;
   readonly allowExec: boolean;
   readonly logFile: string | undefined;
@@ -246,6 +252,8 @@ export async function compileAgentOptions(
     networks: { plugins: DEFAULT_PLUGINS, ...options.networks },
     dnsDefaults: options.defaultContainerDns === undefined ? [] : required("default container DNS", parseDnsDefaults(options.defaultContainerDns)),
     serviceNames: options.serviceNames ?? "containers",
+    capsCpus: options.capsCpus ?? false,
+    executorVariables: options.executorVariables,
     commonLimits: { swaps: options.swaps ?? true, processes: (options.processesPerTask ?? (await processesPerTask())) || undefined },
     seccompProfile: options.seccompProfile === undefined ? undefined : await readSeccompProfile(options.seccompProfile),
     allowDrills: options.allowDrills ?? false,

@@ -145,7 +145,10 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     bootId: bootId(),
     incarnation: { starts: checkpoint.starts, nonce: random.hex(8) },
     givesTokens: executorTokens !== undefined,
+    executorVariables: options.executorVariables,
+    capsCpus: options.capsCpus && host.controlGroups !== undefined,
   };
+  if (options.capsCpus && !settings.capsCpus) log.warn("--cgroups-enable-cfs has no effect, because this host has no control groups for tasks");
   const mesos: AgentProcessInfo = {
     activity,
     images,

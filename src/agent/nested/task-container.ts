@@ -5,6 +5,7 @@ import { type AgentState, type AgentTask, hasProcess, latestUpdate, type Run } f
 import type { RunState } from "../../core/interfaces/containers.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { TaskContainer } from "./nested-containers.ts";
+import { mesosVariables } from "../runs/executor-environment.ts";
 import { commandBehind, noGpuVariables, runSpecOf } from "../runs/run-spec.ts";
 
 /** Returns undefined if the run is not in the agent's state. */
@@ -15,8 +16,9 @@ export function taskContainerOf({ runs, identity, settings }: Readonly<AgentStat
   if (!hasProcess(run)) return { sandbox, environment: {}, isRunning: !task.ended, end: endWithoutProcess(task), members: membersOf(run) };
   if (commandBehind(task.accepted) === undefined) return undefined;
   const address = { MESOS_CONTAINER_IP: runAddress(run.networks, settings.ip) };
+  const variables = { ...mesosVariables(task.accepted, settings, identity.agentId), ...address, ...noGpuVariables(task.accepted, settings) };
   return {
-    ...runSpecOf(task.accepted, sandbox, identity.agentId, undefined, { ...address, ...noGpuVariables(task.accepted, settings) }),
+    ...runSpecOf(task.accepted, sandbox, identity.agentId, undefined, variables),
     isRunning: run.phase === "running",
     takenPorts: task.takenPorts,
     holdsPort: (port) => unallocatedPorts(run, [port]).length === 0,

@@ -133,6 +133,13 @@ export function limitsOf(order: Order): RunLimits {
   return withLeastMemory(limitsAskedBy(order));
 }
 
+/** Applies `--cgroups-enable-cfs`. A limit of the task's own, even an infinite one, takes precedence. */
+export function withCpuCap(task: TaskInfo, { capsCpus }: Pick<AgentSettings, "capsCpus">): TaskInfo {
+  if (capsCpus !== true || task.limits["cpus"] !== undefined) return task;
+  const { cpus = 0 } = limitsAskedBy(task);
+  return cpus === 0 ? task : { ...task, limits: { ...task.limits, cpus: { value: cpus } } };
+}
+
 function withLeastMemory({ memoryBytes, keptMemoryBytes, ...others }: RunLimits): RunLimits {
   return {
     ...others,

@@ -1,7 +1,7 @@
 /** The tasks of a default executor share its limits and their own, unless they set `share_cgroups` to false. */
 import { type AgentState, type AgentTask, hasProcess, livingIn } from "../../core/agent/state.ts";
 import type { RunLimits } from "../../core/interfaces/containers.ts";
-import { limitsOfAll } from "./run-spec.ts";
+import { limitsOfAll, withCpuCap } from "./run-spec.ts";
 
 /** Returns the run id of the default executor whose limits the task shares. */
 export function sharedGroupOf(task: AgentTask | undefined): string | undefined {
@@ -16,5 +16,6 @@ export function sharedLimitsOf(state: AgentState, executorRunId: string): RunLim
   const executor = state.runs.get(executorRunId);
   const members = [...(executor?.livingMembers ?? [])].filter((task) => sharedGroupOf(task) !== undefined);
   if (members.length === 0) return undefined;
-  return limitsOfAll([...livingIn(executor), ...members].flatMap(({ accepted }) => accepted.task ?? []));
+  const launches = [...livingIn(executor), ...members].flatMap(({ accepted }) => accepted.task ?? []);
+  return limitsOfAll(launches.map((launch) => withCpuCap(launch, state.settings)));
 }

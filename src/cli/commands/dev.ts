@@ -4,6 +4,7 @@ import { delay, onAbort, timeoutSignal } from "../../util/async/abort.ts";
 import { removeTree } from "../../util/files/remove-tree.ts";
 import { UI_PATH } from "../../core/model/browser-api.ts";
 import { integer, onOff, path, text } from "../config/declare.ts";
+import { masterOptions } from "../config/master-options.ts";
 import { leaveFirstPlace } from "../../agent/containers/host/first-process.ts";
 import { otherClusterWarning } from "../contexts/apply-context.ts";
 import { DEFAULT_TASK_PORTS, parseTaskPorts } from "../dev/agent-share.ts";
@@ -37,6 +38,7 @@ const devOptions = {
     check: (range) => (parseTaskPorts(range, MAX_AGENTS) ? undefined : `"${range}" is not a range of at least ${MAX_AGENTS} ports, such as 41000-41999`),
     group,
   }),
+  zk: { ...masterOptions.zk, group },
   dataDir: path({ doc: "Directory for all state, which is kept; default: a temporary one", group }),
 };
 

@@ -8,6 +8,7 @@ import { checkHost, readDefaultRegistry, readMirror, readRegistry } from "./addr
 import { agentCloudOptions, checkCloud } from "./cloud-options.ts";
 import { detectedAddressOption, domainOption, hostName, logOptions } from "./daemon-options.ts";
 import { bytes, choice, decimal, duration, fromHome, integer, list, onOff, path, text, type Values } from "./declare.ts";
+import { checkVariables, withoutValues } from "./executor-variables.ts";
 import { readIsolator } from "./isolators.ts";
 import { agentSecurityOptions, checkSecurity } from "./security-options.ts";
 import { composeEntries, readAttributes, readDeviceNumber, readResources, readRevocableResources } from "./resources.ts";
@@ -153,6 +154,20 @@ export const agentOptions = {
   cgroupsLimitSwap: onOff({
     doc: "Kill a task that exceeds its memory limit instead of letting it swap; requires control groups",
     default: false,
+    group: tasks,
+  }),
+  cgroupsEnableCfs: onOff({
+    doc: "Throttle a task at its cpus, unless it has a CPU limit of its own; requires control groups",
+    default: false,
+    group: tasks,
+  }),
+  executorEnvironmentVariables: text({
+    doc: "Variables for executors and for commands without an image, as a JSON object, or file:///path",
+    check: checkVariables,
+    compose: (parts) => JSON.stringify(parts),
+    show: withoutValues,
+    acceptsFile: true,
+    placeholder: "json",
     group: tasks,
   }),
   pidsLimit: integer({

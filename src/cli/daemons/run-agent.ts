@@ -11,6 +11,7 @@ import { Scope } from "../../util/async/scope.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { createLogger } from "../../telemetry/logs/logger.ts";
 import { startTelemetry } from "../../telemetry/start.ts";
+import { variablesOf } from "../config/executor-variables.ts";
 import { domainOf } from "../../core/model/domains.ts";
 import type { DaemonSignals } from "../io.ts";
 import { openAuditLog, logDenials } from "../../security/audit-log.ts";
@@ -97,6 +98,8 @@ export async function runAgent(
     },
     ...(config.cgroups === "off" ? { controlGroup: undefined } : {}),
     swaps: !config.cgroupsLimitSwap,
+    capsCpus: config.cgroupsEnableCfs,
+    executorVariables: variablesOf(config.executorEnvironmentVariables),
     processesPerTask: config.pidsLimit,
     seccompProfile: config.seccompProfile,
     ports: { intervalMs: config.containerPortsWatchInterval, isEnforced: config.enforceContainerPorts },

@@ -33,6 +33,8 @@ export interface DevOptions {
   readonly basePort: number;
   /** The range that the agents divide among themselves. */
   readonly taskPorts: string;
+  /** The masters' `--zk`. */
+  readonly zk?: string | undefined;
   /** Without it a temporary one is used, for `remove` to remove. */
   readonly dataDir: string | undefined;
   /** How this program is started: the interpreter's path and arguments, and the main file. */
@@ -214,6 +216,7 @@ export class DevCluster {
     const own = masterFlags(`m${index}`, this.#options.basePort + index, undefined, this.#network.httpPorts[index]);
     // Only tests scale timeouts.
     if (scaled(1) > 1) own.push(...BUSY_MACHINE_FLAGS);
+    if (this.#options.zk !== undefined) own.push(`--zk=${this.#options.zk}`);
     return [...own, `--etcd-endpoints=${this.#etcd.endpoints.join(",")}`, "--allow-drills"];
   }
 

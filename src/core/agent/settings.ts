@@ -22,6 +22,10 @@ export interface AgentSettings {
   readonly incarnation: Incarnation;
   /** Executors get tokens with which they prove who they are. */
   readonly givesTokens?: boolean;
+  /** For the environment of executors and of commands on the host. */
+  readonly executorVariables?: Readonly<Record<string, string>> | undefined;
+  /** A task without a CPU limit is limited to its `cpus`. */
+  readonly capsCpus?: boolean | undefined;
   /** What the host cannot do for tasks, a clause each. */
   readonly shortcomings?: readonly string[];
   /** Which limits of tasks it enforces, and which it only counts. */

@@ -1,7 +1,8 @@
 import test from "ava";
-import { executorEnvironment } from "../../../src/agent/runs/executor-environment.ts";
+import { executorEnvironment, mesosVariables } from "../../../src/agent/runs/executor-environment.ts";
 import type { AgentSettings } from "../../../src/core/agent/settings.ts";
-import type { TaskAccepted } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
+import { TaskAccepted } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
+import { ContainerInfo_Type as Type, Image_Type } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
 test("Mesos 11.3: an executor receives the agent's address, and inherits only search paths and the locale", (t) => {
   const accepted = { task: { executor: { executorId: { value: "runner" }, resources: [] } } } as unknown as TaskAccepted;
@@ -35,4 +36,39 @@ test("Mesos 11.3: an executor receives the path of the agent's Unix socket, unle
     return executorEnvironment(accepted, settings, "S1", 5_000, {})["MESOS_DOMAIN_SOCKET"];
   };
   t.deepEqual([{}, { mesos: { image: {} } }, undefined].map(socketOf), ["/run/agent.sock", undefined, "/run/agent.sock"]);
+});
+
+const agent = {
+  ip: "10.0.0.7",
+  info: { port: 5051 },
+  executorShutdownMs: 5_000,
+  executorVariables: { JAVA_TOOL_OPTIONS: "-javaagent:/driver.jar", MESOS_SLAVE_ID: "other" },
+};
+const variablesOf = (task, more) => mesosVariables(TaskAccepted.fromPartial({ launchId: "L1", task, ...more }), agent, "S1");
+const taskId = { value: "web" };
+
+test("Mesos 11.3: a command has the variables of Mesos' command executor", (t) => {
+  t.like(variablesOf({ taskId }), {
+    LIBPROCESS_IP: "10.0.0.7",
+    LIBPROCESS_PORT: "0",
+    MESOS_EXECUTOR_ID: "web",
+    MESOS_SLAVE_ID: "S1",
+    MESOS_SLAVE_PID: "slave(1)@10.0.0.7:5051",
+    MESOS_AGENT_ENDPOINT: "10.0.0.7:5051",
+  });
+  t.is(variablesOf({ taskId, container: { type: Type.MESOS, networkInfos: [{ name: "web" }] } }).LIBPROCESS_IP, "0.0.0.0");
+});
+
+test("Mesos 11.3: a Docker task gets only the name of its container, and a task of a group nothing", (t) => {
+  t.deepEqual(variablesOf({ taskId, container: { type: Type.DOCKER, docker: { image: "web" } } }), { MESOS_CONTAINER_NAME: "mesos-L1" });
+  t.deepEqual(variablesOf({ taskId }, { group: {} }), {});
+});
+
+test("Mesos 11.3: the operator's variables reach executors and commands on the host, but no command in an image", (t) => {
+  const container = { type: Type.MESOS, mesos: { image: { type: Image_Type.DOCKER, docker: { name: "web" } } } };
+  const launches = [{ executor: {} }, { executor: { container } }, { taskId }, { taskId, container }];
+  t.deepEqual(
+    launches.map((task) => "JAVA_TOOL_OPTIONS" in variablesOf(task)),
+    [true, true, true, false],
+  );
 });

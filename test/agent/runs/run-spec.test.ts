@@ -1,5 +1,5 @@
 import test from "ava";
-import { limitsOf, limitsOfAll, runSpecOf } from "../../../src/agent/runs/run-spec.ts";
+import { limitsOf, limitsOfAll, runSpecOf, withCpuCap } from "../../../src/agent/runs/run-spec.ts";
 import { TaskInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { TaskAccepted } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 
@@ -40,6 +40,8 @@ test("the limits of an executor and its tasks are summed, unless a task is unlim
   t.deepEqual(limitsOfAll([executor, limited, limited]), { cpus: 2.5, cpuLimit: 4.5 });
   t.deepEqual(limitsOfAll([executor, limited, free]), { cpus: 2.5, cpuLimit: Infinity });
   t.deepEqual(limitsOfAll([executor]), { cpus: 0.5, cpuLimit: Infinity });
+  const capped = [executor, limited, free].map((each) => withCpuCap(each, { capsCpus: true }));
+  t.deepEqual(limitsOfAll(capped), { cpus: 2.5, cpuLimit: 3.5 });
 });
 
 test("a secret variable is set to the secret's value", (t) => {

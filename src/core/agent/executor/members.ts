@@ -124,7 +124,7 @@ function rejectionStatus(host: Run | undefined): Verdict {
 const NOT_REGISTERED: Verdict = {
   state: TaskState.TASK_FAILED,
   reason: Reason.REASON_EXECUTOR_REGISTRATION_TIMEOUT,
-  message: "The executor did not subscribe in time",
+  message: "The executor did not subscribe in time. If it uses libmesos, it needs the Java driver",
 };
 const NOT_REREGISTERED: Verdict = {
   state: TaskState.TASK_GONE,
