@@ -14,6 +14,7 @@ export const speakers: Readonly<Record<string, readonly string[]>> = {
   "src/core/master/agents/settlement/table.ts": ["vanished", "ranOn", "twice", "untold"],
   "src/core/master/state/newcomers.ts": ["whyNoRoom"],
   "src/core/master/state/set-back.ts": ["isShown"],
+  "src/core/model/client-warnings.ts": ["sharedPathWarning", "libprocessWarning"],
   "src/core/views/records.ts": ["agentJwtWarning"],
   "src/frameworks/services/features/notifications/channels/stored-channels.ts": ["warnings"],
   "src/master/etcd/expiry.ts": ["expiryWarnings"],

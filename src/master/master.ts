@@ -311,6 +311,7 @@ export class Master implements AsyncDisposable {
       backup: this.#options.backup?.(),
       fillingDisks: this.#report.ownDisks(),
       telemetryFailure: this.#deps.telemetry.exportFailure(),
+      clientWarnings: this.#report.ownClientWarnings(),
       handingOver: this.#roles.leadership?.isReleased ?? false,
       clusterId: this.#follower.tables.meta?.clusterId ?? "",
       address: this.#options.address,

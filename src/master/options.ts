@@ -7,6 +7,7 @@ import { type BatchLimitSettings, defaultBatchLimit } from "./leading/batch-limi
 import { defaultPacing, type PacingSettings } from "./leading/pacer.ts";
 import { STATE_ROWS_FORMAT } from "../core/registry/formats.ts";
 import type { BackupStatus } from "../wire/gen/mesarch/v1/backup.ts";
+import type { Warning } from "../wire/gen/mesarch/v1/overview.ts";
 import type { Address } from "../wire/gen/mesos/v1/mesos.ts";
 
 /** What a master process is told. Milliseconds unless the name says otherwise. */
@@ -52,6 +53,8 @@ export interface MasterOptions {
   readonly jwtWarning?: string | undefined;
   /** What else operators are to be warned of at this moment. */
   readonly doubts?: (() => readonly string[]) | undefined;
+  /** Returns the warnings about clients that cannot find or use this master. */
+  readonly clientWarnings?: (() => Warning[]) | undefined;
   /** Returns the state of this master's scheduled backups. */
   readonly backup?: (() => BackupStatus) | undefined;
   /** Returns the latest measurements of the disks that this host's daemons use. */

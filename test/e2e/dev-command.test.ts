@@ -11,6 +11,7 @@ import { freeBasePort } from "../../src/cli/dev/free-ports.ts";
 import { runCliInProcess } from "../support/cli-in-process.ts";
 import { hasProgram, IngressTools } from "../support/host-programs.ts";
 import { eventually } from "../support/eventually.ts";
+import { FakeZooKeeper } from "../support/fake-zookeeper.ts";
 import { MesarchProcess } from "../support/mesarch-process.ts";
 
 /** Counts aloud, after its own pid. */
@@ -245,4 +246,23 @@ test.serial("dev: a port that is taken is named, and nothing is started", async 
   t.regex(dev.text, /starting 3 etcd members, 3 masters, 2 agents$/m);
   t.regex(dev.stderr.items.join("\n"), new RegExp(`port ${basePort} is in use[^]*--base-port`));
   t.deepEqual(await readdir(directory), []);
+});
+
+test.serial("dev --zk: the masters are published, and the status lists Mesos on that path and libmesos at a standby", async (t) => {
+  const zooKeeper = await FakeZooKeeper.start();
+  t.teardown(() => zooKeeper[Symbol.asyncDispose]());
+  const play = await Playground.open(t, { masters: 2, agents: 1 }, "--no-frameworks", `--zk=zk://${zooKeeper.address}/mesos`);
+  await eventually("both masters are published", () => zooKeeper.children("/mesos").length === 2);
+  zooKeeper.put("/mesos/json.info_0000000099", JSON.stringify({ id: "mesos" }));
+  const leader = await play.leader();
+  const standby = play.processes.find(({ name }) => /^m\d$/.test(name) && name !== leader)!;
+  await fetch(`http://${standby.http}/master/mesos.scheduler.Call`, { method: "POST", headers: { "Libprocess-From": "scheduler@127.0.0.1:41234" } });
+  const problems = await eventually("both problems are listed", async () => {
+    const { out } = await runCliInProcess([standby.address], "status", "-o", "json");
+    const listed = JSON.parse(out).problems.filter(({ subject }) => ["ZooKeeper", "libmesos"].includes(subject));
+    return listed.length === 2 && Object.fromEntries(listed.map((problem) => [problem.subject, problem]));
+  });
+  t.regex(problems.libmesos.cause, /^a framework at 127\.0\.0\.1:41234 /);
+  t.regex(problems.libmesos.remedy, /Java driver/);
+  await eventually("only Mesos' node is left", () => zooKeeper.children("/mesos").length === 1);
 });

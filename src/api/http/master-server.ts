@@ -22,6 +22,7 @@ import { enroll, ENROLL_PATH } from "./endpoints/enroll.ts";
 import type { Exchange } from "./exchange.ts";
 import { LeaderGate, redirect } from "./leader.ts";
 import { watchLeader } from "./endpoints/leader-watch.ts";
+import type { LibprocessPeers } from "./libprocess-peers.ts";
 import { legacyRoutes } from "./legacy/master-routes.ts";
 import { operatorCall } from "./endpoints/operator-api.ts";
 import { NotLeading, HttpError, notAllowed } from "./http-error.ts";
@@ -97,6 +98,7 @@ export interface MasterHttpOptions {
   readonly toAgent?: AgentTlsProvider | undefined;
   /** If absent, the server has no probes. */
   readonly readiness?: () => Readiness;
+  readonly libprocessPeers?: LibprocessPeers | undefined;
   /** Returns undefined until the master has started. Requests are rejected until then. */
   readonly services: () => Omit<MasterServices, "log"> | undefined;
 }
@@ -115,6 +117,7 @@ export function openMasterHttp({
   toAgent,
   services,
   readiness,
+  libprocessPeers,
 }: MasterHttpOptions): Promise<HttpServer> {
   const leaderRelay = new Relay({ toMaster, allowsPlaintext: security?.tls?.isOptional });
   const leaderGate = new LeaderGate(relay ? leaderRelay : undefined);
@@ -151,6 +154,7 @@ export function openMasterHttp({
     log,
     security,
     allowsOrigin,
+    libprocessPeers,
   });
 }
 

@@ -16,6 +16,7 @@ import { Connections } from "./connections.ts";
 import { Exchange } from "./exchange.ts";
 import { rejectCrossSiteRequests, rejectCrossOriginScripts } from "./cross-origin.ts";
 import { HttpError } from "./http-error.ts";
+import { LibprocessPeers } from "./libprocess-peers.ts";
 import { answerPreflight, sendJsonError, setBrowserHeaders } from "./browser/cors.ts";
 import { type RouteMatch, Router } from "./router.ts";
 import { MemoryPool } from "../transport/memory-pool.ts";
@@ -56,6 +57,8 @@ export interface HttpServerOptions {
   readonly allowsOrigin?: ((origin: string, scheme: Exchange["scheme"]) => boolean) | undefined;
   /** The timeout for receiving the headers of a request. */
   readonly headersMs?: number;
+  /** Records the peers that use the old protocol of Mesos. Without it, they are only logged. */
+  readonly libprocessPeers?: LibprocessPeers | undefined;
 }
 
 const OPEN: ServerSecurity = { callerOf: () => ANONYMOUS };
@@ -69,6 +72,7 @@ export interface HttpServer {
 
 export async function openHttpServer(options: HttpServerOptions): Promise<HttpServer> {
   const { listen, hostname, daemon, routes, log, security = OPEN, headersMs = limits.requestHeadersMs } = options;
+  const { libprocessPeers = new LibprocessPeers(log) } = options;
   let secured: SecurePort | undefined;
   const distrust: SecurePort["distrust"] = (peer) => secured?.distrust(peer);
   const router = new Router(daemon, routes);
@@ -82,6 +86,7 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
   const serve = async (exchange: Exchange): Promise<void> => {
     if (exchange.isDisconnected) return;
     const match = router.find(exchange.target.path);
+    if (match === undefined) libprocessPeers.noteRequest(exchange);
     const forBrowsers = match?.route.forBrowsers === true;
     try {
       const origin = forBrowsers ? exchange.header("origin") : undefined;
@@ -136,7 +141,10 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
       protocol: "http/1.1",
       maxConnections: connectionLimit,
       onSocket,
-      onPlainRefused,
+      onPlainRefused: (socket) => {
+        libprocessPeers.notePlaintext(socket);
+        onPlainRefused(socket);
+      },
       isNeighbour,
     }).catch((error: Error) => {
       server.close();

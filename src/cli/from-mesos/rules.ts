@@ -31,6 +31,11 @@ const unsupported = (names: string, text: string): Rules => noted("unsupported",
 const withoutScheme = (value: string): string => value.replace(/^file:\/\//, "");
 const samePath = (names: string): Rules => each(names, (name) => (value) => ({ options: { [name.replaceAll("_", "-")]: withoutScheme(value) } }));
 
+/** The value is converted, but it names something that the old cluster uses for as long as it runs. */
+const inUse =
+  (option: string, text: string): Rule =>
+  (value) => ({ options: { [option]: value }, note: ["action", text] });
+
 /** A switch that matters only if it is set to `lost`. */
 function unless(lost: boolean, names: string, text: string): Rules {
   return each(names, () => (value) => ({ note: switchOf(value) === lost ? ["unsupported", text] : ["unneeded", "mesarch always behaves this way"] }));
@@ -49,7 +54,7 @@ function sharedRules(daemon: Daemon): Rules {
     ...same("ip domain"),
     ...samePath("acls"),
     ...each("authenticate_http_readonly authenticate_http_readwrite", () => authentication),
-    port: renamed("http-port"),
+    port: inUse("http-port", `a Mesos ${daemon} on the same host uses this port: stop it first, or choose another http-port`),
     advertise_ip: renamed("advertise-host"),
     logging_level: renamed("log-level"),
     log_dir: (value) => ({ options: { "log-file": `${value.replace(/(?<!\/)\/+$/, "")}/mesarch-${daemon}.log` } }),
@@ -77,7 +82,8 @@ const agentPings: Rule = (_, flags) => {
 
 const masterRules: Rules = {
   ...sharedRules("master"),
-  ...same("cluster zk weights offer_timeout root_submissions filter_gpu_resources"),
+  ...same("cluster weights offer_timeout root_submissions filter_gpu_resources"),
+  zk: inUse("zk", "Mesos uses this path, and the masters stay out of it while a Mesos master runs: choose another, such as /mesarch"),
   ...samePath("credentials rate_limits"),
   ...each("authenticate_frameworks authenticate_agents authenticate_http_frameworks", () => authentication),
   ...each("agent_ping_timeout max_agent_ping_timeouts", () => agentPings),
@@ -109,7 +115,7 @@ const masterRules: Rules = {
 const masters: Rule = (value) => {
   const host = value.replace(/^master@/, "").replace(/:\d+$/, "");
   if (/^\w+:\/\//.test(value) || !readMaster(host).ok) return { note: ["action", "agents do not use ZooKeeper: list the masters' hosts in masters"] };
-  return { options: { masters: host } };
+  return { options: { masters: host }, note: ["action", "this is the host of a Mesos master: list the hosts of mesarch's masters in masters"] };
 };
 
 /** Names from before Mesos 0.18. */
@@ -133,11 +139,17 @@ const seccomp: Rule = (_, flags) => {
 const agentRules: Rules = {
   ...sharedRules("agent"),
   ...same(
-    `hostname resources attributes nvidia_gpu_devices docker_registry fetcher_cache_size fetcher_stall_timeout hadoop_home frameworks_home
-     executor_registration_timeout gc_delay gc_disk_headroom cgroups_limit_swap default_container_dns domain_socket_location
+    `hostname attributes docker_registry fetcher_cache_size fetcher_stall_timeout hadoop_home frameworks_home
+     executor_registration_timeout gc_delay gc_disk_headroom cgroups_limit_swap cgroups_enable_cfs default_container_dns
      container_ports_watch_interval enforce_container_ports container_disk_watch_interval enforce_container_disk_quota
-     network_cni_plugins_dir network_cni_config_dir`,
+     network_cni_plugins_dir`,
   ),
+  ...each("resources nvidia_gpu_devices", (name) =>
+    inUse(name.replaceAll("_", "-"), "a Mesos agent on the same host offers these too: stop it first, or divide them between the two agents"),
+  ),
+  domain_socket_location: inUse("domain-socket-location", "a Mesos agent on the same host uses this socket: stop it first, or choose another path"),
+  network_cni_config_dir: inUse("network-cni-config-dir", "Mesos' containers use these networks too: check that no address can be assigned twice"),
+  executor_environment_variables: inUse("executor-environment-variables", "remove the values that name files of Mesos, and see docs/mesos/java.md"),
   ...samePath("http_credentials docker_config"),
   ...each("seccomp_config_dir seccomp_profile_name", () => seccomp),
   authenticate_http_executors: authentication,
@@ -158,8 +170,13 @@ const agentRules: Rules = {
   ...noted("action", "container_logger", "logs are rotated by task-log-size and task-log-files"),
   ...noted("action", "image_gc_config", "images are removed by gc-disk-headroom, except keep-images"),
   ...noted("action", "xfs_project_range xfs_kill_containers xfs_quota_headroom", "see disk-limits"),
+  containerizers: (value) => ({
+    note: value.includes("docker")
+      ? ["unsupported", "Docker images run, but without a Docker engine: its socket, its local images and its log drivers are not used"]
+      : ["unneeded", "containers run with runc and containerd, without a Docker engine"],
+  }),
   ...unneeded(
-    `containerizers launcher launcher_dir image_providers image_provisioner_backend docker docker_socket docker_mesos_image docker_store_dir
+    `launcher launcher_dir image_providers image_provisioner_backend docker docker_socket docker_mesos_image docker_store_dir
      docker_remove_delay docker_kill_orphans docker_volume_checkpoint_dir`,
     "containers run with runc and containerd, without a Docker engine",
   ),
@@ -177,8 +194,6 @@ const agentRules: Rules = {
   ...unneeded("authenticatee authorizer jwt_secret_key", "authentication and ACLs are built in"),
   ...unneeded("http_command_executor http_executor_domain_sockets agent_features", "commands run without an executor, and features need no switch"),
   ...unless(false, "switch_user", "tasks run as the user that they name, if the agent is root"),
-  ...unless(true, "cgroups_enable_cfs", "only a task with a CPU limit of its own is throttled"),
-  ...unsupported("executor_environment_variables", "set the variables in each task"),
   ...unsupported("executor_shutdown_grace_period", "set shutdown_grace_period in the executor"),
   ...unsupported("appc_simple_discovery_uri_prefix appc_store_dir", "there are no appc images"),
   ...unsupported("resource_provider_config_dir csi_plugin_config_dir disk_profile_adaptor docker_volume_chown", "there are no storage drivers"),

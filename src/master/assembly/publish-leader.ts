@@ -4,12 +4,15 @@ import { systemClock } from "../../util/async/clock.ts";
 import { systemRandom } from "../../util/async/system-random.ts";
 import type { ZooKeeperAccess } from "../../core/model/zookeeper-url.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
+import type { Warning } from "../../wire/gen/mesarch/v1/overview.ts";
 import type { Address } from "../../wire/gen/mesos/v1/mesos.ts";
 import { Publisher, type PublisherView } from "../zookeeper/publisher.ts";
 
 export interface Publication {
   /** Publishes at `url` from now on, and removes this master from the previous location. */
   moveTo(url: ZooKeeperAccess): void;
+  /** Describes why this master stays out of the path, if another cluster uses it. */
+  conflict(): Warning | undefined;
   /** Removes this master from ZooKeeper. */
   stop(): Promise<void>;
 }
@@ -38,6 +41,7 @@ export function publishLeader(first: ZooKeeperAccess, self: Address, views: Lead
       previousStopped = Promise.all([previousStopped, current.stop()]);
       current = publishAt(url);
     },
+    conflict: () => current.publisher.conflict,
     async stop() {
       await Promise.all([previousStopped, current.stop()]);
     },

@@ -25,7 +25,9 @@ import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { EtcdTroubles } from "./etcd-troubles.ts";
 import { audited } from "../../security/audit-log.ts";
 import { openOnPort, type PortRequest } from "../../api/http/open-on-port.ts";
-import { publishLeader } from "./publish-leader.ts";
+import { LibprocessPeers } from "../../api/http/libprocess-peers.ts";
+import type { Warning } from "../../wire/gen/mesarch/v1/overview.ts";
+import { type Publication, publishLeader } from "./publish-leader.ts";
 import { tuneHeap } from "../../util/heap/tune-heap.ts";
 import { useAuthority } from "./use-authority.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
@@ -101,6 +103,9 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   const peers = new GrpcPeerLinks(systemClock, credentials, telemetry.log);
   const identifyUser = security && forwardedUsers(security.server);
   let master: Master | undefined;
+  let publication: Publication | undefined;
+  const libprocessPeers = new LibprocessPeers(telemetry.log);
+  const clientWarnings = (): Warning[] => [publication?.conflict() ?? [], libprocessPeers.warnings()].flat();
   const readiness = (): Readiness => masterReadiness(master?.condition);
   // Bind the port before the first request to the store: holding the port is what entitles a process to this address (2.14).
   const servers: { readonly port: number; close(): void }[] = [];
@@ -125,6 +130,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
         toMaster: security?.material && masterTlsOptions(security.material),
         services: () => master,
         readiness,
+        libprocessPeers,
       };
       servers.push(await openOnPort(wanted, (listen) => openMasterHttp({ ...httpOptions, listen }), telemetry.log));
     }
@@ -140,7 +146,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   const drills = options.allowDrills === true ? new OwnProcess(telemetry.log) : undefined;
   const uiUrl = http && `${security?.material === undefined ? "http" : "https"}://${httpText(http)}${UI_PATH}`;
   master = new Master(
-    { ...options.master, address, http, uiUrl },
+    { ...options.master, address, http, uiUrl, clientWarnings },
     { store, peers, hostProber: new TcpHostProber(), clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => etcdErrors.describe(), etcdMembers: () => store.members(), mesos, seal: security?.seal },
   );
   const running = master;
@@ -149,7 +155,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   if (security?.authority !== undefined) useAuthority(security.authority, running, credentials);
   const tuning = tuneHeap("master", () => running.taskCount);
   running.start();
-  const publication = http && options.zooKeeper && publishLeader(options.zooKeeper, http, running.views, telemetry.log);
+  publication = http && options.zooKeeper && publishLeader(options.zooKeeper, http, running.views, telemetry.log);
   return {
     address,
     httpPort: http?.port,

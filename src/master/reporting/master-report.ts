@@ -20,7 +20,7 @@ import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { BackupStatus } from "../../wire/gen/mesarch/v1/backup.ts";
 import type { MasterView, MissingMasters, OperatorRequest, OperatorResponse, Status } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { EtcdMember, Faults, FillingDisks, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
-import type { PeerHeartbeat } from "../../wire/gen/mesarch/v1/peers.ts";
+import type { ClientWarnings, PeerHeartbeat } from "../../wire/gen/mesarch/v1/peers.ts";
 import type { Reach } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Address } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Follower } from "../standby/follower.ts";
@@ -230,6 +230,12 @@ export class MasterReport {
     return disks.length === 0 ? undefined : { disks };
   }
 
+  /** Undefined while there are none. */
+  ownClientWarnings(): ClientWarnings | undefined {
+    const warnings = this.#options.options.clientWarnings?.() ?? [];
+    return warnings.length === 0 ? undefined : { warnings };
+  }
+
   #completeStatus(given: Status): Status {
     const status = { ...given };
     const masters = this.#masters();
@@ -282,6 +288,8 @@ export class MasterReport {
       ...(this.#size.doubts ?? []).map((doubt) => warning(this.#size.expiries?.includes(doubt) === true ? "masterCertificate" : "etcdMember", doubt)),
       ...warningsOf("masterCertificate", options.doubts?.()),
       ...warningsOf("masterTelemetry", [this.#exportFailures()]),
+      ...(options.clientWarnings?.() ?? []),
+      ...this.#livePeers().flatMap((beat) => beat.clientWarnings?.warnings ?? []),
     ];
     const loop = leadership();
     if (loop?.readOnly === true) warnings.push(warning("storeFull", `read-only: etcd is out of space: ${MAKE_ROOM}`));

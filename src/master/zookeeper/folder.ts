@@ -31,11 +31,14 @@ export class Folder {
       });
     }
     const nodes = await Promise.all(names.map((name) => ignoring(NO_NODE, this.#connection.call(getNode(`${this.#path}/${name}`)))));
-    const memberOf = (name: string, node: Node): Member => ({
-      name,
-      epoch: epochOf(idIn(node.data), clusterId),
-      isOwn: node.owner === this.#connection.session.id,
-    });
+    const memberOf = (name: string, node: Node): Member => {
+      const id = idIn(node.data);
+      const epoch = epochOf(id, clusterId);
+      const isOwn = node.owner === this.#connection.session.id;
+      // Before Mesos 0.24, the data was not JSON. A master's node is ephemeral in every version.
+      const isMaster = typeof id === "string" || node.owner !== 0n;
+      return { name, epoch, isOwn, isForeignMaster: isMaster && !isOwn && epoch === undefined && clusterId !== "" };
+    };
     return nodes.includes(undefined) ? undefined : names.map((name, i) => memberOf(name, nodes[i]!));
   }
 

@@ -12,6 +12,8 @@ export interface Member {
   readonly epoch: Epoch | undefined;
   /** True if the node belongs to this process's session. */
   readonly isOwn: boolean;
+  /** True if it stands for a master of another cluster, such as one of Apache Mesos. */
+  readonly isForeignMaster?: boolean;
 }
 
 /** The current leader, as far as this master knows. */
@@ -27,9 +29,13 @@ export type CorrectiveAction = "right" | "wait" | { readonly add: "leader" | "ca
  * The leader corrects its position immediately. A standby adds its candidate node only behind a leader. Only after it `hasWaited` does
  * a standby publish a leader that has not published itself or, if there is no leader, remove its own nodes so that clients do not follow them.
  *
+ * While another cluster uses the path, every master withdraws. Mesos' masters take the first node for the winner of their own election, so
+ * a node of ours, even behind theirs, would leave them without a leader once they have restarted.
+ *
  * @param members sorted by sequence number.
  */
 export function nextAction(members: readonly Member[], leader: Leader | undefined, hasWaited: boolean): CorrectiveAction {
+  if (members.some(({ isForeignMaster }) => isForeignMaster === true)) return withdrawal(members);
   const ours = members.filter((member): member is Member & { epoch: Epoch } => member.epoch !== undefined);
   const own = ours.filter(({ isOwn }) => isOwn);
   // A node has a newer epoch than this master knows of. The master of that epoch is responsible for the order.
@@ -42,6 +48,12 @@ export function nextAction(members: readonly Member[], leader: Leader | undefine
     if (position > 0) return { remove: namesOf(ours.slice(0, position)) };
   }
   return own.length > 0 ? "right" : { add: "candidate" };
+}
+
+/** It includes nodes that this process wrote under an earlier cluster id, which the other masters take for foreign ones. */
+function withdrawal(members: readonly Member[]): CorrectiveAction {
+  const own = members.filter(({ isOwn }) => isOwn);
+  return own.length === 0 ? "right" : { remove: namesOf(own) };
 }
 
 function namesOf(members: readonly Member[]): string[] {

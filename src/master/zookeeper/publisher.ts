@@ -8,15 +8,17 @@ import type { Clock } from "../../util/async/clock.ts";
 import { Wakeup } from "../../util/async/wakeup.ts";
 import { NO_EPOCH } from "../../util/base/epoch.ts";
 import type { Random } from "../../util/base/random.ts";
+import { sharedPathWarning } from "../../core/model/client-warnings.ts";
 import { masterInfo } from "../../core/model/master-info.ts";
 import { masterInfoForSchedulers } from "../../core/model/older-clients.ts";
 import type { ZooKeeperAccess } from "../../core/model/zookeeper-url.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
+import type { Warning } from "../../wire/gen/mesarch/v1/overview.ts";
 import { type Address, MasterInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { encodeJson } from "../../wire/json/index.ts";
 import { Connection, SessionExpired } from "./connection.ts";
 import { Folder } from "./folder.ts";
-import { type Leader, memberId, nextAction } from "./node-order.ts";
+import { type Leader, type Member, memberId, nextAction } from "./node-order.ts";
 import type { Session } from "./protocol.ts";
 import { PublishErrorLog } from "./publish-error-log.ts";
 
@@ -55,6 +57,7 @@ export class Publisher {
   readonly #wakeup: Wakeup;
   #view: PublisherView = { clusterId: "" };
   readonly #errors: PublishErrorLog;
+  #conflict: Warning | undefined;
   /** The backoff delays between connection attempts. Reset after each success. */
   #backoff: Iterator<number, never>;
 
@@ -63,6 +66,11 @@ export class Publisher {
     this.#errors = new PublishErrorLog(options);
     this.#wakeup = new Wakeup(options.clock);
     this.#backoff = this.#newBackoff();
+  }
+
+  /** Set while this master stays out of the path, because another cluster uses it. */
+  get conflict(): Warning | undefined {
+    return this.#conflict;
   }
 
   update(view: PublisherView): void {
@@ -139,14 +147,27 @@ export class Publisher {
       const view = this.#view;
       const members = await folder.members(view.clusterId);
       if (members === undefined) continue;
-      const [first] = members;
-      if (view.clusterId !== "" && first !== undefined && first.epoch === undefined) this.#errors.foreignNodeIsFirst(first.name);
+      if (view.clusterId !== "") this.#reportForeignNodes(members);
       const action = nextAction(members, view.leader, hasWaited);
       if (typeof action === "string") return action;
       if ("remove" in action) await folder.remove(action.remove);
       else await folder.add(this.#describe(action.add, view));
     }
     return "wait";
+  }
+
+  #reportForeignNodes(members: readonly Member[]): void {
+    const { url, log } = this.#options;
+    const [first] = members;
+    const foreign = members.find(({ isForeignMaster }) => isForeignMaster === true);
+    if (foreign === undefined) {
+      if (this.#conflict !== undefined) log.info("the other cluster has left the path in ZooKeeper");
+      this.#conflict = undefined;
+      if (first !== undefined && first.epoch === undefined) this.#errors.foreignNodeIsFirst(first.name);
+    } else if (this.#conflict === undefined) {
+      this.#conflict = sharedPathWarning(url.path);
+      log.warn(this.#conflict.message, { node: foreign.name, remedy: this.#conflict.remedy });
+    }
   }
 
   #newBackoff(): Iterator<number, never> {

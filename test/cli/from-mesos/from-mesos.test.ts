@@ -66,7 +66,7 @@ test("the files of Mesos' packages become a configuration that the agent accepts
   });
   t.regex(
     err,
-    /Needs your attention:\n {2}work_dir: [^]*No counterpart:\n {2}switch_user: .*\n {2}isolation: .*org_example_Isolator\n[^]*containerizers/,
+    /Needs your attention:\n[^]* {2}work_dir: [^]*No counterpart:\n {2}switch_user: .*\n {2}containerizers: .*\n {2}isolation: .*org_example_Isolator\n/,
   );
   await writeFile(join(root, "agent.yaml"), out);
   const shown = await mesarch(["agent", "--config", join(root, "agent.yaml"), "--show-config"]);
@@ -99,6 +99,41 @@ test("a master's command line and variables are converted, with old names and co
     http_port: "unsupported: it is not a flag of Mesos' master",
     constructor: "unsupported: it is not a flag of Mesos' master",
   });
+});
+
+test("every value that names something which the old cluster still uses is converted with a note", async (t) => {
+  const shared = {
+    master: { zk: "zk://z1:2181/mesos", port: "5050" },
+    agent: {
+      master: "m1:5050",
+      port: "5051",
+      work_dir: "/var/lib/mesos",
+      resources: "cpus:4",
+      nvidia_gpu_devices: "0",
+      domain_socket_location: "/run/mesos.sock",
+      network_cni_config_dir: "/etc/cni",
+    },
+  };
+  for (const [daemon, flags] of Object.entries(shared)) {
+    for (const [flag, value] of Object.entries(flags)) {
+      const { options, notes } = await converted([daemon, "--", `--${flag}=${value}`]);
+      t.is(Object.keys(options).length, 1, flag);
+      t.regex(notes[flag], /^action: /, flag);
+    }
+  }
+});
+
+test("the agent accepts the converted CPU cap and variables, and does not show the values", async (t) => {
+  const flags = ["--master=m1", "--cgroups_enable_cfs", '--executor_environment_variables={"TOKEN": "$ecret"}'];
+  const { options } = await converted(["agent", "--", ...flags]);
+  t.like(options, { "cgroups-enable-cfs": true, "executor-environment-variables": '{"TOKEN": "$ecret"}' });
+  const root = await tree(t, { "agent.json": JSON.stringify(options) });
+  const { out } = await mesarch(["agent", "--config", join(root, "agent.json"), "--show-config"]);
+  t.regex(out, /^executor-environment-variables = \{"TOKEN":"…"\} /m);
+  for (const [json, problem] of Object.entries({ "A=b": /JSON object/, '{"A": 1}': /value of A/, '{"A=": ""}': /not a name/ })) {
+    const { err } = await mesarch(["agent", "--masters=m1", `--executor-environment-variables=${json}`, "--show-config"]);
+    t.regex(err, problem);
+  }
 });
 
 test("a cluster with authentication or TLS is never converted to an open one without a note", async (t) => {

@@ -233,6 +233,32 @@ test("foreign nodes are not removed, and cause a warning if clients would follow
   t.pass();
 });
 
+const MESOS_NODE = "/mesos/json.info_0000000099";
+const MESOS_INFO = JSON.stringify({ id: "7b1bb3c5-1f1a-4b3f-8a6e-0d3b5c5e0a11", pid: "master@10.0.0.9:5050" });
+
+test("masters stay out of a path while a Mesos master has a node there", async (t) => {
+  await using zooKeeper = await FakeZooKeeper.start();
+  zooKeeper.put("/mesos", "");
+  zooKeeper.put(MESOS_NODE, MESOS_INFO);
+  await using masters = new Masters(`zk://${zooKeeper.address}/mesos`).start(0, 1).lead(0, 5);
+  const warnings = () => masters.logged.filter((line) => JSON.stringify(line).includes("the masters stay out of ZooKeeper"));
+  await eventually("both masters warn", () => warnings().length === 2);
+  t.deepEqual(
+    zooKeeper.requests.filter((each) => each.startsWith("create")),
+    [],
+  );
+  zooKeeper.remove(MESOS_NODE);
+  await finds(t, zooKeeper, 0, [1]);
+});
+
+test("masters leave a path when a Mesos master joins it behind them", async (t) => {
+  await using zooKeeper = await FakeZooKeeper.start();
+  await using _masters = new Masters(`zk://${zooKeeper.address}/mesos`).start(0, 1, 2).lead(0, 5);
+  await finds(t, zooKeeper, 0, [1, 2]);
+  zooKeeper.put(MESOS_NODE, MESOS_INFO);
+  await finds(t, zooKeeper, 9, []);
+});
+
 test("a path with a thousand numbered nodes is not read", async (t) => {
   await using zooKeeper = await FakeZooKeeper.start();
   zooKeeper.put("/mesos", "");

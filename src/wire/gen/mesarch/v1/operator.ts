@@ -359,7 +359,8 @@ export interface OfferExplanation {
   role: string;
   /**
    * "offered"; "eligible": nothing is in the way, and fair shares decide; otherwise what is: "unknownAgent", "agentInactive",
-   * "overCommitted", "notSubscribed", "suppressed", "sated", "gpus", "remoteRegion", "constraints", "belowMinimum" or "filtered".
+   * "overCommitted", "notSubscribed", "suppressed", "sated", "gpus", "remoteRegion", "constraints", "belowMinimum", "offeredToOthers"
+   * or "filtered".
    */
   reason: string;
   /** Of "filtered": until this has passed. */

@@ -20,7 +20,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { BackupStatus } from "./backup.ts";
-import { FillingDisks } from "./overview.ts";
+import { FillingDisks, Warning } from "./overview.ts";
 import { EpochId } from "./registry.ts";
 
 export const protobufPackage = "mesarch.v1";
@@ -61,7 +61,17 @@ export interface PeerHeartbeat {
     | FillingDisks
     | undefined;
   /** Why the sender's exports to OpenTelemetry fail. Absent while they succeed. */
-  telemetryFailure?: string | undefined;
+  telemetryFailure?:
+    | string
+    | undefined;
+  /** Absent while there are none. */
+  clientWarnings?: ClientWarnings | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** Warnings about clients that cannot use the sender. The leader shows them in the status. */
+export interface ClientWarnings {
+  warnings: Warning[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -129,6 +139,7 @@ function createBasePeerHeartbeat(): PeerHeartbeat {
     backup: undefined,
     fillingDisks: undefined,
     telemetryFailure: undefined,
+    clientWarnings: undefined,
   };
 }
 
@@ -190,6 +201,9 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     }
     if (message.telemetryFailure !== undefined) {
       writer.uint32(154).string(message.telemetryFailure);
+    }
+    if (message.clientWarnings !== undefined) {
+      ClientWarnings.encode(message.clientWarnings, writer.uint32(162).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -298,6 +312,11 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
             message.telemetryFailure = reader.string();
             continue;
           }
+          case 20: {
+            if (tag !== 162) break;
+            message.clientWarnings = ClientWarnings.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -340,6 +359,55 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
       ? FillingDisks.fromPartial(object.fillingDisks)
       : undefined;
     message.telemetryFailure = object.telemetryFailure ?? undefined;
+    message.clientWarnings = (object.clientWarnings !== undefined && object.clientWarnings !== null)
+      ? ClientWarnings.fromPartial(object.clientWarnings)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseClientWarnings(): ClientWarnings {
+  return { warnings: [] };
+}
+
+export const ClientWarnings: MessageFns<ClientWarnings> = {
+  encode(message: ClientWarnings, writer: Writer = new Writer()): Writer {
+    for (const v of message.warnings) {
+      Warning.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ClientWarnings {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseClientWarnings();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.warnings = appended(message.warnings, Warning.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ClientWarnings>): ClientWarnings {
+    return ClientWarnings.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ClientWarnings>): ClientWarnings {
+    const message = createBaseClientWarnings();
+    message.warnings = object.warnings?.map((e) => Warning.fromPartial(e)) || [];
     return message;
   },
 };
