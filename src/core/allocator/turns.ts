@@ -17,7 +17,7 @@ import type { Resources } from "../model/resources/resources.ts";
 import type { AgentLedger } from "./agent-ledger.ts";
 import type { Client } from "./share-tree.ts";
 
-/** Several parts of an agent can be on offer at once. Forgetting a decline only restores the plain order of shares. */
+/** Several parts of an agent can be on offer at the same time. Forgetting a decline only restores the plain order of shares. */
 const MAX_DECLINES = 8;
 
 interface Decline {
