@@ -51,6 +51,7 @@ const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choi
     1,
     ({ world }) => world.agents.filter(({ isReachable }) => isReachable).forEach((agent) => (world.switchOff(agent), world.switchOn(agent))),
   ],
+  "swap the hosts": [3, ({ world }) => swapHosts(world)],
   "drain a copy": [2, ({ world }, choice) => drain(world, copyOf(world, choice))],
   "drain the writer": [1, ({ world }) => drain(world, writerOf(world))],
   "end the drains": [2, ({ world }) => endDrains(world)],
@@ -84,9 +85,11 @@ export function storyOf(seed: number): Story {
   const below = (limit: number): number => Math.floor(random.uniform() * limit);
   const step = (action: string, seconds: number = WAITS[below(WAITS.length)]!): Step => [action, below(20), seconds];
   const some = (count: number): Step[] =>
-    Array.from({ length: count }, () => WEIGHTED[below(WEIGHTED.length)]!).flatMap((action) =>
-      action.endsWith("off the writer") && below(3) > 0 ? [step(action, 1), step("recover")] : [step(action)],
-    );
+    Array.from({ length: count }, () => WEIGHTED[below(WEIGHTED.length)]!).flatMap((action) => {
+      if (action.endsWith("off the writer") && below(3) > 0) return [step(action, 1), step("recover")];
+      // After this wait, a copy that is away has a stand-in.
+      return [action.endsWith(" a copy") && below(2) === 0 ? step(action, 45) : step(action)];
+    });
   const restore = (): Step[] => [step("back up etcd", 0), ...some(1 + below(5)), step("restore etcd"), ...some(below(5))];
   const restores = [0, 1, 1, 1, 1, 1, 1, 2][below(8)]!;
   const steps = restores === 0 ? some(5 + below(9)) : [...some(below(4)), ...Array.from({ length: restores }, restore).flat()];
@@ -171,6 +174,14 @@ function restoreEtcd({ world, restore }: Scene): void {
   restore();
   // An index of which the backup knows no data gets empty volumes (I65).
   world.mayChangeLineage ||= world.recorded?.set === undefined;
+}
+
+/** The hosts in contact lose power, and the others return. */
+function swapHosts(world: World): void {
+  const away = world.agents.filter(({ isReachable }) => !isReachable);
+  if (away.length === 0) return;
+  for (const agent of world.agents) if (agent.isReachable) world.switchOff(agent);
+  for (const agent of away) world.switchOn(agent);
 }
 
 function drain(world: World, agent): void {
