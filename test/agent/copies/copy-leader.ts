@@ -5,7 +5,7 @@ import type { CopyInstruction, CopyReport, SetAddress } from "../../../src/core/
 import { INSTANCE_LABEL } from "../../../src/core/model/labels.ts";
 import { OWNER_LABEL } from "../../../src/core/model/task-owner.ts";
 import { stateName } from "../../../src/core/model/task-state.ts";
-import type { AgentMessage, TaskUpdate } from "../../../src/wire/gen/mesarch/v1/agents.ts";
+import type { AgentMessage, ExecutorMessage, FrameworkMessage, TaskUpdate } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { OperationRecord } from "../../../src/wire/gen/mesarch/v1/operations.ts";
 import type { RunGrant } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { FrameworkInfo, type Offer_Operation, type Resource, TaskInfo, type TaskStatus } from "../../../src/wire/gen/mesos/v1/mesos.ts";
@@ -51,6 +51,8 @@ export class CopyLeader {
   /** Who acknowledges updates. With "nobody" they are not received either. */
   receiver: "framework" | "master" | "nobody" = "framework";
   readonly tasks = new Map<string, LaunchedTask>();
+  /** What the agent has sent to the framework, apart from statuses. */
+  readonly messages: FrameworkMessage[] = [];
   volumes: Resource[] = [];
   #send: (order: Order) => void = () => {};
   #version = 0;
@@ -72,6 +74,11 @@ export class CopyLeader {
   receive({ body }: AgentMessage): void {
     if (body?.$case === "report") this.#send({ $case: "confirm", value: { agentId: this.agentId, term: 0 } });
     if (body?.$case === "update") this.#update(body.value);
+    if (body?.$case === "frameworkMessage") this.messages.push(body.value);
+  }
+
+  message(value: ExecutorMessage): void {
+    this.#send({ $case: "executorMessage", value });
   }
 
   /** Ends an outage. */

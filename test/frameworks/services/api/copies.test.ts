@@ -2,7 +2,7 @@
 import test from "ava";
 import { handleRequest } from "../../../../src/frameworks/services/assembly/endpoints.ts";
 import { apply } from "../../../../src/frameworks/services/machine/commands/apply.ts";
-import { move, recover } from "../../../../src/frameworks/services/machine/commands/copy-commands.ts";
+import { move, purgeCopy, recover } from "../../../../src/frameworks/services/machine/commands/copy-commands.ts";
 import { MesarchError } from "../../../../src/sdk/index.ts";
 import { CopyCluster, SECOND, VOLUME } from "../machine/volumes/copies/copy-cluster.ts";
 import { clientOf, idle, userOf } from "./in-process.ts";
@@ -18,7 +18,7 @@ function start(fields: object = {}) {
     async (...args) =>
       cluster.command((state) => command(state, ...args));
   const machine = { read: (view) => cluster.command(view) };
-  const services = { queries, machine, apply: shell(apply), move: shell(move), recover: shell(recover) };
+  const services = { queries, machine, apply: shell(apply), move: shell(move), recover: shell(recover), purgeCopy: shell(purgeCopy) };
   const context = { services, names: { checkFree: () => {}, warningsOf: () => [] }, signal: new AbortController().signal };
   return { cluster, queries, context, call: clientOf(context) };
 }
@@ -41,6 +41,21 @@ test("viewers see copies, and only a caller that may change the service moves or
   cluster.run(20 * SECOND);
   t.like(await call("POST /mesarch/v1/move/web?index=0&requestId=r1", undefined, "alice"), { id: "r1", stage: "done" });
   t.is(cluster.view().host, started.toHost);
+});
+
+test("only a caller that may change the service purges an extra copy", async (t) => {
+  const { cluster, call } = start({ durability: { everySeconds: 600 } });
+  const away = cluster.copyHost;
+  cluster.powerOff(away);
+  cluster.run(660 * SECOND);
+  const purgeAs = (principal: string) => call(`DELETE /mesarch/v1/copies/web?index=0&host=${away.id}`, undefined, principal);
+  const refusals = await Promise.all(["bob", "viewer", "operator"].map(purgeAs));
+  t.deepEqual([refusals.map(({ code }) => code), cluster.view().copies.length], [["not_found", "refused", "refused"], 2]);
+  await purgeAs("alice");
+  t.deepEqual(
+    cluster.view().copies.map(({ host }) => host),
+    ["agent2"],
+  );
 });
 
 test("the health report has only the volumes that the caller may view", async (t) => {
