@@ -8,6 +8,7 @@ import { type ComposePort, describePort } from "./ports.ts";
 
 /** The default ports of SSH and of the cluster's daemons. */
 const CLUSTER_PORTS: readonly number[] = [22, 53, 80, 443, 2379, 2380, 4400, 5050, 5051, 6050, 6051, 8053, 8080, 8089];
+const FIRST_UNPRIVILEGED_PORT = 1_024;
 
 /** `definitions` are those of `drafts`. The routes of all services must be known, because the ingress has their ports on its hosts. */
 export function withLoopbackPorts(drafts: readonly Draft[], definitions: readonly Json[]): Json[] {
@@ -35,7 +36,9 @@ function loopbackPortsOf({ name, project, notes }: Draft, targets: readonly Draf
       const address = hostIp || "127.0.0.1";
       for (let offset = 0; offset < count; offset++) {
         const port = { ...(address !== "127.0.0.1" && { address }), port: published + offset, service, targetPort: target + offset };
-        ports.set(`${address} ${port.port}`, port);
+        // A tenant's relay cannot bind a privileged port, which an agent of release 0.5.0 accepts only if the port is optional.
+        const isOptional = hostIp === "" && port.port < FIRST_UNPRIVILEGED_PORT;
+        ports.set(`${address} ${port.port}`, isOptional ? { ...port, optional: true } : port);
       }
       notes.push(`loopback: on its host, port ${describePort({ ...entry, target: published })} leads every program to ${service}`);
     }

@@ -79,3 +79,8 @@ test("a service on the host's network gets the others' published ports on loopba
   const open = "network_mode: host, x-mesarch: { loopbackPorts: [{ address: 0.0.0.0, port: 1, service: db }] }";
   t.throws(() => translate(project(open)), { message: /is not a loopback address/ });
 });
+
+test("a privileged loopback port is optional, so that agents of release 0.5.0 start the service", (t) => {
+  const { apps } = published('"81:80"', "  proxy: { image: a, network_mode: host }\n", { publishes: false });
+  t.like(apps.proxy.loopbackPorts, [{ port: 81, optional: true }]);
+});

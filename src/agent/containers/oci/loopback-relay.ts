@@ -17,8 +17,9 @@ const RETRY_MS = 5_000;
 /**
  * It writes to descriptor 3 why the container must not start, closes that when it listens, and exits when its input ends.
  * Several containers of a group may have the same port on one host. The relay that binds an abstract socket with the port's name serves
- * all of them. The others stay connected to that socket, and try again when it closes. A second abstract socket, whose name lacks the
- * target, marks the port as relayed. So a relay for another target refuses to start, even if the port is optional.
+ * all of them. The others stay connected to that socket, and try again when it closes. Two more abstract sockets mark the port as
+ * relayed, and for which project. A relay of another project refuses to start, even if the port is optional. One of the same project
+ * waits, because the port's target changes in an update. A port that cannot be bound for another reason never prevents the start.
  */
 const RELAY = `
   const { ports, nameservers, user, isRestricted } = JSON.parse(process.argv[1]);
@@ -47,6 +48,9 @@ const RELAY = `
   }
   const reset = (socket) => (socket.destroyed || socket.writableEnded ? socket.destroy() : socket.resetAndDestroy());
   const listen = (server, options) => events.once(server.on("error", ignore).listen(options), "listening").then(ignore, (error) => error);
+  const isBound = (path) => new Promise((resolve) => {
+    const socket = net.connect(path, () => { socket.destroy(); resolve(true); }).on("error", () => resolve(false));
+  });
 
   async function open(entry) {
     const { address, port, name, targetPort } = entry;
@@ -60,19 +64,24 @@ const RELAY = `
     }
     const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (client) => forward(client, entry));
     server.maxConnections = ${MAX_CONNECTIONS};
-    const mark = net.createServer((socket) => socket.destroy());
-    const isRelayed = Boolean(await listen(mark, { path: "\\0mesarch-relayed-" + address + "-" + port }));
+    const markPath = "\\0mesarch-relayed-" + address + "-" + port;
+    const projectPath = "\\0mesarch-project-" + crypto.hash("sha256", [address, port, ...name.split(".").slice(1)].join());
+    const [mark, projectMark] = [0, 1].map(() => net.createServer((socket) => socket.destroy()));
+    const isRelayed = Boolean(await listen(mark, { path: markPath }));
     const error = isRelayed || (await listen(server, { host: address, port }));
-    if (!error) return;
+    if (!error) return void (await listen(projectMark, { path: projectPath }));
     mark.close();
     claim.close();
     for (const socket of standbys) socket.destroy();
     setTimeout(open, ${RETRY_MS}, entry);
-    const otherwise = error.code === "EADDRINUSE" ? "another program on this host has it" : error.code;
-    const reason = isRelayed ? "it leads to another service on this host" : otherwise;
     const remedy = "Choose another port, or connect to the service by its name";
-    const message = util.format("port %d of %s cannot lead to %s: %s. %s", port, address, name.split(".")[0], reason, remedy);
-    return { message, isFatal: isRelayed || !entry.optional };
+    const problem = (reason, isFatal) => {
+      return { message: util.format("port %d of %s cannot lead to %s: %s. %s", port, address, name.split(".")[0], reason, remedy), isFatal };
+    };
+    if (isRelayed && (await isBound(projectPath))) return problem("it has another target until an instance of this project stops", false);
+    if (isRelayed) return problem("it leads to another project on this host", true);
+    if (error.code === "EADDRINUSE") return problem("another program on this host has it", !entry.optional);
+    return problem(error.code, false);
   }
 
   Promise.all(ports.map(open)).then((problems) => {

@@ -20,9 +20,9 @@ const test = ava.serial.skipIf(Root.missing);
 const LOOPBACK = "127.0.0.1";
 const NOBODY = { uid: 65_534, gid: 65_534, groups: [] };
 
-function relayOf(ports: unknown, nameserver = LOOPBACK, container = {}) {
+function relayOf(ports: unknown, nameserver = LOOPBACK, container = {}, domain = "shop.test") {
   const spec = {
-    environment: { [DNS_SEARCH_VARIABLE]: "shop.test" },
+    environment: { [DNS_SEARCH_VARIABLE]: domain },
     container: { nameFiles: { "resolv.conf": `nameserver ${LOOPBACK}\n` }, ...container },
   };
   const relay = withLoopbackRelay(spec, { labels: { labels: [{ key: LOOPBACK_PORTS_LABEL, value: JSON.stringify(ports) }] } }).container
@@ -83,13 +83,27 @@ test("a port of another program keeps the container from starting, unless it is 
   }
 });
 
-test("a port that leads to another service keeps the container from starting, even if it is optional", async (t) => {
+test("a port that leads to another project keeps the container from starting, even if it is optional", async (t) => {
   const [port] = await freePorts(1);
   const entry = { port, targetPort: await echoServer(t), optional: true };
   t.true((await start(t, relayOf([{ ...entry, service: "first" }]))).hasStarted);
-  const second = await start(t, relayOf([{ ...entry, service: "second" }]));
+  const second = await start(t, relayOf([{ ...entry, service: "second" }], LOOPBACK, {}, "blog.test"));
   t.false(second.hasStarted);
-  t.regex(await second.stop(), /cannot lead to second: it leads to another service/);
+  t.regex(await second.stop(), /cannot lead to second: it leads to another project/);
+});
+
+test("an instance with a new target starts beside the old one of its project, and then takes the port over", async (t) => {
+  const [port] = await freePorts(1);
+  const nameserver = await nameServer(t);
+  const startWith = (targetPort) => start(t, relayOf([{ port, service: "app", targetPort }], nameserver));
+  const [old, next] = [await startWith(port + 1), await startWith(await echoServer(t))];
+  t.deepEqual([old.hasStarted, next.hasStarted], [true, true]);
+  await old.stop();
+  await eventually("the new target", async () => (await exchange(port, "a")) === "a");
+});
+
+test("a port that the relay may not bind does not keep the container from starting", async (t) => {
+  t.true((await start(t, relayOf([{ port: 81, service: "app", targetPort: 80 }]))).hasStarted);
 });
 
 ava("only a container on the host's network gets a relay, and only on loopback", (t) => {

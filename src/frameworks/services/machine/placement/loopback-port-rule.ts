@@ -4,13 +4,13 @@ import type { App } from "../../definitions/app.ts";
 import { parentOf } from "../../definitions/ids.ts";
 import type { State } from "../state.ts";
 
-/** The addresses are ignored, because `localhost` stands for several. The agent's relay refuses a conflict that this rule has missed. */
+/** The agent's relay refuses a conflict that this rule has missed. */
 export function loopbackPortRule(state: State, { id, loopbackPorts = [] }: App, principal: string): PlacementRule {
-  const wanted = new Set(loopbackPorts.map(({ port }) => port));
+  const wanted = new Set(loopbackPorts.map(endpointOf));
   return {
     obstacle(offer) {
       for (const { app, service } of state.instances.byAgent.get(offer.agentId?.value ?? "")) {
-        const taken = app.loopbackPorts?.find(({ port }) => wanted.has(port));
+        const taken = app.loopbackPorts?.find((entry) => wanted.has(endpointOf(entry)));
         if (taken === undefined) continue;
         const isOwnProject = service.record.owner.principal === principal && parentOf(app.id) === parentOf(id);
         if (isOwnProject) continue;
@@ -21,4 +21,9 @@ export function loopbackPortRule(state: State, { id, loopbackPorts = [] }: App, 
     },
     claim: () => ({}),
   };
+}
+
+/** The IPv6 address counts as 127.0.0.1, because `localhost` stands for both. */
+function endpointOf({ address = "127.0.0.1", port }: NonNullable<App["loopbackPorts"]>[number]): string {
+  return `${address.includes(":") ? "127.0.0.1" : address}:${port}`;
 }

@@ -63,3 +63,15 @@ test("a loopback port belongs to one project on each host, and another project w
   cluster.run(2 * MINUTE);
   t.is(cluster.liveTasks("/blog/app").length, 1);
 });
+
+test("projects share a host if their loopback ports have different addresses, unless both are localhost", (t) => {
+  const { cluster, deploy } = start([SMALL]);
+  const addresses = { "/a/app": "127.0.0.2", "/b/app": "127.0.0.3", "/c/app": undefined, "/d/app": "::1", "/e/app": "127.0.0.2" };
+  for (const [id, address] of Object.entries(addresses)) {
+    deploy({ id, cpus: 0.1, container: { docker: { image: "app" } }, loopbackPorts: [{ address, port: 5432, service: "db" }] });
+  }
+  t.deepEqual(
+    Object.keys(addresses).map((id) => cluster.liveTasks(id).length),
+    [1, 1, 1, 0, 0],
+  );
+});
