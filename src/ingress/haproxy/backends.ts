@@ -12,7 +12,7 @@ export function serverOptions(server: string, { isH2c }: PlannedBackend): string
   return `${isLastResort(server) ? "backup" : PASSIVE_CHECK}${isH2c ? " proto h2" : ""}`;
 }
 
-export function* pools({ backends, slotCount, slots, tcpPorts, hasPassthrough }: Plan, settings: IngressSettings): Generator<string> {
+export function* pools({ backends, slotCount, slots, ports, tcpPorts, hasPassthrough }: Plan, settings: IngressSettings): Generator<string> {
   const backend = (name: string): string[] => [
     `backend ${name}`,
     ...Array.from(
@@ -22,7 +22,7 @@ export function* pools({ backends, slotCount, slots, tcpPorts, hasPassthrough }:
   ];
   for (const port of tcpPorts) {
     yield* [
-      frontend(port, settings),
+      frontend(port, ports.size, settings),
       "  mode tcp",
       ...portRules(port),
       tcpShareRules(`str(${tcpBackend(port)})`, settings),

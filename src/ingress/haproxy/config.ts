@@ -8,7 +8,7 @@ import { pools } from "./backends.ts";
 import { SHARES_TABLE } from "./connection-shares.ts";
 import { ownFrontends, secondStep, successor } from "./frontends.ts";
 import { keepAliveSections, PURGE_INTERVAL_MS } from "./keep-alive-config.ts";
-import { maxConnections } from "./max-connections.ts";
+import { maxClients, maxConnections } from "./max-connections.ts";
 import { ACCESS_MAP, CONFIG_FILE, FLAGS_FILE, KEEP_ALIVE_MAP, mapFile } from "./names.ts";
 import { maxFirstSteps } from "./passthrough-config.ts";
 import { PASSWORD_ENGINE, PASSWORD_ENGINE_FILE, PASSWORD_SECTIONS } from "./password-rules.ts";
@@ -32,8 +32,8 @@ export function* configFiles(
   hasTable: boolean,
   readiness: string,
 ): Generator<[string, string]> {
-  // The owners' shares must run out before the HTTPS port's connections do.
-  const limit = plan.hasPassthrough ? Math.floor(USABLE_DESCRIPTORS * maxFirstSteps(plan.ports.size)) : Infinity;
+  // The owners' shares must run out before the clients' connections do.
+  const limit = Math.floor(USABLE_DESCRIPTORS * (plan.hasPassthrough ? maxFirstSteps : maxClients)(plan.ports.size));
   const settings = { ...given, connectionCapacity: Math.min(given.connectionCapacity, limit) };
   for (const name of MAPS) yield [mapFile(name), lines(Array.from(plan.maps[name], ([key, value]) => `${key} ${value}`))];
   yield [KEEP_ALIVE_MAP, lines(Array.from(keepAlive.mapEntries(), ([key, value]) => `${key} ${value}`))];

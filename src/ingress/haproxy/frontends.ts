@@ -3,6 +3,7 @@ import { hostPort } from "../../core/model/host-port.ts";
 import type { Plan } from "../plan.ts";
 import { ALL_ADDRESSES, type IngressSettings, ownPorts } from "../settings.ts";
 import { forwardingRules } from "./forwarding-rules.ts";
+import { clientLimitRules } from "./max-connections.ts";
 import { CERTIFICATE_LIST, FLAGS_FILE, FRONTEND_PREFIX, mapFile, READY, SUCCESSOR } from "./names.ts";
 import { MISDIRECTED_RULE, passthroughRules, TERMINATION_SOCKET } from "./passthrough-config.ts";
 import { respond } from "./responses.ts";
@@ -33,10 +34,11 @@ function listener(port: number, { ip, ipv4OnlyPorts }: IngressSettings, bindOpti
 }
 
 /** The start of a frontend for clients. Its later rules see their addresses as `src`, except for `tcp-request connection`. */
-export function frontend(port: number, settings: IngressSettings, mode: "http" | "tcp" = "tcp", bindOptions = ""): string {
+export function frontend(port: number, portCount: number, settings: IngressSettings, mode: "http" | "tcp" = "tcp", bindOptions = ""): string {
   const { proxyProtocol = [], accessLog } = settings;
   return [
     listener(port, settings, bindOptions),
+    clientLimitRules(portCount),
     ...proxyProtocol.map((range) => `  acl sends_proxy_header src ${range}`),
     ...(proxyProtocol.length === 0 ? [] : ["  tcp-request connection expect-proxy layer4 if sends_proxy_header"]),
     ...(accessLog === undefined ? [] : LOG_RULES[mode]),
@@ -46,7 +48,7 @@ export function frontend(port: number, settings: IngressSettings, mode: "http" |
 export function* ownFrontends(plan: Plan, settings: IngressSettings, hasTable: boolean): Generator<string> {
   const { httpPort, httpsPort, healthPort } = settings;
   const { ports } = plan;
-  if (ports.has(httpPort)) yield* [frontend(httpPort, settings, "http"), ...forwardingRules("http", settings), routingRules(settings, "first")];
+  if (ports.has(httpPort)) yield* [frontend(httpPort, ports.size, settings, "http"), ...forwardingRules("http", settings), routingRules(settings, "first")];
   if (ports.has(httpsPort)) yield* httpsFrontends(plan, settings);
   if (ports.has(healthPort)) yield healthFrontend(plan, settings, hasTable);
 }
@@ -56,10 +58,10 @@ function* httpsFrontends({ hasPassthrough, ports }: Plan, settings: IngressSetti
   const tls = ` ssl crt-list ${CERTIFICATE_LIST} strict-sni alpn h2,http/1.1`;
   const innerBind = `  bind ${TERMINATION_SOCKET} mode 600 accept-proxy${tls}`;
   if (hasPassthrough) {
-    yield* [frontend(httpsPort, settings), passthroughRules(ports.size, settings)];
-    yield* [`\nfrontend https-${httpsPort}`, innerBind, ...(accessLog === undefined ? [] : LOG_RULES.http)];
+    yield* [frontend(httpsPort, ports.size, settings), passthroughRules(ports.size, settings)];
+    yield* [`\nfrontend https-${httpsPort}`, innerBind, clientLimitRules(ports.size), ...(accessLog === undefined ? [] : LOG_RULES.http)];
   } else {
-    yield* [frontend(httpsPort, settings, "http", tls), ...(followsPassthrough === true ? [innerBind] : [])];
+    yield* [frontend(httpsPort, ports.size, settings, "http", tls), ...(followsPassthrough === true ? [innerBind] : [])];
   }
   yield* [...forwardingRules("https", settings), routingRules(settings, "first", hasPassthrough ? [MISDIRECTED_RULE] : [])];
 }

@@ -12,7 +12,7 @@ import { CLOSED } from "../route-maps.ts";
 import type { IngressSettings } from "../settings.ts";
 import { tcpShareRules } from "./connection-shares.ts";
 import { TCP_ADDRESS_RULES } from "./feature-rules.ts";
-import { maxConnections } from "./max-connections.ts";
+import { maxClients } from "./max-connections.ts";
 import { mapFile, TERMINATION } from "./names.ts";
 import { respond } from "./responses.ts";
 
@@ -23,7 +23,7 @@ export const MISDIRECTED_RULE = `${respond(421, "this host needs a connection of
 
 /** A connection that takes the second step counts twice, and would never get it if the first steps had used up HAProxy's limit. */
 export function maxFirstSteps(portCount: number): number {
-  return Math.floor(maxConnections(portCount) / 2);
+  return Math.floor(maxClients(portCount) / 2);
 }
 
 /** For the frontend of the HTTPS port. They choose the site as `routingRules` does. A client without a server name gets the site `*`. */
