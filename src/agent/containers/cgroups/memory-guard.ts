@@ -8,7 +8,7 @@ import type { MemoryClaim } from "../../../core/interfaces/containers.ts";
 import type { Clock } from "../../../util/async/clock.ts";
 import { inTurns } from "../../../util/async/in-turns.ts";
 import type { ControlGroups, OuterMemoryLimit } from "./control-groups.ts";
-import { chooseVictim, isRanked, isShort, mayExceedReservation, type MemorySupply, type MemoryUse, rank } from "./memory-shortage.ts";
+import { chooseVictim, isRanked, isShort, mayExceedReservation, type MemorySupply, type MemoryUse, rank, type RunClaim } from "./memory-shortage.ts";
 
 /** The runs are measured only when the available memory has fallen to this part of its peak, so a host at rest costs nothing. */
 const RANKING_STEP = 0.75;
@@ -57,7 +57,7 @@ export class MemoryGuard {
     const mustRank = availableBytes < RANKING_STEP * this.#peakBytes;
     this.#peakBytes = mustRank ? availableBytes : Math.max(this.#peakBytes, availableBytes);
     if (!mustKill && !mustRank) return;
-    const uses = await this.#measure();
+    const uses = await this.#measure(supplies.some(({ swaps }) => swaps === true));
     if (mustRank && uses.length > 0) {
       this.#hasRanked = true;
       await inTurns(clock, TURN_MS, [...rank(uses, totalBytes)], ([runId, score]) => setOomScore(groups.processesIn(runId), score));
@@ -77,12 +77,13 @@ export class MemoryGuard {
     return true;
   }
 
-  async #measure(): Promise<MemoryUse[]> {
+  async #measure(swaps: boolean): Promise<MemoryUse[]> {
     const { clock, groups } = this.#options;
-    const claims: (MemoryClaim & { readonly runId: string })[] = [];
+    const claims: RunClaim[] = [];
     await inTurns(clock, TURN_MS, [...this.#options.runs()], (runId) => {
       const claim = this.#options.claimOf(runId);
-      if (claim !== undefined && isRanked(claim)) claims.push({ ...claim, runId });
+      const run = claim && { ...claim, runId, swaps };
+      if (run !== undefined && isRanked(run)) claims.push(run);
     });
     if (!this.#hasRanked && !claims.some(mayExceedReservation)) return [];
     const uses: MemoryUse[] = [];

@@ -6,10 +6,17 @@ export interface MemorySupply {
   readonly totalBytes: number;
   /** Includes the caches that the kernel can reclaim, and the swap that runs may use. */
   readonly availableBytes: number;
+  /** The host has swap that runs may use. */
+  readonly swaps?: boolean;
 }
 
-export interface MemoryUse extends MemoryClaim {
+export interface RunClaim extends MemoryClaim {
   readonly runId: string;
+  /** Its limit does not bound its use, because it can swap. */
+  readonly swaps?: boolean;
+}
+
+export interface MemoryUse extends RunClaim {
   readonly usedBytes: number;
 }
 
@@ -24,8 +31,8 @@ export function isShort({ totalBytes, availableBytes }: MemorySupply): boolean {
 }
 
 /** Whether the run's limit, if it has one, lets it use more than its reservation. */
-export function mayExceedReservation({ memoryBytes = Infinity, keptMemoryBytes = DEFAULT_RESERVATION_BYTES }: RunLimits): boolean {
-  return keptMemoryBytes < memoryBytes;
+export function mayExceedReservation({ memoryBytes = Infinity, keptMemoryBytes = DEFAULT_RESERVATION_BYTES, swaps }: RunClaim): boolean {
+  return swaps === true || keptMemoryBytes < memoryBytes;
 }
 
 /** Returns the run that is furthest beyond its reservation, if any is beyond it. */
@@ -57,8 +64,8 @@ export function rank(uses: readonly MemoryUse[], totalBytes: number): Map<string
 }
 
 /** Whether the run's score can differ from 0. */
-export function isRanked(limits: RunLimits): boolean {
-  return limits.isBatch === true || mayExceedReservation(limits);
+export function isRanked(claim: RunClaim): boolean {
+  return claim.isBatch === true || mayExceedReservation(claim);
 }
 
 function excessOf(use: MemoryUse): number {

@@ -71,7 +71,7 @@ function guarded(...uses) {
       usedMemory: (runId) => ((world.measured += 1), world.uses.get(runId).usedBytes),
       processesIn: () => [],
     },
-    hostMemory: () => ({ totalBytes: 9_000, availableBytes: 9_000 }),
+    hostMemory: () => world.host ?? { totalBytes: 9_000, availableBytes: 9_000 },
     runs: () => world.uses.keys(),
     claimOf: (runId) => world.uses.get(runId),
     kill: async (runId) => void world.killed.push(runId),
@@ -98,4 +98,11 @@ test("a lasting shortage ends one run after the other, but none within its reser
     await world.poll();
     t.deepEqual(world.killed, ["farOver", "over"]);
   }
+});
+
+test("a run that fills the swap is the victim, although its limit equals its reservation", async (t) => {
+  const world = guarded(over, { runId: "leak", keptMemoryBytes: 100, memoryBytes: 100, usedBytes: 800 });
+  world.host = hostMemoryOf("MemTotal: 1000 kB\nMemAvailable: 10 kB\nSwapTotal: 500 kB\nSwapFree: 0 kB\n", "", true);
+  await world.poll();
+  t.deepEqual(world.killed, ["leak"]);
 });
