@@ -13,5 +13,5 @@ export function memoryClaimOf(state: AgentState, runId: string): MemoryClaim | u
   const launches = living.flatMap(({ accepted }) => accepted.task ?? []);
   const parameters = launches.flatMap(({ container, executor }) => (container ?? executor?.container)?.docker?.parameters ?? []);
   const limits = group === undefined ? limitsOfAll(launches) : sharedLimitsOf(state, group);
-  return { ...limits, hasOwnOomScore: parameters.some(({ key, value }) => key === "oom-score-adj" && value !== "0") };
+  return { ...limits, group, hasOwnOomScore: parameters.some(({ key, value }) => key === "oom-score-adj" && value !== "0") };
 }

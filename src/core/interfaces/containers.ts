@@ -80,6 +80,8 @@ export interface RunLimits {
 export interface MemoryClaim extends RunLimits {
   /** The task has chosen its `oom_score_adj`, which therefore stays as it is. */
   readonly hasOwnOomScore?: boolean;
+  /** The runs with the same group share these limits. */
+  readonly group?: string | undefined;
 }
 
 /** A command beside those of a run that is running: with its limits, and where there are control groups ended with it. */

@@ -35,6 +35,13 @@ export function mayExceedReservation({ memoryBytes = Infinity, keptMemoryBytes =
   return swaps === true || keptMemoryBytes < memoryBytes;
 }
 
+/** Gives each member of a group the use of the whole group. The largest run comes first, so that it is its group's victim. */
+export function sumByGroup(uses: readonly MemoryUse[]): MemoryUse[] {
+  const totals = new Map<string, number>();
+  for (const { runId, group = runId, usedBytes } of uses) totals.set(group, (totals.get(group) ?? 0) + usedBytes);
+  return uses.toSorted((a, b) => b.usedBytes - a.usedBytes).map((use) => ({ ...use, usedBytes: totals.get(use.group ?? use.runId)! }));
+}
+
 /** Returns the run that is furthest beyond its reservation, if any is beyond it. */
 export function chooseVictim(uses: readonly MemoryUse[]): MemoryUse | undefined {
   return uses.filter((use) => excessOf(use) > 0).toSorted((a, b) => excessOf(b) - excessOf(a))[0];

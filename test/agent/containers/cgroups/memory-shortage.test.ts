@@ -106,3 +106,11 @@ test("a run that fills the swap is the victim, although its limit equals its res
   await world.poll();
   t.deepEqual(world.killed, ["leak"]);
 });
+
+test("the members of a group count together, and the largest one is the victim", async (t) => {
+  const member = (runId, usedBytes) => ({ runId, group: "pod", keptMemoryBytes: 300, usedBytes });
+  const world = guarded(over, member("small", 250), member("large", 290));
+  world.usedBytes = 990;
+  await world.poll();
+  t.deepEqual(world.killed, ["large"]);
+});
