@@ -25,6 +25,8 @@ export interface WritablePath {
   readonly unsentReason?: string;
   /** It has edits that not even `--overwrite` sends. The translation has warned of that. */
   readonly isTooLarge?: boolean;
+  /** Why it cannot be uploaded. It may have edits. */
+  readonly readError?: string;
   /** An earlier release has filled its volume, so `--overwrite` would also replace the files that only a container has changed. */
   readonly hasNoList?: boolean;
 }

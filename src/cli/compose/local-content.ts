@@ -73,7 +73,11 @@ function editedContentOf(use: VolumeUse, stored: StoredVolume, store: StoreConte
   const name = describeKey(key);
   const problems = new Report();
   const [entries, content] = problems.attempt(() => readableTree(use, hiddenPaths(use, store))) ?? [];
-  if (entries === undefined) draft.notes.push(`edits to ${name} are not sent: ${problems.errors[0]!.message}`);
+  if (entries === undefined) {
+    const readError = problems.errors[0]!.message;
+    draft.notes.push(`edits to ${name} are not sent: ${readError}`);
+    writablePaths.push({ name, mounts: [], readError });
+  }
   if (entries?.[0]?.kind !== kind) return unchanged;
   const overwrites = isOverwritten(use);
   const isLarge = mebibytesOf(entries) > MAX_RESENT_MIB;

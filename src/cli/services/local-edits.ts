@@ -46,6 +46,9 @@ export function localEditLines(project: AppliedProject, views: readonly ServiceV
       `warning: the agent of ${id} or the services framework is of an earlier release, which may ignore the owners and modes of local directories, ` +
       `edits to writable ones, and anonymous volumes inside other mounts. Upgrade all hosts, run mesarch service restart ${id}, and apply again.`,
   );
+  for (const { name, readError } of writablePaths) {
+    if (readError !== undefined) lines.push(`warning: any edits to ${name} were left out: ${readError}. Correct that, and apply again`);
+  }
   const unsent = writablePaths.flatMap((path) => {
     const reporting = path.mounts.flatMap(({ service, target }) => {
       const all = views.find(({ id }) => id === `${group.id}/${service}`)?.leftOutEdits;

@@ -1,6 +1,6 @@
 /** Nested mounts, the owners and modes of local files, and edits to writable local paths. */
 import test from "ava";
-import { localEditLines } from "../../../src/cli/services/local-edits.ts";
+import { localEditLines, noteLocalEdits } from "../../../src/cli/services/local-edits.ts";
 import { parseFillUpdates } from "../../../src/core/model/local-mounts.ts";
 import { parametersOf, translate } from "./project.ts";
 
@@ -137,4 +137,16 @@ volumes: { conf: { driver_opts: { type: none, o: bind, device: ${device} } } }`;
   const refusalOf = (device: string): string => t.throws(() => translate(bound(device))).message;
   t.regex(refusalOf("./src"), /write \.\/src in place of this name/);
   t.regex(refusalOf("/mnt/conf"), /Mount the storage on the agents/);
+});
+
+test("--require-edits fails if one file keeps a directory from being sent", async (t) => {
+  const keys = "volumes: [./src:/app]";
+  const deployed = [apply(keys).apps.web];
+  const unreadable = apply(keys, { deployed, stats: { "src/main.js": { isReadable: false } } });
+  for (const project of [unreadable, apply(keys, { deployed }, { ...FILES, "src/.wh.x": "" })]) {
+    const notes = [];
+    const client = { note: (line) => notes.push(line) };
+    await t.throwsAsync(noteLocalEdits(client, { ...project, paths: [], flags: { requireEdits: true } }, false), { code: "conflict" });
+    t.regex(notes.join("\n"), /^warning: any edits to \.\/src were left out: src\/\S+ cannot be [^\n]*$/);
+  }
 });
