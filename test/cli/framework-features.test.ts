@@ -1,6 +1,7 @@
 /** How the command line tells a framework that lacks a feature from a request that is wrong. */
 import test from "ava";
 import { explainMissing, explainWarnings, lacksFeature, requireFields } from "../../src/cli/framework-features.ts";
+import { submit } from "../../src/cli/services/run.ts";
 import { dispatch, json } from "../../src/frameworks/common/routes.ts";
 import { CAPABILITIES } from "../../src/frameworks/services/api/capabilities.ts";
 import { ApiClient, MesarchError, serveApi } from "../../src/sdk/index.ts";
@@ -31,6 +32,7 @@ async function serve(t, routes, features?: readonly string[], active?: string) {
   const api = new ApiClient({ name: "services", operator, timeoutMs: 60_000 });
   return {
     api,
+    operator,
     paths,
     url: server.url,
     read: (feature) => api.call({ path: `/mesarch/v1/${feature}/web` }).catch(explainMissing(api, feature)),
@@ -99,4 +101,21 @@ test("the errors and warnings of a framework that has the field stay as they are
     await t.notThrowsAsync(refuse("routes[0].allow: must be a list", '{"sharedPath": "data"}'));
     t.is((await explain(["apps[0].autoscale: has no effect on a step", "routes[0].sticky: has no effect"], true)).size, 0);
   }
+});
+
+test("service run warns if the framework ignores its request for the service's volumes", async (t) => {
+  const notesOf = async (features, volumes, wantsVolumes = true) => {
+    const routes = {
+      "POST /mesarch/v1/run/*": () => json({ taskId: "task" }, 201),
+      "GET /mesarch/v1/services/*": () => json({ app: { id: "/db", container: { volumes } } }),
+    };
+    const notes = [];
+    const { operator } = await serve(t, routes, features);
+    const client = { operator, config: { timeout: 60_000 }, io: { env: {} }, note: (line) => notes.push(line) };
+    t.is(await submit(client, "db", new URLSearchParams({ volumes: String(wantsVolumes) }), { cmd: "true" }), "task");
+    return notes.join();
+  };
+  const data = [{ containerPath: "data", persistent: { size: 1 } }];
+  t.regex(await notesOf(["openFiles"], data), /^warning: .*earlier release.*does not get the volumes of db/);
+  t.deepEqual([await notesOf(["openFiles"], []), await notesOf(["openFiles"], data, false), await notesOf(CAPABILITIES, data)], ["", "", ""]);
 });
