@@ -33,12 +33,14 @@ export const FIRST_STEP_RULES = `  http-request set-var(txn.backend) str(${SECON
 
 /**
  * gRPC reports an error in headers that end the stream. Between the steps, HTTP/1.1 would add an empty body, which gRPC clients do not
- * accept. With the status 204 it adds none.
+ * accept. With the status 204 it adds none. That status would also drop a real body, so the second step waits for the first byte or the end.
  */
-export const GRPC_ERROR_RULES = {
-  first: "  http-response set-status 200 if { status 204 } { res.fhdr(grpc-status) -m found }",
-  second: "  http-response set-status 204 if { var(txn.h2c) -m found } { status 200 } { res.fhdr(grpc-status) -m found }",
-} as const;
+export function grpcErrorRules(step: "first" | "second", { responseTimeoutMs }: IngressSettings): string {
+  if (step === "first") return "  http-response set-status 200 if { status 204 } { res.fhdr(grpc-status) -m found }";
+  const hasStatus = "{ var(txn.h2c) -m found } { status 200 } { res.fhdr(grpc-status) -m found }";
+  return `  http-response wait-for-body time ${Math.ceil(responseTimeoutMs)} at-least 1 if ${hasStatus}
+  http-response set-status 204 if ${hasStatus} { res.body_len eq 0 }`;
+}
 
 /** For the backends of the second step, to which the first one reports a cancelled request only by closing its connection. */
 export const PASS_ON_CANCELLATION = "  option abortonclose";

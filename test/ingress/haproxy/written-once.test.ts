@@ -125,6 +125,16 @@ test("a gRPC call is not repeated if its instance closes the connection", async 
   t.deepEqual([error.code, calls], [grpc.status.UNAVAILABLE, 1]);
 });
 
+test("a response with a gRPC status in its headers keeps its body", async (t) => {
+  const call = await grpcService(t, (stream) => {
+    stream.resume().respond({ "content-type": "application/grpc", "grpc-status": "0" });
+    stream.end(Buffer.from([0, 0, 0, 0, 1, 0x61]));
+  });
+  const started = call().on("error", () => {});
+  const message = await new Promise((resolve) => started.on("data", resolve).on("end", resolve));
+  t.is(String(message), "a");
+});
+
 test("an instance learns that a gRPC call was cancelled; with HAProxy 2, at its next message", async (t) => {
   const { stdout } = spawnSync(await findHaproxy(process.env.MESARCH_HAPROXY), ["-v"], { encoding: "utf8" });
   let served;
