@@ -48,7 +48,8 @@ export function frontend(port: number, portCount: number, settings: IngressSetti
 export function* ownFrontends(plan: Plan, settings: IngressSettings, hasTable: boolean): Generator<string> {
   const { httpPort, httpsPort, healthPort } = settings;
   const { ports } = plan;
-  if (ports.has(httpPort)) yield* [frontend(httpPort, ports.size, settings, "http"), ...forwardingRules("http", settings), routingRules(settings, "first")];
+  if (ports.has(httpPort))
+    yield* [frontend(httpPort, ports.size, settings, "http"), ...forwardingRules("http", settings), routingRules(settings, "first")];
   if (ports.has(httpsPort)) yield* httpsFrontends(plan, settings);
   if (ports.has(healthPort)) yield healthFrontend(plan, settings, hasTable);
 }

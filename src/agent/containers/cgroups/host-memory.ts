@@ -19,7 +19,11 @@ export function hostMemoryOf(meminfo: string, zfsStats: string, swaps: boolean):
   const bytesOf = (name: string): number => 1024 * lastNumber(meminfo, `${name}:`);
   const swapBytes = swaps ? bytesOf("SwapFree") : 0;
   const cacheBytes = Math.max(0, lastNumber(zfsStats, "size") - lastNumber(zfsStats, "c_min"));
-  return { totalBytes: bytesOf("MemTotal"), availableBytes: bytesOf("MemAvailable") + swapBytes + cacheBytes, swaps: swaps && bytesOf("SwapTotal") > 0 };
+  return {
+    totalBytes: bytesOf("MemTotal"),
+    availableBytes: bytesOf("MemAvailable") + swapBytes + cacheBytes,
+    swaps: swaps && bytesOf("SwapTotal") > 0,
+  };
 }
 
 /** Returns the last number in the line that starts with `name`, or 0 without such a line. */

@@ -8,7 +8,17 @@ import type { MemoryClaim } from "../../../core/interfaces/containers.ts";
 import type { Clock } from "../../../util/async/clock.ts";
 import { inTurns } from "../../../util/async/in-turns.ts";
 import type { ControlGroups, OuterMemoryLimit } from "./control-groups.ts";
-import { chooseVictim, isRanked, isShort, mayExceedReservation, type MemorySupply, type MemoryUse, rank, type RunClaim, sumByGroup } from "./memory-shortage.ts";
+import {
+  chooseVictim,
+  isRanked,
+  isShort,
+  mayExceedReservation,
+  type MemorySupply,
+  type MemoryUse,
+  rank,
+  type RunClaim,
+  sumByGroup,
+} from "./memory-shortage.ts";
 
 /** The runs are measured only when the available memory has fallen to this part of its peak, so a host at rest costs nothing. */
 const RANKING_STEP = 0.75;
