@@ -50,7 +50,10 @@ export class Allocator {
     for (const client of this.#state.clients.of(frameworkId)) if (!roles.has(client.role)) this.#unsubscribe(client);
     for (const role of roles) {
       const client = this.#state.clients.ensure(frameworkId, role);
-      if (client.suppressed && !suppressed.has(role)) this.#state.filters.clear(client);
+      if (client.suppressed && !suppressed.has(role)) {
+        this.#state.filters.clear(client);
+        this.#state.turns.resumed(client);
+      }
       const others = this.#wish(client, framework);
       this.#state.clients.subscribe(client, suppressed.has(role));
       if (others && client.wantsOffers) this.#state.clients.refresh(client);
@@ -80,6 +83,7 @@ export class Allocator {
     for (const role of roles) {
       const client = this.#state.clients.find(frameworkId, role);
       if (!client?.subscribed) continue;
+      if (client.suppressed) this.#state.turns.resumed(client);
       this.#state.filters.clear(client);
       this.#state.clients.subscribe(client, false);
       this.#state.clients.refresh(client);
@@ -229,7 +233,7 @@ export class Allocator {
     const duration = refusalMs(filterSeconds);
     if (duration > 0 && client.subscribed) {
       this.#state.filters.add(client, agent, resources, now + duration);
-      this.#state.turns.declined(client, agent, resources);
+      this.#state.turns.declined(client, agent, resources, now);
     }
     this.#state.uncount(agent, client, resources);
   }

@@ -20,6 +20,8 @@ const VISIT_COST = 4;
 /** Skipping a role, and reducing an offer to what quota allows. */
 const SKIP_COST = 0.25;
 const CHOP_COST = 2;
+/** Comparing an offer with one earlier decline. */
+const DECLINE_COST = 1;
 /** Comparisons of offer constraints that cost as much as one client. */
 const COMPARISONS = 4;
 
@@ -48,6 +50,7 @@ export class OfferSearch {
       this.#budget -= REFUSAL_COST;
     }
     this.#state.filters.clearSome();
+    this.#state.turns.expire(now);
     const out: Allocation[] = [];
     this.#state.quota.refresh();
     this.#pass ??= this.#begin();
@@ -193,7 +196,8 @@ export class OfferSearch {
   #takesTurn(client: Client, visit: AgentVisit, resources: Resources): boolean {
     if (!visit.isFirstAttempt) return true;
     if (visit.isBlocked) return false;
-    const { turn, hasDeclined } = this.#state.turns.last(client, visit.agent, resources);
+    const { turn, hasDeclined, comparisons } = this.#state.turns.last(client, visit.agent, resources);
+    this.#budget -= comparisons * DECLINE_COST;
     if (hasDeclined) visit.passedOverTurn ??= turn;
     if (visit.passedOverTurn === undefined || turn < visit.passedOverTurn) return true;
     visit.isBlocked = !hasDeclined;

@@ -1,5 +1,5 @@
 import test from "ava";
-import { cluster, framework, resources } from "./scenario.ts";
+import { cluster, decline, framework, resources } from "./scenario.ts";
 
 const IDLE = Array.from({ length: 8 }, (_, index) => `idle-${index}`);
 
@@ -125,6 +125,71 @@ test("10.2: a framework that has declined only less keeps its place", (t) => {
   race.allocator.addFramework("greedy", framework());
   race.allocator.release("greedy", "*", "a1", resources("cpus:2"));
   t.is(race.allocator.allocate(race.now)[0].frameworkId, "large");
+});
+
+/** The framework `small` has declined the agent at the time 0, and `large`, which has the larger share, has not been offered it yet. */
+function afterDecline(seconds) {
+  const allocator = cluster("cpus:8");
+  allocator.charge("large", "*", "a1", resources("cpus:1"));
+  allocator.addFramework("small", framework());
+  decline(allocator, allocator.allocate(0), 0, seconds);
+  allocator.addFramework("large", framework());
+  return allocator;
+}
+
+test("10.2: a decline counts for five to ten minutes, however long its filter was", (t) => {
+  for (const seconds of [5, 86_400]) {
+    const firstAt = (now) => {
+      const allocator = afterDecline(seconds);
+      allocator.revive("small", ["*"]);
+      return allocator.allocate(now)[0].frameworkId;
+    };
+    t.deepEqual([299_000, 599_000, 600_000, 7_200_000].map(firstAt), ["large", "large", "small", "small"]);
+  }
+});
+
+test("10.2: a decline ends although the framework keeps declining less", (t) => {
+  const allocator = afterDecline();
+  allocator.suppress("large", ["*"]);
+  allocator.charge("large", "*", "a1", resources("cpus:4"));
+  decline(allocator, allocator.allocate(400_000), 400_000);
+  allocator.release("large", "*", "a1", resources("cpus:4"));
+  allocator.revive("large", ["*"]);
+  t.is(allocator.allocate(600_000)[0].frameworkId, "small");
+});
+
+test("10.2: a framework that has suppressed its offers returns with the place of its share", (t) => {
+  for (const resume of [(allocator) => allocator.revive("small", ["*"]), (allocator) => allocator.updateFramework("small", framework())]) {
+    const allocator = afterDecline();
+    allocator.suppress("small", ["*"]);
+    resume(allocator);
+    t.is(allocator.allocate(1_000)[0].frameworkId, "small");
+  }
+});
+
+test("10.2: idle frameworks that keep suppressing and reviving starve no other", (t) => {
+  const race = new Race("cpus:8");
+  race.busy("waiting");
+  const toggle = () => {
+    for (const id of IDLE) {
+      race.allocator.suppress(id, ["*"]);
+      race.allocator.revive(id, ["*"]);
+    }
+  };
+  t.true(race.secondsToLaunch({ waiting: "cpus:1" }, toggle) <= 20);
+});
+
+test("10.2: comparing an offer with earlier declines counts toward the budget of a call", (t) => {
+  const offersInOneCall = (declinedCpus) => {
+    const allocator = cluster(...Array(100).fill("cpus:36"));
+    allocator.addFramework("idle", framework());
+    for (const { agentId } of allocator.allocate(0)) {
+      for (const cpus of declinedCpus) allocator.returnOffer("idle", "*", agentId, resources(`cpus:${cpus}`), 5, 0);
+    }
+    allocator.revive("idle", ["*"]);
+    return allocator.allocate(0, 2_000).length;
+  };
+  t.true(offersInOneCall([8, 7, 6, 5, 4, 3, 2, 1]) < offersInOneCall([20, 16]));
 });
 
 test("the explanation distinguishes an agent that is offered to another framework from a full one", (t) => {
