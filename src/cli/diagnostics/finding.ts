@@ -26,6 +26,7 @@ export type Check =
   | "services"
   | "jobs"
   | "cluster"
+  | "clients"
   | "masters"
   | "agents"
   | "network"
@@ -66,8 +67,8 @@ const OPTIONAL_CHECKS: readonly Check[] = [
   "backups",
   "etcd-upgrade",
 ];
-/** Scripts use the exit code to judge a host, so one tenant's failing workload must not change it. */
-const WORKLOAD_CHECKS: readonly Check[] = ["services", "jobs"];
+/** Scripts use the exit code to judge a host, so neither one tenant's failing workload nor an unauthenticated client may change it. */
+const WORKLOAD_CHECKS: readonly Check[] = ["services", "jobs", "clients"];
 
 export function affectsExitCode({ check, status }: Finding): boolean {
   if (WORKLOAD_CHECKS.includes(check)) return false;

@@ -4,6 +4,7 @@ import type { ProblemList } from "../../core/model/problems/workloads.ts";
 import { type Check, type Finding, warning } from "./finding.ts";
 
 export function clusterFinding(problem: Problem): Finding {
+  if (problem.kind === "cluster" && problem.subject === "libmesos") return findingOf(problem, "clients");
   return findingOf(problem, problem.kind === "host" ? "agents" : problem.kind === "disk" ? "disk-space" : "cluster");
 }
 

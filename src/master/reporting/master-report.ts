@@ -6,7 +6,7 @@ import { epochText } from "../../util/base/epoch.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Caller } from "../../core/model/caller.ts";
 import { fillingDisks } from "../../core/model/disk-space.ts";
-import { clusterProblems, describeFailingBackups, measuredProblems } from "../../core/model/problems/cluster.ts";
+import { clusterProblems, describeFailingBackups, isUnauthenticated, measuredProblems } from "../../core/model/problems/cluster.ts";
 import { nextStep, type Problem } from "../../core/model/problems/problem.ts";
 import { describeExportFailure } from "../../core/model/problems/telemetry.ts";
 import { withDisks } from "../../core/views/faults.ts";
@@ -213,8 +213,7 @@ export class MasterReport {
     if (answer?.$case !== "status") return response;
     const status = this.#completeStatus(answer.value);
     // A deploy token may ask for the status, but may not view hosts and their disks.
-    const value =
-      caller.project === undefined ? status : { ...status, faults: undefined, warnings: status.faults!.warnings.map(({ message }) => message) };
+    const value = caller.project === undefined ? status : { ...status, faults: undefined, warnings: messagesOf(status.faults!.warnings) };
     return { ...response, answer: { $case: "status", value } };
   }
 
@@ -253,7 +252,7 @@ export class MasterReport {
     status.faults = this.#completeFaults(given.faults!, status.missingMasters);
     const measured = measuredProblems(status).map((problem) => ({ message: problem.cause, remedy: nextStep(problem), kind: problem.kind }));
     const warnings = [...status.faults.warnings, ...measured];
-    status.warnings = warnings.map(({ message }) => message);
+    status.warnings = messagesOf(warnings);
     if (status.overview !== undefined) {
       warnings.push(...warningsOf("open", [status.open]), ...warningsOf("anyIssuer", [status.jwtWarning]));
       status.overview = { ...status.overview, warnings, etcd: this.#options.etcdMembers?.() ?? [] };
@@ -373,4 +372,9 @@ function warningsOf(kind: WarningKind, messages: readonly (string | undefined)[]
 
 function textOf(http: Address | undefined): string | undefined {
   return http && httpText(http);
+}
+
+/** For `Status.warnings`, which decides the exit code of `mesarch status` in every release. */
+function messagesOf(warnings: readonly Warning[]): string[] {
+  return warnings.filter((each) => !isUnauthenticated(each)).map(({ message }) => message);
 }

@@ -55,6 +55,11 @@ export function isAboutSecurity({ kind }: Pick<Warning, "kind">): boolean {
   return SECURITY_WARNINGS.has(kind);
 }
 
+/** Any peer can cause such a warning without authenticating. So it is listed, but causes no notification, alert or exit code. */
+export function isUnauthenticated({ kind }: Pick<Warning, "kind">): boolean {
+  return kind === "libprocess";
+}
+
 /** The problems that follow from measurements. The master adds them to `Status.warnings`, which earlier clients show. */
 export function measuredProblems(status: StatusFacts): Problem[] {
   const { faults, missingMasters: missing } = status;
@@ -172,5 +177,5 @@ function warningProblem({ kind = "other", message, remedy }: Warning, leader: st
     kind === "masterCertificate"
       ? { kind: "certificate", subject: `master ${leader}`, severity: "warning", title: `A certificate of master ${leader} expires` }
       : (WARNING_RULES[kind] ?? { kind: "cluster", subject: kind, severity: "warning", title: "The masters report a warning" });
-  return { ...rule, cause: message, remedy, commands: [] };
+  return { ...rule, cause: message, remedy, commands: [], ...(isUnauthenticated({ kind }) && { isExpected: true }) };
 }

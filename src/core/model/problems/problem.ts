@@ -62,7 +62,10 @@ export interface Problem {
   readonly failedTaskId?: string | undefined;
   /** If this changes, it is a new problem of the same kind and subject. */
   readonly occurrence?: string | undefined;
-  /** It follows from a command of the owner, such as a move or a rollout. It is listed, but raises neither a notification nor an alert. */
+  /**
+   * It follows from a command of the owner, such as a move or a rollout, or any unauthenticated peer can cause it. It is listed, but raises
+   * neither a notification nor an alert.
+   */
   readonly isExpected?: true | undefined;
 }
 

@@ -1,6 +1,10 @@
 import test from "ava";
+import { affectsExitCode } from "../../../../src/cli/diagnostics/finding.ts";
+import { clusterFinding } from "../../../../src/cli/diagnostics/problem-findings.ts";
+import { libprocessWarning, sharedPathWarning } from "../../../../src/core/model/client-warnings.ts";
 import { clusterProblems } from "../../../../src/core/model/problems/cluster.ts";
-import { command } from "../../../../src/core/model/problems/problem.ts";
+import { command, problemSeries } from "../../../../src/core/model/problems/problem.ts";
+import { Findings } from "../../../../src/frameworks/services/features/notifications/alerts/problem.ts";
 import { Scenario } from "../../master/kit/scenario.ts";
 import { confirmedAgent } from "../../master/kit/scenes.ts";
 import { disk, leaderReport, member } from "./scenes.ts";
@@ -42,6 +46,28 @@ test("an etcd member is listed when it has been down for ten seconds, and as par
   const [master, ...others] = listed(10_000, {});
   t.regex(master.cause, /master at 10.0.0.2 is missing.*etcd member on its host is down/);
   t.deepEqual(others, []);
+});
+
+test("a program that uses libmesos is listed, but causes no notification, alert or exit code, because it is not authenticated", (t) => {
+  const effectsOf = (warning) => {
+    const s = new Scenario();
+    confirmedAgent(s, "h1");
+    const { status } = leaderReport(s, { clientWarnings: () => [warning] });
+    const problems = clusterProblems(status());
+    t.like(problems, { length: 1, 0: { cause: warning.message } });
+    const findings = new Findings();
+    findings.addListed(problems[0]);
+    return {
+      notifications: findings.problems.size,
+      series: problemSeries(problems).length,
+      status: status().warnings.length,
+      statusWithToken: status(false, { principal: "", project: "shop" }).warnings.length,
+      doctor: problems.map(clusterFinding).filter(affectsExitCode).length,
+    };
+  };
+  const each = (count) => ({ notifications: count, series: count, status: count, statusWithToken: count, doctor: count });
+  t.deepEqual(effectsOf(libprocessWarning("a framework", "192.0.2.1:41234")), each(0));
+  t.deepEqual(effectsOf(sharedPathWarning("/mesos")), each(1));
 });
 
 test("the status of an earlier release gives each of its warnings once, and counts the lost hosts", (t) => {
