@@ -7,23 +7,24 @@ const [ENDPOINT, PROTOCOL] = [`${PREFIX}ENDPOINT`, `${PREFIX}PROTOCOL`];
 const SIGNALS = ["TRACES", "METRICS", "LOGS"];
 
 /**
- * `own` is the whole environment from the task's definition, its image and its environment files. Each of its variables wins. An
- * inherited variable is also left out if it would defeat one of them:
+ * `own` is the whole environment from the task's definition, its image and its environment files. Each of its variables wins,
+ * unless it is empty, which OpenTelemetry treats as unset. An inherited variable is also left out if it would defeat one of them:
  *
  * - An SDK prefers the variable of one signal to the general one, so the agent's `…_TRACES_ENDPOINT` would override the task's `…_ENDPOINT`.
  * - The agent's protocol describes the agent's collector, so it must not apply to an endpoint of the task.
  */
 export function withInheritedTelemetry(own: Variables, inherited: Variables | undefined): Variables {
   if (inherited === undefined) return own;
+  const isOwn = (name: string): boolean => (own[name] ?? "").trim() !== "";
   const kept = new Map(Object.entries(inherited));
-  const ownSignals = SIGNALS.filter((signal) => ENDPOINT in own || `${PREFIX}${signal}_ENDPOINT` in own);
+  const ownSignals = SIGNALS.filter((signal) => isOwn(ENDPOINT) || isOwn(`${PREFIX}${signal}_ENDPOINT`));
   if (ownSignals.length > 0) kept.delete(PROTOCOL);
   for (const signal of SIGNALS) {
     const [endpoint, protocol] = [`${PREFIX}${signal}_ENDPOINT`, `${PREFIX}${signal}_PROTOCOL`];
     const inheritedProtocol = inherited[protocol] ?? inherited[PROTOCOL];
     if (ownSignals.includes(signal)) kept.delete(endpoint);
-    if (ownSignals.includes(signal) || PROTOCOL in own) kept.delete(protocol);
+    if (ownSignals.includes(signal) || isOwn(PROTOCOL)) kept.delete(protocol);
     else if (ownSignals.length > 0 && inheritedProtocol !== undefined) kept.set(protocol, inheritedProtocol);
   }
-  return { ...Object.fromEntries(kept), ...own };
+  return { ...own, ...Object.fromEntries(kept.entries().filter(([name]) => !isOwn(name))) };
 }

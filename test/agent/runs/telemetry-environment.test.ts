@@ -74,3 +74,10 @@ test("a task's own endpoint is neither overridden by the agent's endpoint of one
     LOGS_PROTOCOL: "grpc",
   });
 });
+
+test("an empty variable of a task counts as unset", (t) => {
+  const inherited = { ENDPOINT: "agent", PROTOCOL: "grpc", LOGS_PROTOCOL: "http/json" };
+  t.deepEqual(merged({ ENDPOINT: "", PROTOCOL: " " }, inherited), inherited);
+  t.deepEqual(merged({ TRACES_ENDPOINT: "" }, inherited), { ...inherited, TRACES_ENDPOINT: "" });
+  t.deepEqual(withInheritedTelemetry({ OTHER: "" }, {}), { OTHER: "" });
+});
