@@ -148,6 +148,21 @@ test("13.13 nothing that the cluster says obeys a terminal's controls, in any fo
   t.regex(err, /owned/);
 });
 
+test("task list --all omits ended canaries only from tables, and counts them", async (t) => {
+  await using master = await leading();
+  const task = (value, frameworkName) => ({ record: { info: { taskId: { value } } }, frameworkName, finished: true });
+  const tasks = [task("canary-1", "mesarch drill"), task("canary-2", "mesarch drill"), task("web-1", "services")];
+  master.onOperator = () => ({ $case: "tasks", value: Tasks.fromPartial({ tasks }) });
+  const list = async (...flags: string[]) => {
+    const { out, err } = await mesarch(master, "task", "list", "--all", ...flags);
+    return [[...new Set(out.match(/(canary|web)-\d/g))], err];
+  };
+  for (const flag of ["--output=json", "--output=yaml", "--canaries"]) t.deepEqual(await list(flag), [["canary-1", "canary-2", "web-1"], ""]);
+  for (const flag of ["--output=table", "--output=wide"]) {
+    t.deepEqual(await list(flag), [["web-1"], "omitted 2 ended canaries of drills: add --canaries to list them\n"]);
+  }
+});
+
 test("tasks: list, inspect, kill with a grace", async (t) => {
   await using master = await leading();
   const task = { record: { launchId: "l1", frameworkId: "f1", agentId: "S1", info: { name: "web", taskId: { value: "web-1" } } }, shownState: 1, agentAddress: "h:2" };

@@ -31,17 +31,19 @@ export const define: Define = (command, io) => {
   const list = command.command("list").alias("ls").description("list tasks, newest first");
   clientCommand(list, undefined, listOptions)
     .option("-a, --all", "include finished tasks")
-    .option("--canaries", "with --all, also include the ended canaries of drills")
+    .option("--canaries", "with --all, include the ended canaries of drills in the table; JSON and YAML always have them")
     .action((flags: { all?: boolean; canaries?: boolean }) =>
       withClient(
         list,
         io,
         async (client, { limit = 0, ...named }) => {
           const filter = { ...(await taskFilter(client, named)), finished: flags.all ?? false, limit };
-          const { tasks: found, truncated } = flags.all === true && flags.canaries !== true && named.framework === undefined
+          const isTable = client.config.output === "table" || client.config.output === "wide";
+          const { tasks: found, truncated, omitted } = isTable && flags.all === true && flags.canaries !== true && named.framework === undefined
             ? await tasksWithoutEndedCanaries(client.operator, filter)
-            : await client.operator.tasks(filter);
+            : { ...(await client.operator.tasks(filter)), omitted: 0 };
           await client.list(tasks, found.map(taskRow));
+          if (omitted > 0) client.note(`omitted ${omitted} ended ${omitted === 1 ? "canary" : "canaries"} of drills: add --canaries to list them`);
           if (truncated) client.note(`more tasks match than the ${found.length} shown: raise --limit, or filter with --framework or --agent`);
         },
         listOptions,

@@ -8,18 +8,18 @@ import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 const DEFAULT_LIMIT = 1_000;
 const MAX_LIMIT = 10_000;
 
-/** Canaries do not count toward the filter's limit. */
+/** Canaries do not count toward the filter's limit. `omitted` counts those among the tasks that were read. */
 export async function tasksWithoutEndedCanaries(
   operator: Pick<OperatorClient, "tasks">,
   filter: TaskFilter,
-): Promise<{ tasks: TaskView[]; truncated: boolean }> {
+): Promise<{ tasks: TaskView[]; truncated: boolean; omitted: number }> {
   const wanted = filter.limit || DEFAULT_LIMIT;
   for (let limit = wanted; ; limit = Math.max(4 * limit, DEFAULT_LIMIT)) {
     const { tasks, truncated } = await operator.tasks({ ...filter, limit });
     const kept = tasks.filter((task) => !isEndedCanary(task));
     // An answer can also be cut off by its size.
     const isLast = !truncated || kept.length >= wanted || tasks.length < limit || limit >= MAX_LIMIT;
-    if (isLast) return { tasks: kept.slice(0, wanted), truncated: truncated || kept.length > wanted };
+    if (isLast) return { tasks: kept.slice(0, wanted), truncated: truncated || kept.length > wanted, omitted: tasks.length - kept.length };
   }
 }
 
