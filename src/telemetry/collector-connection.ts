@@ -29,6 +29,7 @@ interface Certificates {
 }
 
 const FILE_VARIABLES = ["CERTIFICATE", "CLIENT_CERTIFICATE", "CLIENT_KEY"];
+const STANDARD_PATH = /^(?:\/v1\/(?:traces|metrics|logs))?\/?$/;
 export const RETRY_MS = 5_000;
 
 export class CollectorConnection<Batch> implements BatchExporter<Batch> {
@@ -44,7 +45,7 @@ export class CollectorConnection<Batch> implements BatchExporter<Batch> {
 
   private constructor(options: ConnectionOptions<Batch>, certificates: Certificates, exporter: BatchExporter<Batch>) {
     this.#options = options;
-    this.#endpoint = endpointOf(process.env, options.signal);
+    this.#endpoint = withoutCustomPath(endpointOf(process.env, options.signal));
     this.#paths = certificatePaths(options.signal);
     this.#certificates = certificates;
     this.#exporter = exporter;
@@ -102,6 +103,12 @@ export class CollectorConnection<Batch> implements BatchExporter<Batch> {
     failures.set(signal, this.#certificates.error === undefined ? cause : `${this.#certificates.error}, and ${cause}`);
     if (emptyBatch !== undefined && !this.#isClosed) this.#probe = setTimeout(() => this.export(emptyBatch, () => {}), RETRY_MS).unref();
   }
+}
+
+/** Problems reach the status and notifications, and some collectors take a token in the path. */
+function withoutCustomPath(endpoint: string): string {
+  const [, origin = "", path = ""] = /^((?:[a-z][a-z\d+.-]*:\/\/)?[^/#]*)(.*)/is.exec(endpoint)!;
+  return STANDARD_PATH.test(path) ? endpoint : `${origin}/…`;
 }
 
 function certificatePaths(signal: Signal): string[] {

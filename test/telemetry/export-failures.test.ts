@@ -55,6 +55,16 @@ test.serial("TLS that is sent to a plain port is explained, without the endpoint
   await failsWith(t, telemetry, /^traces: the collector at https:\/\/127.0.0.1:\d+\/ does not use TLS/);
 });
 
+test.serial("a failure shows the endpoint's path only if it is the standard one, because another may hold a token", async (t) => {
+  await using collector = await JsonCollector.start();
+  const origin = collector.url.replace("http://", "https://");
+  for (const [path, shown] of Object.entries({ "/secret/v1/traces": "/…", "/v1/traces": "/v1/traces" })) {
+    const telemetry = await start(t, { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: origin + path });
+    await failsWith(t, telemetry, /does not use TLS/);
+    t.is(telemetry.exportFailure().split(" does not")[0], `traces: the collector at ${origin}${shown}`);
+  }
+});
+
 test.serial("refused credentials over gRPC are explained", async (t) => {
   const headers = { ":status": 200, "content-type": "application/grpc", "grpc-status": "16" };
   const server = createServer().on("stream", (stream) =>
