@@ -252,7 +252,7 @@ test("I70: going back to a snapshot stops an instance without a record before it
 
 for (const host of ["agent0", "agent1"]) {
   test(`21.7: if the backup predates the first copy, the index finds its data on ${host}, and its definition destroys no snapshot`, (t) => {
-    const cluster = CopyCluster.running({ durability: undefined });
+    const cluster = CopyCluster.running({ durability: undefined }, 2);
     const restore = cluster.backUp();
     cluster.define();
     cluster.run(30 * SECOND);

@@ -117,24 +117,22 @@ test("an existing volume gets a copy, and gives it up with its headroom when dur
 
 test("a copy is replaced when its host is gone, and gets a stand-in when it has been away for ten minutes", (t) => {
   const cluster = CopyCluster.running({}, 4);
-  cluster.markGone(cluster.copyHost);
+  const gone = cluster.copyHost;
+  cluster.markGone(gone);
   cluster.run(30 * SECOND);
-  t.like(cluster.view().copies, [{ host: "agent2", state: "current" }]);
   const away = cluster.copyHost;
+  const standIn = cluster.agents.find((agent) => ![cluster.writerHost, gone, away].includes(agent))!;
+  const copies = () => cluster.view().copies.map(({ host, state }) => `${host} ${state}`);
+  t.not(away, gone);
+  t.deepEqual(copies(), [`${away.id} current`]);
   cluster.powerOff(away);
   cluster.run(9 * MINUTE);
-  t.like(cluster.view().copies, [{ host: "agent2", state: "old" }]);
+  t.deepEqual(copies(), [`${away.id} old`]);
   cluster.run(2 * MINUTE);
-  t.deepEqual(
-    cluster.view().copies.map(({ host, state }) => [host, state]),
-    [
-      ["agent3", "current"],
-      ["agent2", "old"],
-    ],
-  );
+  t.deepEqual(copies(), [`${standIn.id} current`, `${away.id} old`]);
   cluster.setReachable(away, true);
   cluster.run(20 * SECOND);
-  t.deepEqual([cluster.copyHost.id, cluster.agents[3]!.total.volumes(), reservedOn(cluster.agents[3]!)], ["agent2", [], {}]);
+  t.deepEqual([copies(), standIn.total.volumes(), reservedOn(standIn)], [[`${away.id} current`], [], {}]);
 });
 
 test("a new copy whose agent is cut off before it reports a snapshot stays until its host returns to a better one", (t) => {

@@ -45,10 +45,10 @@ export const PLANTED_BUGS: readonly SourceBug[] = [
   },
   {
     name: "after a restore, a volume that the backup shows as kept cannot be the writer",
-    file: `${COPIES}/writer-choice.ts`,
-    find: "inventory.setsOf(recorded.set.lineage)",
-    replace: "inventory.setsOf(recorded.set.lineage).filter(({ token }) => state.copies.writers.get(token)?.set.replacedBy === undefined)",
-    breaks: ["I69", "I72"],
+    file: `${COPIES}/restored-sets.ts`,
+    find: "  const needsGeneration =",
+    replace: "  if (state.copies.writers.get(found?.token ?? '')?.set.replacedBy !== undefined) return;\n  const needsGeneration =",
+    breaks: ["I74"],
   },
   {
     name: "after a restore, a switch back does not wait for the inventory",
