@@ -1,7 +1,7 @@
 /** Writes on reused connections. */
 import http from "node:http";
 import ava from "ava";
-import { BUSY_RATE, MAX_WRITE_BYTES } from "../../../src/ingress/haproxy/keep-alive-config.ts";
+import { MAX_WRITE_BYTES } from "../../../src/ingress/haproxy/keep-alive-config.ts";
 import { DELETE_AFTER_MS } from "../../../src/ingress/worker.ts";
 import { eventually } from "../../support/eventually.ts";
 import { IngressTools } from "../../support/host-programs.ts";
@@ -21,11 +21,16 @@ test("small writes reuse connections only while their pool is busy, and after it
   const rig = await openRig(t);
   const web = await recordingInstance(t, "web");
   await rig.apply({ web: service(["*.a.test", "a.test"], web.backend) });
-  const agent = keptAgent(t);
-  await rig.get("a.test", POST);
+  await eventually("a counted write", async () => {
+    await rig.get("a.test", POST);
+    return (await rig.haproxy.control.requestRates(1)).has("slot-0+");
+  });
   t.deepEqual(await rig.ingress.writeCandidates(), []);
+  // A loaded machine cannot send a hundred writes a second, so the test sets the rate.
   const candidates = await eventually("a busy pool", async () => {
-    await Promise.all(Array.from({ length: 2 * BUSY_RATE }, () => rig.get("a.test", { ...POST, agent })));
+    await rig.seemBusy();
+    for (let count = 0; count < 10; count++) await rig.get("a.test", POST);
+    await rig.seemBusy();
     const found = await rig.ingress.writeCandidates();
     return found.length > 0 && found;
   });
