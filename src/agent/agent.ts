@@ -27,21 +27,24 @@ import { IMAGE_LABEL, labelOf } from "../core/model/labels.ts";
 import { instanceOf, isServiceInstance } from "../core/model/task-name.ts";
 import { limits } from "../core/model/limits.ts";
 import type { Checkpoint, Storage } from "../core/interfaces/checkpoint.ts";
-import type { Checks } from "../core/interfaces/checks.ts";
+import type { Checks, ProbeResult } from "../core/interfaces/checks.ts";
 import type { Containers, RunState, RunUsage } from "../core/interfaces/containers.ts";
 import type { CopySource } from "../core/interfaces/copy-transport.ts";
+import type { DiskProbe } from "../core/interfaces/disk-probe.ts";
 import type { Fetcher } from "../core/interfaces/fetcher.ts";
 import type { KnownMasters, MasterDialer } from "../core/interfaces/master-links.ts";
 import type { Sandboxes } from "../core/interfaces/sandboxes.ts";
 import type { TaskVolumes } from "../core/interfaces/task-volumes.ts";
 import type { Volumes } from "../core/interfaces/volumes.ts";
-import type { AgentMessage } from "../wire/gen/mesarch/v1/agents.ts";
+import type { AgentMessage, HostFault } from "../wire/gen/mesarch/v1/agents.ts";
 import type { TaskAccepted } from "../wire/gen/mesarch/v1/checkpoint.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import { runLogFields } from "./reporting/run-log-fields.ts";
 import { Copies, type CopyPorts } from "./copies/copies.ts";
 import { inventoryAnswer } from "./copies/inventory.ts";
 import { Durability } from "./durability.ts";
+import { journalErrorOf, runDespiteStall, volumeRootsOf, writersOf } from "./health/disk-effects.ts";
+import { HostHealth } from "./health/host-health.ts";
 import { MasterLinks } from "./links.ts";
 import { MesosReport, type AgentProcessInfo } from "./reporting/mesos-report.ts";
 import { AgentObserver } from "./reporting/observer.ts";
@@ -98,6 +101,8 @@ export interface AgentPorts {
   readonly certificateDoubt?: (() => string) | undefined;
   /** The disks that this host's daemons use: as last measured, and measured with a blocking call. */
   readonly disks?: { readonly disks: readonly DiskSpace[]; measureNow(): readonly DiskSpace[] } | undefined;
+  /** Default: the agent does not check its disks. */
+  readonly diskProbe?: DiskProbe | undefined;
   /** The agent accepts JWTs without checking their issuer, which the leader reports in its status. */
   readonly acceptsAnyIssuer?: boolean | undefined;
   /** What operators are told of this process by Mesos' API. */
@@ -140,6 +145,7 @@ export class Agent implements Component {
   readonly #links: MasterLinks;
   readonly #copies: Copies | undefined;
   readonly #standbyImages: StandbyImages;
+  readonly #health: HostHealth | undefined;
   #left: AgentLeft | undefined;
 
   /** `masters`: host:port of each. Rejects when the runs of earlier processes cannot be looked at. */
@@ -177,12 +183,18 @@ export class Agent implements Component {
     this.#provisioner = ports.provisioner ?? new Provisioner({ isolation: new Set() });
     const onProblem = (runId: string, what: string, error: unknown): void =>
       telemetry.log.warn(`cannot ${what} a run`, { ...runLogFields(this.state, runId), error });
-    const kill = (runId: string): void => this.#runner.kill(runId, 0);
+    const kill = (runId: string): void => {
+      this.#abortWriter(runId);
+      this.#runner.kill(runId, 0);
+    };
+    const directories = (): string[] => volumeRootsOf(this.state);
+    this.#health = ports.diskProbe && new HostHealth({ probe: ports.diskProbe, directories, clock, onChange: (fault) => this.#faultChanged(fault) });
+    const hasFailedDisk = (): boolean => this.#health?.hasFailedDisk === true;
     const { signal } = this.#scope;
     const onImageProblem = (error: unknown): void => telemetry.log.warn("cannot release the images of a volume's copy", { error });
     const standbyImages = new StandbyImages({ provisioner: this.#provisioner, clock, signal, onProblem: onImageProblem });
     this.#standbyImages = standbyImages;
-    const copies = ports.copies && new Copies({ ...ports.copies, standbyImages, state: this.state, clock, random, log: telemetry.log, signal, deliver, kill });
+    const copies = ports.copies && new Copies({ ...ports.copies, standbyImages, state: this.state, clock, random, log: telemetry.log, signal, deliver, kill, hasFailedDisk });
     this.#copies = copies;
     this.launchVolumes =
       ports.taskVolumes &&
@@ -310,6 +322,7 @@ export class Agent implements Component {
     this.launchVolumes?.begin();
     this.#scope.run(() => this.#serve());
     this.#watchPorts();
+    this.#scope.run(async (signal) => this.#health?.run(signal));
     const { network } = this.#ports;
     if (network) this.#scope.run((signal) => network.run((subnet) => void this.#mailbox.deliver({ kind: "subnetLost", subnet }), signal));
     this.#scope.defer(() => this.#mailbox.close());
@@ -392,6 +405,7 @@ export class Agent implements Component {
   #step(input: Input): void {
     const { clock, onRun } = this.#ports;
     if (input.kind === "runChanged") onRun?.(input.runId, input.state);
+    const { leader } = this.state;
     const step = this.#machine.step(this.#withFullDisk(input), clock.now(), clock.wall());
     for (const write of step.writes) {
       this.#observer.decided(write);
@@ -401,8 +415,30 @@ export class Agent implements Component {
     for (const { task } of step.ended) this.launchVolumes?.taskEnded(task);
     for (const { task } of step.ended) this.#standbyImages.taskEnded(task);
     this.#copies?.stepped(step);
+    if (this.#health?.fault !== undefined && this.state.leader !== leader) this.#reportFault();
+    for (const output of step.outputs) if (output.kind === "kill") this.#abortWriter(output.runId);
     this.#durability.push(step);
     this.#timer.armAt(this.#machine.nextDeadline());
+  }
+
+  #faultChanged(fault: HostFault | undefined): void {
+    const { log } = this.#ports.telemetry;
+    if (fault === undefined) log.info("this host takes new tasks again");
+    else log[fault.isDiskFailed ? "error" : "warn"](`this host takes no new tasks, because ${fault.cause}`);
+    this.#reportFault();
+    for (const { run, ended, killGraceMs } of this.state.tasks.values()) if (!ended && killGraceMs !== undefined) this.#abortWriter(run.id);
+  }
+
+  /** The leader learns of a change before the next ping, and a new leader before the report. */
+  #reportFault(): void {
+    const { leader } = this.state;
+    if (leader !== undefined) this.#do({ kind: "say", link: leader.link, message: { session: leader.session, body: { $case: "pong", value: { sequence: 0 } } } });
+  }
+
+  /** A usual kill needs the journal and the ledger. A writer that is recovered elsewhere must not wait for them (8.17). */
+  #abortWriter(runId: string): void {
+    if (this.#health?.hasFailedDisk !== true) return;
+    for (const writer of writersOf(this.state, runId)) this.#ports.containers.abort?.(writer);
   }
 
   #release(outputs: readonly Output[]): void {
@@ -415,7 +451,8 @@ export class Agent implements Component {
     if (body?.$case !== "pong") return message;
     const [certificateDoubt, { acceptsAnyIssuer }] = [this.#ports.certificateDoubt?.(), this.#ports];
     const telemetryFailure = this.#ports.telemetry.exportFailure();
-    const warnings = { ...(certificateDoubt && { certificateDoubt }), ...(telemetryFailure && { telemetryFailure }) };
+    const fault = this.#health?.fault;
+    const warnings = { ...(fault && { fault }), ...(certificateDoubt && { certificateDoubt }), ...(telemetryFailure && { telemetryFailure }) };
     const value = { ...body.value, ...warnings, ...(acceptsAnyIssuer === true && { acceptsAnyIssuer }) };
     const disks = fillingDisks(this.#ports.disks?.disks ?? []);
     return { ...message, body: { $case: "pong", value: disks.length === 0 ? value : { ...value, fillingDisks: { disks } } } };
@@ -528,7 +565,8 @@ export class Agent implements Component {
     const { agentId } = this.state.identity;
     const variables = { ...mesosVariables(task, this.#settings, agentId), ...noGpuVariables(task, this.#settings) };
     const probe = probeOf(order, this.#ports.sandboxes.path(runIdOf(task)), agentId, networks, this.#settings.ip, group, variables);
-    const finding = await this.#ports.checks.run(probe, timeoutMs, this.#scope.signal);
+    const run = (): Promise<ProbeResult> => this.#ports.checks.run(probe, timeoutMs, this.#scope.signal);
+    const finding = await (this.#health === undefined ? run() : runDespiteStall(run, this.#health, this.#ports.clock));
     if (needsScanBefore(this.state.tasks.get(task.launchId), which, finding)) await this.#scan(task);
     this.#mailbox.deliver({ kind: "checked", launchId: task.launchId, which, finding });
   }
@@ -563,6 +601,7 @@ export class Agent implements Component {
       log.error(`the journal is ${storage}: new tasks are refused, and running tasks continue`, { error });
       void this.#ports.sandboxes.collect();
     }
+    this.#health?.setJournalError(storage === "stalled" ? journalErrorOf(error) : undefined);
     this.#mailbox.deliver({ kind: "storage", storage });
   }
 

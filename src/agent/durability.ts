@@ -13,6 +13,7 @@ import type { Epoch } from "../util/base/epoch.ts";
 import { MesarchError } from "../util/base/errors.ts";
 import { needsNoJournal, isUnfenced, type Output } from "../core/agent/output.ts";
 import type { StepResult, Write } from "../core/agent/step.ts";
+import { isDiskError } from "../core/agent/disk-verdict.ts";
 import { Pipeline } from "../core/pipeline.ts";
 import type { Checkpoint, Storage } from "../core/interfaces/checkpoint.ts";
 import type { JournalRecord } from "../wire/gen/mesarch/v1/checkpoint.ts";
@@ -65,7 +66,7 @@ export class Durability {
     this.#wake?.();
   }
 
-  /** Works until closed. Rejects when the disk fails to store an epoch, as the agent may obey nobody then, and for bugs. */
+  /** Works until closed. Rejects when an epoch cannot be stored although the disk is neither full nor failed, and for bugs. */
   async run(): Promise<void> {
     this.#running ??= this.#work();
     await this.#running;
@@ -113,7 +114,7 @@ export class Durability {
         if (attempt > 1) onStorage(this.#told);
         return true;
       } catch (error) {
-        if (!(error instanceof MesarchError) || error.code !== "exhausted") throw error;
+        if (!isOfDisk(error)) throw error;
         if (attempt === 1) onStorage("stalled", error);
       }
       await delay(this.#retryMs, this.#closing.signal, clock).catch(() => {});
@@ -183,4 +184,9 @@ export class Durability {
     cancel?.();
     this.#wake = undefined;
   }
+}
+
+/** An agent with a full or failed disk obeys no new leader, but keeps running, so that it can report the cause (8.17). */
+function isOfDisk(error: unknown): boolean {
+  return error instanceof MesarchError ? error.code === "exhausted" : isDiskError((error as NodeJS.ErrnoException).code ?? "");
 }

@@ -13,8 +13,8 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
   {
     name: "frameworks are not told that a host is back",
     file: "src/core/master/hosts/verdicts.ts",
-    find: "notices.agent(state, tx, agentId);\n  noteChange(",
-    replace: 'notices.agent(state, tx, agentId);\n  if (verdict !== "responding") noteChange(',
+    find: "reviewOffering(state, tx, agentId);\n  noteChange(",
+    replace: 'reviewOffering(state, tx, agentId);\n  if (verdict !== "responding") noteChange(',
     breaks: ["I49"],
   },
   {

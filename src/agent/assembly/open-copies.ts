@@ -1,4 +1,6 @@
 /** Opens what the agent needs for the copies of volumes. */
+import { hash } from "node:crypto";
+import { join, resolve } from "node:path";
 import { fetchChecker } from "../../api/grpc/assignment-client.ts";
 import { GrpcCopyTransport } from "../../api/grpc/copy-client.ts";
 import { outsideContainers } from "../../api/grpc/outside-containers.ts";
@@ -7,6 +9,9 @@ import type { TenantConnections } from "../../util/net/connect.ts";
 import { LeaseFiles } from "../containers/monitor/lease-files.ts";
 import type { CopyPorts } from "../copies/copies.ts";
 import type { Assembly } from "./assembly.ts";
+
+/** systemd removes a unit's own runtime directory when the unit stops, and a lease must outlive the agent. */
+const LEASES = "/run/mesarch-leases";
 
 export function openCopies(
   { options: { security }, paths, scope, log, agent }: Assembly,
@@ -18,5 +23,6 @@ export function openCopies(
   scope.defer(() => transport[Symbol.dispose]());
   const toMasters = security?.material && identityCredentials({ log, material: security.material, server: "master" });
   const checkFetch = fetchChecker(() => agent.agent?.linkedMasters ?? [], toMasters);
-  return { store, transport, checkFetch, watchdog: new LeaseFiles(paths.runs) };
+  const memory = join(LEASES, hash("sha256", resolve(paths.root)).slice(0, 16));
+  return { store, transport, checkFetch, watchdog: new LeaseFiles(paths.runs, memory) };
 }

@@ -15,6 +15,7 @@ import { bootId } from "../containers/host/process-identity.ts";
 import type { AgentState } from "../../core/agent/state.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { ExecutorTokens } from "../../security/executor-tokens.ts";
+import { FileDiskProbe } from "../checkpoint/file-disk-probe.ts";
 import { hostPort } from "../../core/model/host-port.ts";
 import type { Checkpoint } from "../../core/interfaces/checkpoint.ts";
 import type { Containers, InnerCommands } from "../../core/interfaces/containers.ts";
@@ -183,6 +184,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     isolateUser: network.isolation.isolateUser,
     evicted: portGuard?.evicted,
     disks: watchDisks(assembly),
+    diskProbe: deps.checkpoint === undefined ? new FileDiskProbe(paths.root) : undefined,
     acceptsAnyIssuer: options.acceptsAnyIssuer,
     introduceTo: (sandbox) => authorities.install(sandbox),
     onRun: (runId, state) => nested?.taskChanged(runId, state),

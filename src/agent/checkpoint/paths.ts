@@ -7,6 +7,7 @@
  *     ├── journal.new         being written
  *     ├── reserve             room that is given up when the disk is full
  *     ├── space-reserve       the space that is promised to plain volumes and etcd: see agent/space
+ *     ├── disk-check          written every few seconds, to prove that the disk works
  *     ├── lock                held by the agent that uses the directory
  *     ├── masters             those that masters named, for the next start
  *     ├── identity.pem        its certificate and key, if it got them by a token

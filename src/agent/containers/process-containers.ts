@@ -251,6 +251,10 @@ export class ProcessContainers implements Containers, InnerCommands {
     });
   }
 
+  abort(runId: string): void {
+    this.#kills.abort(runId);
+  }
+
   async execute(command: InnerCommand, signal: AbortSignal): Promise<InnerEnd> {
     return translateErrors(`run a command beside ${command.runId}`, () => this.#inner.execute(command, signal));
   }

@@ -56,6 +56,7 @@ export interface CopiesOptions extends CopyPorts {
   readonly standbyImages: Pick<StandbyImages, "keep">;
   /** Kills a run without a grace period. */
   readonly kill: (runId: string) => void;
+  readonly hasFailedDisk: () => boolean;
 }
 
 /** The owners of an agent's volumes, by name. */
@@ -251,7 +252,7 @@ export class Copies {
   }
 
   #leaseFor(task: CopyTask, leaseSeconds: number): Lease {
-    const { state, watchdog, clock, random, log, kill } = this.#options;
+    const { state, watchdog, clock, random, log, kill, hasFailedDisk } = this.#options;
     const { runId, task: launch } = task;
     return (task.lease ??= new Lease({
       runId,
@@ -260,7 +261,8 @@ export class Copies {
       clock,
       random,
       mayRenew: () => !launch.ended && launch.killGraceMs === undefined,
-      sendStatus: () => task.report("always"),
+      // Acknowledgements would keep the lease of a writer whose volumes have failed, and so prevent its recovery.
+      sendStatus: () => void (hasFailedDisk() || task.report("always")),
       kill: () => kill(runId),
       onProblem: (error) => log.warn("cannot renew the lease of a task", { ...runLogFields(state, runId), error }),
     }));

@@ -30,7 +30,7 @@ export interface AgentRow {
   readonly address: string;
   /** confirmed | connected | away | unreachable | gone */
   readonly state: string;
-  /** silent | overdue; empty: neither. */
+  /** silent | overdue | diskFailed; empty: none of them. */
   readonly silence: string;
   readonly active: boolean;
   /** Any of: scheduled, down, draining, drained. */
@@ -81,7 +81,7 @@ export const agents: Kind<AgentRow> = {
   columns: [
     { header: "ID", value: (row) => row.id },
     { header: "HOST", value: (row) => row.hostname },
-    { header: "STATE", value: (row) => [row.silence || row.state, ...(row.active ? [] : ["inactive"]), ...row.maintenance].join(", ") },
+    { header: "STATE", value: (row) => [row.silence === "diskFailed" ? "disk failed" : row.silence || row.state, ...(row.active ? [] : ["inactive"]), ...row.maintenance].join(", ") },
     { header: "TASKS", value: (row) => row.tasks, align: "right" },
     { header: "CPUS", value: (row) => `${amount(row.used, "cpus")}/${amount(row.total, "cpus")}`, align: "right" },
     { header: "MEM", value: (row) => `${amount(row.used, "mem")}/${amount(row.total, "mem")}`, align: "right" },

@@ -91,9 +91,9 @@ async function listCopies(client: Client, name: string): Promise<void> {
   for (const reason of new Set(reasons)) client.note(printable(reason));
 }
 
-function rowsOf({ index, host, hostState, copies, snapshots = [] }: IndexCopiesView): Row[] {
+function rowsOf({ index, host, hostState, isDiskFailed, copies, snapshots = [] }: IndexCopiesView): Row[] {
   return [
-    { index, type: "live", host, state: hostState === "up" ? "up" : `host ${hostState}` },
+    { index, type: "live", host, state: hostState === "up" ? "up" : isDiskFailed ? "disk failed" : `host ${hostState}` },
     ...copies.map(({ host, state, takenAt, image }): Row => ({ index, type: "copy", host, state, takenAt, image: image?.state })),
     ...snapshots.toReversed().map(({ kind, ...snapshot }): Row => ({ index, type: kind === "history" ? "snapshot" : kind, ...snapshot })),
   ];

@@ -44,7 +44,7 @@ export async function recover(client: Client, name: string, given: string | unde
   const { id } = service;
   const { index } = chooseVolumes(service, given);
   if (options.as !== undefined) return recoverAs(client, id, index, options.as, options);
-  const { host, hostState, transfer, copies } = await awaitSilence(client, service, index, options);
+  const { host, hostState, isDiskFailed, transfer, copies } = await awaitSilence(client, service, index, options);
   const isRecovering = transfer?.kind === "recovery" && isActive(transfer);
   // The statement ends the wait for a lease, and a host that was lost during a recovery needs a further one.
   const supersedes = options.hostIsOff === true && (transfer?.stage === "fencing" || (hostState !== "up" && host === transfer?.toHost));
@@ -60,7 +60,8 @@ export async function recover(client: Client, name: string, given: string | unde
   if (options.dryRun === true) return printResult(client, { id, index, transfer: preview }, plan);
   client.note(printable(plan));
   if (hostState === "silent" && !hostIsOff) {
-    throw new MesarchError("conflict", printable(`${host} is silent, so the instance may still run there; nothing was changed`), {
+    const condition = isDiskFailed ? "has a failed disk" : "is silent";
+    throw new MesarchError("conflict", printable(`${host} ${condition}, so the instance may still run there; nothing was changed`), {
       remedy: "Switch that host off, or cut it off from all clients. Then repeat the command with --host-is-off.",
     });
   }

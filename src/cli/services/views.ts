@@ -163,10 +163,11 @@ function imageChangeLine(from: unknown, to: unknown): string {
   return typeof from === "string" ? `  its image has changed: ${shortDigest(from)} -> ${shortDigest(to)}` : `  its image is ${shortDigest(to)}`;
 }
 
-function stateOf({ phase, stopReason, isReady, isPrimary, healthy, hostState, hold }: InstanceView): string {
+function stateOf({ phase, stopReason, isReady, isPrimary, healthy, hostState, isDiskFailed, hold }: InstanceView): string {
   if (stopReason === "reserving") return "creating its volumes";
   if (stopReason === "holder") return "stopping with its volumes";
   if (stopReason !== undefined) return `stopping (${stopReason})`;
+  if (isDiskFailed) return "disk failed";
   if (hostState !== undefined) return hostState === "silent" ? "host silent" : "agent overdue";
   if (hold !== undefined && phase === "running") return `${hold}, held without traffic`;
   const state = phase !== "running" ? phase : isReady ? "ready" : healthy === false ? "unhealthy" : "not ready";

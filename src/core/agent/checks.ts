@@ -195,7 +195,7 @@ function isChecked(task: AgentTask): boolean {
   return task.checking !== undefined && task.killGraceMs === undefined && phaseOf(task) === "running";
 }
 
-function isHealthy(finding: ProbeResult): boolean {
+export function isHealthy(finding: ProbeResult): boolean {
   if (finding.kind === "answered") return finding.code >= 200 && finding.code < 400;
   return finding.kind === "connected" || (finding.kind === "exited" && finding.status === 0);
 }

@@ -227,6 +227,9 @@ export interface Containers extends AsyncDisposable {
    */
   kill(runId: string, graceMs: number): Promise<void>;
 
+  /** KILL to all processes of a running run, without touching a disk (8.17). It records nothing, so `kill` must be called too. */
+  abort?(runId: string): void;
+
   /** Other limits for a run that is there. What cannot be taken from it now stays. Absent: there are none here. */
   resize?(runId: string, limits: RunLimits): Promise<void>;
 

@@ -10,6 +10,7 @@ const offerReasons: Readonly<Record<string, string>> = {
   unknownAgent: "the agent is not connected",
   agentInactive: "the agent is not connected, or deactivated",
   silent: "its host is silent",
+  faulty: "it reports a fault of its host",
   machineDown: "its machine is down for maintenance",
   draining: "the agent is draining",
   drained: "the agent is drained, and has not been activated again",

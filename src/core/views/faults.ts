@@ -1,5 +1,5 @@
 /** The faults of agents and their hosts, for the status. The work and the result are bounded. */
-import type { DiskUse, Faults, LostHost, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
+import type { DiskUse, Faults, ImpairedHost, LostHost, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
 import { fullnessOf } from "../model/disk-space.ts";
 import { hostName, hostStateOf } from "../model/problems/hosts.ts";
 import { drainStateOf } from "../registry/agent-maintenance.ts";
@@ -17,7 +17,10 @@ export function faultsOf(tables: Tables, live: LiveFacts | undefined, warnings: 
     .take(MAX_EXAMINED)
     .flatMap(([id, each]) => each.map((disk) => ({ ...disk, host: nameOf(tables, id) })));
   const unlistedDisks = Math.max(0, reports.size - MAX_EXAMINED);
-  return withDisks({ warnings, ...lostHosts(tables, live), disks: [], unlistedDisks, stoppedMembers: [] }, [...disks]);
+  return withDisks(
+    { warnings, ...lostHosts(tables, live), impairedHosts: impairedHosts(tables, live), disks: [], unlistedDisks, stoppedMembers: [] },
+    [...disks],
+  );
 }
 
 /** Keeps the fullest ones. The master and the agent of a host may report the same disk. */
@@ -39,10 +42,18 @@ function lostHosts(tables: Tables, live: LiveFacts | undefined): Pick<Faults, "l
     if (record === undefined || (isUnreachable && hostnames.has(record.info?.hostname ?? ""))) continue;
     const machineState = tables.maintenance.schedule.ofAgent(record)?.machine.down === true ? "down" : undefined;
     const state = hostStateOf({ confirmed: false, silence, isUnreachable, machineState, drainState: drainStateOf(record) });
-    if (state === "lost") lost.set(nameOf(tables, id), { name: nameOf(tables, id), isSilent: silence === "silent" });
+    const diskFailure = silence === "diskFailed" ? live?.hosts.faults.get(id)?.cause : undefined;
+    if (state === "lost")
+      lost.set(nameOf(tables, id), { name: nameOf(tables, id), isSilent: silence === "silent", ...(diskFailure && { diskFailure }) });
   }
   const unexamined = silences.size + unreachable.size - examined.length;
   return { lostHosts: [...lost.values().take(MAX_LISTED)], unlistedHosts: unexamined + Math.max(0, lost.size - MAX_LISTED) };
+}
+
+function impairedHosts(tables: Tables, live: LiveFacts | undefined): ImpairedHost[] {
+  const examined = [...(live?.hosts.faults.entries().take(MAX_EXAMINED) ?? [])];
+  const impaired = examined.filter(([id]) => !live!.hosts.silences.has(id) && live!.agents.confirmed.has(id));
+  return impaired.slice(0, MAX_LISTED).map(([id, { cause }]) => ({ name: nameOf(tables, id), cause }));
 }
 
 function nameOf(tables: Tables, id: string): string {

@@ -3,6 +3,7 @@ import type { Epoch } from "../../util/base/epoch.ts";
 import type { DiskSpace } from "../model/disk-space.ts";
 import type { FrameworkConstraints } from "../model/offer-constraints.ts";
 import type { Resources } from "../model/resources/resources.ts";
+import type { HostFault } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { InverseOffer } from "../../wire/gen/mesos/v1/mesos.ts";
 
 export interface LiveOffer {
@@ -13,9 +14,9 @@ export interface LiveOffer {
   readonly resources: Resources;
 }
 
-/** `overdue`: the agent has exceeded the ping timeout, although its host may be running (5.8). */
+/** `overdue`: the agent has exceeded the ping timeout, although its host may be running (5.8). `diskFailed`: see 5.9. */
 export interface Silence {
-  readonly kind: "silent" | "overdue";
+  readonly kind: "silent" | "overdue" | "diskFailed";
   /** Monotonic milliseconds. */
   readonly since: number;
 }
@@ -37,7 +38,7 @@ export interface LiveFacts {
     readonly fillingDisks: ReadonlyMap<string, readonly DiskSpace[]>;
     isLost(agentId: string): boolean;
   };
-  readonly hosts: { readonly silences: ReadonlyMap<string, Silence> };
+  readonly hosts: { readonly silences: ReadonlyMap<string, Silence>; readonly faults: ReadonlyMap<string, HostFault> };
   readonly subscriptions: { readonly byFramework: ReadonlyMap<string, LiveSubscription> };
   readonly offers: ReadonlyMap<string, LiveOffer>;
   readonly offersByAgent: ReadonlyMap<string, ReadonlySet<string>>;

@@ -50,6 +50,7 @@ export function agentView(tables: Tables, id: string, record: AgentRecord, live?
   const index = tables.agentIndex(id);
   const stream = live?.agents.confirmed.get(id);
   const silence = record.standing?.$case === "in" ? live?.hosts.silences.get(id)?.kind : undefined;
+  const fault = live?.hosts.faults.get(id);
   const network = tables.meta?.network?.settings && networkOf(record);
   const drainState = drainStateOf(record);
   const machine = record.standing?.$case === "goneAt" ? undefined : tables.maintenance.schedule.ofAgent(record)?.machine;
@@ -64,6 +65,7 @@ export function agentView(tables: Tables, id: string, record: AgentRecord, live?
     tasks: index.launches.size - index.executors.size - index.endedInstances.size,
     certificateDoubt: live?.agents.certificateWarnings.get(id),
     ...(silence && { silence }),
+    ...(fault && { fault: fault.cause }),
     ...(network && { network: networkView(network, tables.meta!.network!.settings!) }),
     ...(drainState && { drainState }),
     ...(machine && { machineState: machine.down ? "down" : "scheduled" }),

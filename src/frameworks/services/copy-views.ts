@@ -58,6 +58,8 @@ export interface IndexCopiesView {
   /** The host of the live files, and whether the cluster is in contact with it. */
   readonly host: string;
   readonly hostState: "up" | "silent" | "gone";
+  /** Set if the host counts as silent because its disk has failed. */
+  readonly isDiskFailed?: true | undefined;
   /** The best one first. Empty if the definition asks for none. The others are stand-ins, or have data that the first lacks. */
   readonly copies: readonly CopyView[];
   /** Oldest first. Only in the response of `GET /mesarch/v1/copies/ID`. */

@@ -299,6 +299,8 @@ export interface InstanceView {
   readonly host: string;
   /** Set while the masters get no answer from its host or agent, until they declare the agent unreachable. */
   readonly hostState?: Silence["state"] | undefined;
+  /** Set if `hostState` is due to a failed disk. */
+  readonly isDiskFailed?: true | undefined;
   /** The agent's IP address, if its offer had one. */
   readonly hostAddress: string | undefined;
   /** The task's own addresses, as its agent reports them. */

@@ -12,6 +12,8 @@ export function reportVerdict({ log, instruments }: Telemetry, output: Extract<O
       return log.warn("an agent's host is silent", details);
     case "overdue":
       return log.warn("an agent has exceeded the ping timeout", details);
+    case "diskFailed":
+      return log.warn("an agent cannot write to its disk", details);
     case "unreachable":
       return log.warn("an agent was marked unreachable", details);
     case "unchecked":

@@ -43,13 +43,15 @@ export interface HostReport {
   readonly agentId: string;
   /**
    * - `silent`: neither the agent nor its host's kernel answers.
-   * - `overdue`: the agent has exceeded the ping timeout, but is not marked unreachable yet.
+   * - `overdue`: the agent has exceeded the ping timeout, but is not marked unreachable yet, or its disk has failed.
    * - `unconfirmed`: the agent has not contacted this leader yet, so an earlier report may still be true.
    * - `removed`: the agent was marked unreachable or gone.
    */
   readonly state: "responding" | "silent" | "overdue" | "unconfirmed" | "removed";
   /** How long this leader has considered it silent or overdue. */
   readonly seconds: number;
+  /** Only with `overdue`: the agent responds, but cannot write to its disk. */
+  readonly isDiskFailed?: true;
 }
 
 const HOST_STATES: ReadonlyMap<Event_Hosts_State | undefined, HostReport["state"]> = new Map([
@@ -60,8 +62,13 @@ const HOST_STATES: ReadonlyMap<Event_Hosts_State | undefined, HostReport["state"
 ]);
 
 /** A state of a newer version counts as unconfirmed. */
-function hostReport({ agentId, state, seconds = 0 }: Event_Hosts_Host): HostReport {
-  return { agentId: agentId?.value ?? "", state: HOST_STATES.get(state) ?? "unconfirmed", seconds };
+function hostReport({ agentId, state, seconds = 0, diskFailed }: Event_Hosts_Host): HostReport {
+  return {
+    agentId: agentId?.value ?? "",
+    state: HOST_STATES.get(state) ?? "unconfirmed",
+    seconds,
+    ...(diskFailed === true && { isDiskFailed: true }),
+  };
 }
 
 export interface AgentReport extends Pick<Offer, "hostname" | "attributes" | "domain"> {

@@ -5,6 +5,8 @@ export interface Silence {
   readonly state: "silent" | "overdue";
   /** When it began according to the current leader, on the scale of `now`. Undefined until the current subscription has confirmed it. */
   readonly since: number | undefined;
+  /** Only with `overdue`: the agent responds, but cannot write to its disk. */
+  readonly isDiskFailed?: true;
 }
 
 /** A leader that has sent no `hosts` event this long after a subscription is taken to be one that never does. */
@@ -75,14 +77,14 @@ export class SilentHosts {
     return confirmed.map(([agentId]) => agentId);
   }
 
-  #apply({ agentId, state, seconds }: HostReport, now: number): boolean {
+  #apply({ agentId, state, seconds, isDiskFailed }: HostReport, now: number): boolean {
     if (state === "unconfirmed") {
       this.#unconfirmed.add(agentId);
       return false;
     }
     this.#unconfirmed.delete(agentId);
     if (state === "responding" || state === "removed") return this.#silent.delete(agentId);
-    this.#silent.set(agentId, { state, since: now - Math.round(seconds * 1_000) });
+    this.#silent.set(agentId, { state, since: now - Math.round(seconds * 1_000), ...(isDiskFailed && { isDiskFailed }) });
     return true;
   }
 

@@ -129,7 +129,7 @@ export const masterMetrics = Object.freeze({
     kind: [], subject: [], severity: ["failure", "warning"],
   }),
   agentVerdicts: counter("mesarch.hosts.verdicts", "{verdict}", "The leader's verdicts on agents and their hosts", {
-    verdict: ["silent", "overdue", "unreachable", "gone", "responding", "unchecked"],
+    verdict: ["silent", "overdue", "diskFailed", "unreachable", "gone", "responding", "unchecked"],
   }),
   tasks: upDownCounter("mesarch.tasks", "{task}", "Tasks still tracked in the registry, reported by the leader", { state: taskStates }),
   frameworks: upDownCounter("mesarch.frameworks", "{framework}", "Frameworks in the cluster, reported by the leader", { state: ["connected", "disconnected"] }),

@@ -43,7 +43,7 @@ export class KillEnforcer {
   readonly #clock: Clock;
   readonly #kills = new Map<string, Kill>();
   /** Runs seen running by this process, so that their pids were theirs a moment before they ended. */
-  readonly #seen = new Set<string>();
+  readonly #seen = new Map<string, Finding["ledger"]["child"]>();
 
   constructor(options: KillEnforcerOptions) {
     this.#options = options;
@@ -53,7 +53,7 @@ export class KillEnforcer {
   /** Throws EPERM if the task runs as someone we may not signal. */
   enforce(runId: string, { state, ledger }: Finding): void {
     const { start, child, graceSeconds } = ledger;
-    if (state.kind === "running") this.#seen.add(runId);
+    if (state.kind === "running") this.#seen.set(runId, child);
     if (graceSeconds === undefined) return;
     const monitored = this.#options.monitorsKill && (state.kind === "starting" || (state.kind === "running" && state.monitored));
     const present = this.#kills.get(runId);
@@ -69,6 +69,12 @@ export class KillEnforcer {
     const seen = this.#seen.delete(runId);
     this.#options.signalControlGroup(runId, "SIGKILL");
     if (seen && state.kind === "lost" && typeof ledger.child === "object") signalRemains(ledger.child, "SIGKILL");
+  }
+
+  /** Needs no ledger. */
+  abort(runId: string): void {
+    const leader = this.#seen.get(runId);
+    if (typeof leader === "object") this.#endByForce(runId, leader);
   }
 
   [Symbol.dispose](): void {

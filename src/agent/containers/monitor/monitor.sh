@@ -187,20 +187,34 @@ may_run() {
   return 1
 }
 
+# Whether the watched command has no exit yet. While its first process lives, that needs no ledger, whose disk may have failed.
+is_unfinished() {
+  if [ -z "$watched" ]; then
+    ! find_last child || [ "$found" = void ] || watched=$found
+  elif read_stat "${watched% *}"; then
+    set -- ${stat##*) }
+    [ "${20}" != "${watched#* }" ] || return 0
+  fi
+  ! find_last exit
+}
+
 # Kills the task when its lease or its holder ends, also without the agent and the monitor. `sleep` does not count a suspension, so it is short.
 watch_lease() {
+  watched=
+  # The link is on a disk that may fail, and leads to a file in memory.
+  [ ! -L "$lease" ] || ! command eval 'target=$(readlink "$lease")' || lease=$target
   while may_run; do
-    ! find_last exit || return
+    is_unfinished || return
     if [ "$left" -ge 1000 ]; then pause=1; else pause=$((1000 + left)) pause=0.${pause#1}; fi
     command eval 'sleep "$pause"'
   done
-  ! find_last exit && find_last child && [ "$found" != void ] || return
-  child=${found% *}
+  is_unfinished && [ -n "$watched" ] || return
+  child=${watched% *}
   for cgroup in $cgroups; do echo 1 > "$cgroup/cgroup.kill"; done
   # The pid may be that of another process by now.
   if read_stat "$child"; then
     set -- ${stat##*) }
-    [ "${20}" != "${found#* }" ] || signal_task KILL
+    [ "${20}" != "${watched#* }" ] || signal_task KILL
   else
     kill -s KILL -- "-$child"
   fi
@@ -210,7 +224,7 @@ watch_lease() {
 # The watchdog is not a child of the monitor, for which `wait` would wait.
 start_watchdog() {
   [ ! -L "$run/holder" ] || is_guest=1
-  for file in "$run/holder/lease" "$run/lease"; do [ ! -f "$file" ] || lease=$file; done
+  for file in "$run/holder/lease" "$run/lease"; do [ ! -f "$file" ] && [ ! -L "$file" ] || lease=$file; done
   [ -n "$lease$is_guest" ] || return 0
   command eval '(watch_lease &) > /dev/null 3>&- 4<&-' || { echo "failed no process can watch its lease or its holder" >> "$ledger"; return 1; }
 }

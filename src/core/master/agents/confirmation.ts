@@ -39,7 +39,7 @@ export function confirm(
   delivery.deliverAll(state, tx, stream, orders?.missing ?? []);
   if (returns) reconcile.tellReturn(state, tx, agentId);
   allocation.agentConfirmed(state, tx, agentId);
-  hostChecks.confirmed(state, tx, agentId);
+  hostChecks.confirmed(state, tx, stream);
   network.requestVisit(state, agentId, tx.now);
   if (before?.standing?.$case === "unreachableAt") logVerdict(state, tx, agentId, "responding", "the unreachable agent has registered again");
   if (row !== before) notices.agent(state, tx, agentId);

@@ -19,8 +19,9 @@ import { masterStatus } from "../outbound/task-status.ts";
 import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
 import * as hostChecks from "../hosts/checks.ts";
+import { applyFault } from "../hosts/faults.ts";
 import { pingIntervalMs } from "../hosts/timing.ts";
-import { beginSilence, clearSuspicion, forgetHost, logVerdict } from "../hosts/verdicts.ts";
+import { beginSilence, forgetHost, logVerdict } from "../hosts/verdicts.ts";
 
 const MINUTE_MS = 60_000;
 /** What a ping costs, in items of a step: it is sent at once. */
@@ -46,13 +47,14 @@ export function outreached(state: MasterState, _tx: Tx, { on }: Extract<Input, {
 export function pong(
   state: MasterState,
   tx: Tx,
-  { session, sequence, certificateDoubt, acceptsAnyIssuer, fillingDisks, telemetryFailure }: Extract<Input, { kind: "agentPong" }>,
+  { session, sequence, certificateDoubt, acceptsAnyIssuer, fillingDisks, telemetryFailure, fault }: Extract<Input, { kind: "agentPong" }>,
 ): void {
   const stream = state.agents.open.get(session);
   if (stream === undefined) return;
   stream.heardAt = state.listening.at(tx.now);
   state.agents.setWarnings(stream, { certificateDoubt, acceptsAnyIssuer, fillingDisks, telemetryFailure });
-  if (stream.phase === "confirmed") clearSuspicion(state, tx, stream.agentId);
+  stream.fault = fault;
+  applyFault(state, tx, stream);
   identity.answered(state, tx, stream, sequence);
 }
 

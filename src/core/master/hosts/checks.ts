@@ -7,11 +7,12 @@
  */
 import { hasConfirmationBacklog } from "../state/confirmation-backlog.ts";
 import { afterwards, inSteps } from "../state/in-steps.ts";
-import type { MasterState } from "../state/state.ts";
+import type { AgentStream, MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
+import { applyFault } from "./faults.ts";
 import { startProbes } from "./probes.ts";
 import { checksHosts, pongTimeoutMs } from "./timing.ts";
-import { clearSuspicion, isRegistered } from "./verdicts.ts";
+import { isRegistered } from "./verdicts.ts";
 
 /** Probes are started in groups, at least this often. */
 const TURN_MS = 250;
@@ -36,9 +37,9 @@ export function pinged({ hosts, settings }: MasterState, agentId: string, now: n
   if (checksHosts(settings) && !hosts.pinged.has(agentId)) hosts.pinged.set(agentId, now);
 }
 
-export function confirmed(state: MasterState, tx: Tx, agentId: string): void {
-  clearSuspicion(state, tx, agentId);
-  state.hosts.nextTrials.set(agentId, tx.now);
+export function confirmed(state: MasterState, tx: Tx, stream: AgentStream): void {
+  applyFault(state, tx, stream);
+  state.hosts.nextTrials.set(stream.agentId, tx.now);
 }
 
 export function disconnected(state: MasterState, tx: Tx, agentId: string): void {

@@ -6,7 +6,7 @@ import type { MasterState } from "../state/state.ts";
 import type { Input } from "../step/input.ts";
 import type { Tx } from "../step/tx.ts";
 import { probeTimeoutMs } from "./timing.ts";
-import { beginSilence, endSilence, isRegistered, logVerdict } from "./verdicts.ts";
+import { beginSilence, endSilence, isRegistered, logVerdict, setDiskFailed } from "./verdicts.ts";
 
 const PROBES_PER_TURN = 64;
 /** Each agent needs one trial after it has confirmed. They are not urgent. */
@@ -45,7 +45,7 @@ export function startProbes(state: MasterState, tx: Tx): void {
 function isWorthProbing({ hosts, agents }: MasterState, agentId: string): boolean {
   if (!hosts.suspects.has(agentId) || hosts.filtered.has(agentId)) return false;
   const silence = hosts.silences.get(agentId);
-  return silence === undefined || (silence.kind === "silent" && agents.confirmed.has(agentId));
+  return silence === undefined || silence.kind === "diskFailed" || (silence.kind === "silent" && agents.confirmed.has(agentId));
 }
 
 function start(state: MasterState, tx: Tx, agentId: string, isTrial: boolean): void {
@@ -77,11 +77,18 @@ function concludeProbe(state: MasterState, tx: Tx, agentId: string, outcome: Pro
   if (outcome === "standby" && suspectedMs >= state.settings.agentPingTimeoutMs / 3) state.hosts.longCutOff.add(agentId);
   else state.hosts.longCutOff.delete(agentId);
   // A refusal ends no silence: the host may have restarted and lost its tasks.
-  if (outcome === "accepted" || outcome === "standby") return endSilence(state, tx, agentId, "its port accepts connections again");
+  if (outcome === "accepted" || outcome === "standby") return concludeRunning(state, tx, agentId);
   const isLeaderInTrouble = state.stalled || !state.listening.hasListenedFor(probeTimeoutMs(state.settings), tx.now);
   if (outcome !== "unanswered" || isLeaderInTrouble) return;
   const reason = `the agent does not respond, and no master could connect to ${addressOf(state, agentId)} within ${probeTimeoutMs(state.settings)} ms`;
   beginSilence(state, tx, agentId, "silent", reason);
+}
+
+/** Only the agent itself can report that its disk works again. */
+function concludeRunning(state: MasterState, tx: Tx, agentId: string): void {
+  const fault = state.hosts.faults.get(agentId);
+  if (fault?.isDiskFailed === true) setDiskFailed(state, tx, agentId, fault.cause);
+  else endSilence(state, tx, agentId, "its port accepts connections again");
 }
 
 function concludeTrial(state: MasterState, tx: Tx, agentId: string, outcome: ProbeOutcome): void {

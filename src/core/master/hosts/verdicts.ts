@@ -1,4 +1,5 @@
 /** Begins and ends the silence of a host (5.8). That changes offers and informs clients, but writes nothing. */
+import type { HostFault } from "../../../wire/gen/mesarch/v1/agents.ts";
 import { isOfferable } from "../../registry/agent-maintenance.ts";
 import type { Silence } from "../../views/live-facts.ts";
 import * as allocation from "../offers/allocation.ts";
@@ -17,30 +18,48 @@ export function logVerdict({ tables }: MasterState, tx: Tx, agentId: string, ver
   tx.send({ kind: "agentVerdict", agentId, hostname: tables.agents.get(agentId)?.info?.hostname ?? "", verdict, reason, decidedAt: tx.now });
 }
 
-/** The first verdict stays until the silence ends. */
+/** The first verdict stays until the silence ends. Only a host with a failed disk can still fall silent, as when it is switched off. */
 export function beginSilence(state: MasterState, tx: Tx, agentId: string, kind: Silence["kind"], reason: string): void {
   const { hosts } = state;
-  if (hosts.silences.has(agentId)) return;
+  const earlier = hosts.silences.get(agentId);
+  if (earlier !== undefined && earlier.kind !== "diskFailed") return;
   if (!hosts.suspects.has(agentId)) hosts.suspects.set(agentId, tx.now);
-  hosts.silences.set(agentId, { kind, since: tx.now });
+  setSilence(state, tx, agentId, kind, reason);
+}
+
+export function setDiskFailed(state: MasterState, tx: Tx, agentId: string, cause: string): void {
+  if (state.hosts.silences.get(agentId)?.kind !== "diskFailed") setSilence(state, tx, agentId, "diskFailed", cause);
+}
+
+function setSilence(state: MasterState, tx: Tx, agentId: string, kind: Silence["kind"], reason: string): void {
+  const { silences } = state.hosts;
+  silences.set(agentId, { kind, since: silences.get(agentId)?.since ?? tx.now });
   offers.rescindAgent(state, tx, agentId);
   announce(state, tx, agentId, kind, reason);
+}
+
+/** Any fault withholds the agent from offers. */
+export function setFault(state: MasterState, tx: Tx, agentId: string, fault: HostFault | undefined): void {
+  const { faults } = state.hosts;
+  if (faults.get(agentId)?.cause === fault?.cause) return;
+  if (fault === undefined) faults.delete(agentId);
+  else faults.set(agentId, fault);
+  if (fault !== undefined) offers.rescindAgent(state, tx, agentId);
+  reviewOffering(state, tx, agentId);
 }
 
 export function endSilence(state: MasterState, tx: Tx, agentId: string, reason: string): void {
   if (state.hosts.silences.delete(agentId)) announce(state, tx, agentId, "responding", reason);
 }
 
-/** Called when the agent confirms, and for each pong on its confirmed stream. */
-export function clearSuspicion(state: MasterState, tx: Tx, agentId: string): void {
+export function clearSuspicion(state: MasterState, agentId: string, now: number): void {
   const { hosts } = state;
   hosts.pinged.delete(agentId);
   if (!hosts.suspects.delete(agentId)) return;
   hosts.nextProbes.clear(agentId);
   hosts.cutOff.delete(agentId);
   hosts.longCutOff.delete(agentId);
-  if (hosts.unconfirmed.delete(agentId)) noteChange(state, agentId, tx.now);
-  endSilence(state, tx, agentId, "the agent responds again");
+  if (hosts.unconfirmed.delete(agentId)) noteChange(state, agentId, now);
 }
 
 /** Called once the frameworks know that the agent is unreachable or gone. It may have returned in the meantime. */
@@ -48,14 +67,19 @@ export function forgetHost(state: MasterState, tx: Tx, agentId: string): void {
   if (isRegistered(state, agentId)) return;
   const { hosts } = state;
   if (hosts.silences.delete(agentId)) noteChange(state, agentId, tx.now);
-  clearSuspicion(state, tx, agentId);
+  clearSuspicion(state, agentId, tx.now);
+  hosts.faults.delete(agentId);
   hosts.filtered.delete(agentId);
   hosts.nextTrials.clear(agentId);
 }
 
 function announce(state: MasterState, tx: Tx, agentId: string, verdict: AgentVerdict, reason: string): void {
-  allocation.agentActive(state, agentId, isOfferable(state.tables, state.tables.agents.get(agentId)!), tx.now);
   logVerdict(state, tx, agentId, verdict, reason);
-  notices.agent(state, tx, agentId);
+  reviewOffering(state, tx, agentId);
   noteChange(state, agentId, tx.now);
+}
+
+function reviewOffering(state: MasterState, tx: Tx, agentId: string): void {
+  allocation.agentActive(state, agentId, isOfferable(state.tables, state.tables.agents.get(agentId)!), tx.now);
+  notices.agent(state, tx, agentId);
 }

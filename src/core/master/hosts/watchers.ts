@@ -52,7 +52,9 @@ function describe({ hosts, tables }: MasterState, id: string, now: number): Even
   const agentId = { value: id };
   const silence = hosts.silences.get(id);
   if (silence !== undefined) {
-    return { agentId, state: silence.kind === "silent" ? HostState.SILENT : HostState.OVERDUE, seconds: (now - silence.since) / 1_000 };
+    // A framework that knows no failed disks takes such a host for lost too.
+    const state = silence.kind === "silent" ? HostState.SILENT : HostState.OVERDUE;
+    return { agentId, state, seconds: (now - silence.since) / 1_000, ...(silence.kind === "diskFailed" && { diskFailed: true }) };
   }
   if (hosts.unconfirmed.has(id)) return { agentId, state: HostState.UNCONFIRMED };
   return { agentId, state: tables.agents.get(id)?.standing?.$case === "in" ? HostState.RESPONDING : HostState.REMOVED };

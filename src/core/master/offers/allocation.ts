@@ -111,10 +111,10 @@ export function agentAway(state: MasterState, agentId: string): void {
   state.allocator.removeAgent(agentId);
 }
 
-/** An agent is to get offers, or none. A silent host gets none in either case (5.8). */
+/** An agent is to get offers, or none. A silent or faulty host gets none in either case (5.8, 5.9). */
 export function agentActive(state: MasterState, agentId: string, active: boolean, now: number): void {
   if (confirmedStream(state, agentId) === undefined) return;
-  state.allocator.setAgentActive(agentId, active && !state.hosts.silences.has(agentId));
+  state.allocator.setAgentActive(agentId, active && !state.hosts.isWithheldFromOffers(agentId));
   request(state, now);
 }
 
@@ -140,7 +140,7 @@ function charge(state: MasterState, agentId: string): void {
   const total = totalOf(record);
   // Refused at registration.
   assert(total.ok, () => `agent ${agentId} was stored with resources that do not add up`);
-  const active = isOfferable(tables, record) && !state.hosts.silences.has(agentId);
+  const active = isOfferable(tables, record) && !state.hosts.isWithheldFromOffers(agentId);
   allocator.addAgent(agentId, { total: total.value.resources, active, facts: factsOf(record.info) });
   for (const { frameworkId, role, used, clashing } of tables.agentIndex(agentId).holdings) {
     for (const resources of [used, ...clashing]) allocator.charge(frameworkId, role, agentId, resources);

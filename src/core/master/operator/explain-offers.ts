@@ -74,7 +74,8 @@ function explainAgent(state: MasterState, now: number, { frameworkId, roles, fil
   const isDown = record.standing?.$case !== "goneAt" && state.tables.maintenance.schedule.isDown(record);
   if (record.standing?.$case !== "in" && !isDown) return [];
   const unavailability = unavailabilityOf(state.tables, record);
-  const withheld = isDown ? "machineDown" : (drainStateOf(record) ?? (state.hosts.silences.has(agentId) ? "silent" : undefined));
+  const condition = state.hosts.faults.has(agentId) ? "faulty" : state.hosts.silences.has(agentId) ? "silent" : undefined;
+  const withheld = isDown ? "machineDown" : (drainStateOf(record) ?? condition);
   const offered = new Set(
     [...(state.offersByAgent.get(agentId) ?? [])].flatMap((id) => {
       const offer = state.offers.get(id);

@@ -2,7 +2,7 @@
 import type { Caller } from "../../model/caller.ts";
 import type { DiskSpace } from "../../model/disk-space.ts";
 import type { RecentFrameworks } from "../../model/recent-frameworks.ts";
-import type { Greeting, Report } from "../../../wire/gen/mesarch/v1/agents.ts";
+import type { Greeting, HostFault, Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { SessionId } from "../step/input.ts";
 import type { NetworkSession } from "./network.ts";
 
@@ -45,6 +45,8 @@ export interface AgentStream {
   deaf: { readonly cause: string; readonly message: string } | undefined;
   /** The problems that it last reported. */
   readonly warnings?: AgentWarnings;
+  /** From its last pong (5.9). */
+  fault?: HostFault | undefined;
   /** What launches of this session have brought (8.14). */
   readonly frameworks: RecentFrameworks;
   /** Bytes of launches said since it last had read everything, and launches that wait until it has again (8.14). */

@@ -1,4 +1,5 @@
 /** What a leader knows about the hosts of registered agents (5.8). None of it is stored. */
+import type { HostFault } from "../../../wire/gen/mesarch/v1/agents.ts";
 import { Deadlines } from "../../deadlines.ts";
 import type { Silence } from "../../views/live-facts.ts";
 import type { SubscriptionId } from "../step/input.ts";
@@ -22,7 +23,9 @@ export class Hosts {
   readonly cutOff: Set<string> = new Set();
   /** Agents that have been suspects for a third of the ping timeout, and whose hosts only a standby reaches (2.16). */
   readonly longCutOff: Set<string> = new Set();
-  /** The verdicts on suspects. */
+  /** What agents have last reported about their hosts (5.9). */
+  readonly faults: Map<string, HostFault> = new Map();
+  /** The verdicts on suspects, and on agents whose disks have failed. */
   readonly silences: Map<string, Silence> = new Map();
   /** Agents that answered a ping while their port did not, as behind a firewall. */
   readonly filtered: Set<string> = new Set();
@@ -38,4 +41,8 @@ export class Hosts {
   readonly watchers: Set<SubscriptionId> = new Set();
   readonly newWatchers: Set<SubscriptionId> = new Set();
   readonly changed: Set<string> = new Set();
+
+  isWithheldFromOffers(agentId: string): boolean {
+    return this.silences.has(agentId) || this.faults.has(agentId);
+  }
 }

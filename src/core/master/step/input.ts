@@ -4,7 +4,7 @@
  */
 import type { DiskSpace } from "../../model/disk-space.ts";
 import type { AssertAssignable, WithoutFunctions } from "../../../util/base/plain-data.ts";
-import type { Greeting, Report, TaskUpdate } from "../../../wire/gen/mesarch/v1/agents.ts";
+import type { Greeting, HostFault, Report, TaskUpdate } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { PlainCaller } from "../../model/caller.ts";
 import type { OperatorRequest } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { BatchMark, CallSpan, LeaderRecord, TaskRecord, TraceBaggage } from "../../../wire/gen/mesarch/v1/registry.ts";
@@ -97,6 +97,7 @@ export type Input =
       readonly acceptsAnyIssuer?: boolean | undefined;
       readonly telemetryFailure?: string | undefined;
       readonly fillingDisks?: readonly DiskSpace[] | undefined;
+      readonly fault?: HostFault | undefined;
     }
   | {
       readonly kind: "agentEpochRefused";

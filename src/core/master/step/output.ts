@@ -70,7 +70,7 @@ export type Output =
   | { readonly kind: "handOver"; readonly token: Token };
 
 /** `unchecked`: its port cannot be probed. */
-export type AgentVerdict = "silent" | "overdue" | "unreachable" | "gone" | "responding" | "unchecked";
+export type AgentVerdict = "silent" | "overdue" | "diskFailed" | "unreachable" | "gone" | "responding" | "unchecked";
 
 export type Milestone =
   | "agentsConfirmed"

@@ -4,7 +4,7 @@ import type { MissingMaster, Status } from "../../../wire/gen/mesarch/v1/operato
 import type { DiskUse, EtcdMember, Warning } from "../../../wire/gen/mesarch/v1/overview.ts";
 import { describeDisk, isFull } from "../disk-space.ts";
 import { hostOf } from "../host-port.ts";
-import { hostProblem, otherHostsProblem } from "./hosts.ts";
+import { failedDiskProblem, hostProblem, impairedHostProblem, otherHostsProblem } from "./hosts.ts";
 import { byImportance, command, type Problem } from "./problem.ts";
 import { telemetryProblem } from "./telemetry.ts";
 
@@ -80,7 +80,10 @@ export function hostOfEndpoint(endpoint: string): string {
 
 function lostHosts({ faults, agentsSilent = 0, agentsUnreachable }: StatusFacts): Problem[] {
   const unlisted = faults?.unlistedHosts ?? agentsSilent + agentsUnreachable;
-  const named = faults?.lostHosts.map(({ name, isSilent }) => hostProblem(name, isSilent)) ?? [];
+  const lost = (faults?.lostHosts ?? []).map(({ name, isSilent, diskFailure }) => {
+    return diskFailure === undefined ? hostProblem(name, isSilent) : failedDiskProblem(name, diskFailure);
+  });
+  const named = [...lost, ...(faults?.impairedHosts ?? []).map(({ name, cause }) => impairedHostProblem(name, cause))];
   return unlisted > 0 ? [...named, otherHostsProblem(unlisted)] : named;
 }
 

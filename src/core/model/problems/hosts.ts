@@ -39,6 +39,26 @@ export function hostProblem(name: string, isSilent: boolean): Problem {
   };
 }
 
+export function failedDiskProblem(name: string, failure: string): Problem {
+  return {
+    ...hostProblem(name, false),
+    title: `A disk of host ${name} has failed`,
+    cause: `${name} counts as lost, because ${failure}`,
+    remedy:
+      `Read the kernel's log on ${name}. The host returns by itself when the disk works again. ` +
+      "Its volumes wait for it, except those of services with onHostLoss: recover. docs/recover/failed-disks.md has the steps.",
+  };
+}
+
+export function impairedHostProblem(name: string, cause: string): Problem {
+  return {
+    ...hostProblem(name, false),
+    title: `Host ${name} takes no new tasks`,
+    cause: `${name} gets no new tasks, because ${cause}`,
+    remedy: `Its tasks keep running, and it gets new ones when the cause has ended. If that lasts, read the agent's log on ${name}.`,
+  };
+}
+
 /** For the hosts that the leader only counts. */
 export function otherHostsProblem(count: number): Problem {
   const cause = `agents that are silent or unreachable, and are not named here: ${count}`;

@@ -18,9 +18,11 @@ function stateOf({
   isPrimary,
   stopReason,
   hostState,
+  isDiskFailed,
   hold,
 }: InstanceView): readonly [string, Tone] {
   if (stopReason !== undefined && phase !== "ended") return ["Stopping", "neutral"];
+  if (isDiskFailed) return ["Disk failed", "warn"];
   if (hostState !== undefined)
     return [hostState === "silent" ? "Host silent" : "Agent overdue", "warn"];
   if (phase === "running" && hold !== undefined) return ["Held: data lost", "bad"];

@@ -12,6 +12,8 @@ export class World {
   framework;
   /** By agent id: whether it answers pings, and the outcome of probes. By default it answers both. */
   #faults = new Map();
+  /** By agent id: the fault that its pongs report. */
+  #reports = new Map();
   #pending = [];
   #read = 0;
 
@@ -24,6 +26,10 @@ export class World {
 
   set(agent, outcome, pongs = false) {
     this.#faults.set(agent.id, { outcome, pongs });
+  }
+
+  report(agent, fault) {
+    this.#reports.set(agent.id, fault);
   }
 
   heal(agent) {
@@ -59,8 +65,9 @@ export class World {
       const isSlow = outcome === "unanswered" || outcome === "standby";
       this.#pending.push({ agentId: output.agentId, outcome, at: s.now + (isSlow ? output.timeoutMs : 0) });
     } else if (output.kind === "agent" && output.message.body.$case === "ping") {
-      const fault = this.#faults.get(s.state.agents.open.get(output.session)?.agentId);
-      if (fault?.pongs ?? true) s.step({ kind: "agentPong", session: output.session, sequence: output.message.body.value.sequence });
+      const agentId = s.state.agents.open.get(output.session)?.agentId;
+      const pong = { kind: "agentPong", session: output.session, sequence: output.message.body.value.sequence, fault: this.#reports.get(agentId) };
+      if (this.#faults.get(agentId)?.pongs ?? true) s.step(pong);
     }
   }
 }

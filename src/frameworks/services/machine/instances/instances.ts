@@ -206,7 +206,8 @@ function recordLoss(state: State, instance: Instance): void {
   const { phase, record, service } = instance;
   // After a takeover, lost instances become lost again, but they have their replacements already.
   if (phase === "unconfirmed" || service.history.events.some(({ kind, taskId }) => kind === "move" && taskId === record.taskId)) return;
-  recordInstanceEvent(state, instance, "move", `replaced, because ${record.launch?.host} is ${phase === "unreachable" ? "unreachable" : "silent"}`);
+  const condition = instance.silence?.isDiskFailed ? "has a failed disk" : "is silent";
+  recordInstanceEvent(state, instance, "move", `replaced, because ${record.launch?.host} ${phase === "unreachable" ? "is unreachable" : condition}`);
 }
 
 function updateSilence(state: State, instance: Instance): void {

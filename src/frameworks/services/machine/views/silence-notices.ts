@@ -1,4 +1,5 @@
 /** Explains what happens to a service's instances on silent hosts, and why. */
+import type { Silence } from "../../../../sdk/index.ts";
 import type { Notice } from "../../views.ts";
 import { recoveryAdvice } from "../volumes/copies/index-views.ts";
 import { outlookOfHolder } from "../volumes/guests/guest-views.ts";
@@ -26,8 +27,7 @@ export function silenceNotices(state: State, service: Service): Notice[] {
     if (indexes.length > 0) notices.push({ code, message, indexes });
   };
   const byMessage = Map.groupBy(silent, (instance) => {
-    const cause = instance.silence!.state === "silent" ? "the host is silent" : "the agent has exceeded its ping timeout";
-    return `${cause}; ${outlookOf(state, instance, excluded.has(instance))}`;
+    return `${causeOf(instance.silence!)}; ${outlookOf(state, instance, excluded.has(instance))}`;
   });
   for (const [message, instances] of byMessage) add("host_silent", instances, message);
   add("listed_while_silent", silent.filter(getsTraffic), "still in discovery, because no instance on another host is ready");
@@ -38,6 +38,11 @@ export function silenceNotices(state: State, service: Service): Notice[] {
     `a silent host has returned; the extra instance stops when the host has responded for ${state.settings.hostStableMs / 1_000} s and enough others are ready`,
   );
   return notices;
+}
+
+function causeOf({ state, isDiskFailed }: Silence): string {
+  if (isDiskFailed) return "a disk of the host has failed";
+  return state === "silent" ? "the host is silent" : "the agent has exceeded its ping timeout";
 }
 
 function outlookOf(state: State, { service, record, silence }: Instance, isBeyondLimit: boolean): string {

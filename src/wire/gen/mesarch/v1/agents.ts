@@ -209,7 +209,20 @@ export interface Pong {
     | FillingDisks
     | undefined;
   /** Why its exports to OpenTelemetry fail. Absent while they succeed. */
-  telemetryFailure?: string | undefined;
+  telemetryFailure?:
+    | string
+    | undefined;
+  /** Absent while the agent can do its job (8.17). When it changes, the agent sends a pong with the sequence 0. */
+  fault?: HostFault | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** Why an agent that responds must get no new tasks. */
+export interface HostFault {
+  /** In words for operators. */
+  cause: string;
+  /** It cannot write its journal or its volumes, so its host counts as lost. */
+  isDiskFailed: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1531,6 +1544,7 @@ function createBasePong(): Pong {
     acceptsAnyIssuer: undefined,
     fillingDisks: undefined,
     telemetryFailure: undefined,
+    fault: undefined,
   };
 }
 
@@ -1550,6 +1564,9 @@ export const Pong: MessageFns<Pong> = {
     }
     if (message.telemetryFailure !== undefined) {
       writer.uint32(42).string(message.telemetryFailure);
+    }
+    if (message.fault !== undefined) {
+      HostFault.encode(message.fault, writer.uint32(50).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1588,6 +1605,11 @@ export const Pong: MessageFns<Pong> = {
             message.telemetryFailure = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 50) break;
+            message.fault = HostFault.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1610,6 +1632,64 @@ export const Pong: MessageFns<Pong> = {
       ? FillingDisks.fromPartial(object.fillingDisks)
       : undefined;
     message.telemetryFailure = object.telemetryFailure ?? undefined;
+    message.fault = (object.fault !== undefined && object.fault !== null)
+      ? HostFault.fromPartial(object.fault)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseHostFault(): HostFault {
+  return { cause: "", isDiskFailed: false };
+}
+
+export const HostFault: MessageFns<HostFault> = {
+  encode(message: HostFault, writer: Writer = new Writer()): Writer {
+    if (message.cause !== "") {
+      writer.uint32(10).string(message.cause);
+    }
+    if (message.isDiskFailed !== false) {
+      writer.uint32(16).bool(message.isDiskFailed);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): HostFault {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseHostFault();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.cause = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.isDiskFailed = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<HostFault>): HostFault {
+    return HostFault.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HostFault>): HostFault {
+    const message = createBaseHostFault();
+    message.cause = object.cause ?? "";
+    message.isDiskFailed = object.isDiskFailed ?? false;
     return message;
   },
 };

@@ -735,8 +735,12 @@ export interface AgentView {
   machineState?:
     | string
     | undefined;
-  /** silent | overdue (5.8). Absent: neither. */
+  /** silent | overdue (5.8) | diskFailed (5.9). Absent: none of them. */
   silence?:
+    | string
+    | undefined;
+  /** Why the agent gets no new tasks, by its own report (5.9). */
+  fault?:
     | string
     | undefined;
   /** Absent unless the cluster network is enabled, and the leader has decided on this agent. */
@@ -5747,6 +5751,7 @@ function createBaseAgentView(): AgentView {
     drainState: undefined,
     machineState: undefined,
     silence: undefined,
+    fault: undefined,
     network: undefined,
     preemptible: undefined,
     cursor: undefined,
@@ -5790,6 +5795,9 @@ export const AgentView: MessageFns<AgentView> = {
     }
     if (message.silence !== undefined) {
       writer.uint32(258).string(message.silence);
+    }
+    if (message.fault !== undefined) {
+      writer.uint32(266).string(message.fault);
     }
     if (message.network !== undefined) {
       AgentNetwork.encode(message.network, writer.uint32(1122).fork()).join();
@@ -5872,6 +5880,11 @@ export const AgentView: MessageFns<AgentView> = {
             message.silence = reader.string();
             continue;
           }
+          case 33: {
+            if (tag !== 266) break;
+            message.fault = reader.string();
+            continue;
+          }
           case 140: {
             if (tag !== 1122) break;
             message.network = AgentNetwork.decode(reader, reader.uint32());
@@ -5916,6 +5929,7 @@ export const AgentView: MessageFns<AgentView> = {
     message.drainState = object.drainState ?? undefined;
     message.machineState = object.machineState ?? undefined;
     message.silence = object.silence ?? undefined;
+    message.fault = object.fault ?? undefined;
     message.network = (object.network !== undefined && object.network !== null)
       ? AgentNetwork.fromPartial(object.network)
       : undefined;

@@ -79,6 +79,8 @@ export interface Faults {
   unlistedDisks: number;
   /** The members of etcd that have been down for a while. */
   stoppedMembers: EtcdMember[];
+  /** The hosts that are not lost, but get no new tasks. */
+  impairedHosts: ImpairedHost[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -86,6 +88,14 @@ export interface LostHost {
   name: string;
   /** Otherwise its agent is overdue or unreachable, and the host may be running. */
   isSilent: boolean;
+  /** Set if its agent responds, but cannot write to a disk. */
+  diskFailure?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ImpairedHost {
+  name: string;
+  cause: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -527,6 +537,7 @@ function createBaseFaults(): Faults {
     disks: [],
     unlistedDisks: 0,
     stoppedMembers: [],
+    impairedHosts: [],
   };
 }
 
@@ -549,6 +560,9 @@ export const Faults: MessageFns<Faults> = {
     }
     for (const v of message.stoppedMembers) {
       EtcdMember.encode(v!, writer.uint32(50).fork()).join();
+    }
+    for (const v of message.impairedHosts) {
+      ImpairedHost.encode(v!, writer.uint32(162).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -592,6 +606,11 @@ export const Faults: MessageFns<Faults> = {
             message.stoppedMembers = appended(message.stoppedMembers, EtcdMember.decode(reader, reader.uint32()));
             continue;
           }
+          case 20: {
+            if (tag !== 162) break;
+            message.impairedHosts = appended(message.impairedHosts, ImpairedHost.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -613,12 +632,13 @@ export const Faults: MessageFns<Faults> = {
     message.disks = object.disks?.map((e) => DiskUse.fromPartial(e)) || [];
     message.unlistedDisks = object.unlistedDisks ?? 0;
     message.stoppedMembers = object.stoppedMembers?.map((e) => EtcdMember.fromPartial(e)) || [];
+    message.impairedHosts = object.impairedHosts?.map((e) => ImpairedHost.fromPartial(e)) || [];
     return message;
   },
 };
 
 function createBaseLostHost(): LostHost {
-  return { name: "", isSilent: false };
+  return { name: "", isSilent: false, diskFailure: undefined };
 }
 
 export const LostHost: MessageFns<LostHost> = {
@@ -628,6 +648,9 @@ export const LostHost: MessageFns<LostHost> = {
     }
     if (message.isSilent !== false) {
       writer.uint32(16).bool(message.isSilent);
+    }
+    if (message.diskFailure !== undefined) {
+      writer.uint32(26).string(message.diskFailure);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -651,6 +674,11 @@ export const LostHost: MessageFns<LostHost> = {
             message.isSilent = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) break;
+            message.diskFailure = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -668,6 +696,62 @@ export const LostHost: MessageFns<LostHost> = {
     const message = createBaseLostHost();
     message.name = object.name ?? "";
     message.isSilent = object.isSilent ?? false;
+    message.diskFailure = object.diskFailure ?? undefined;
+    return message;
+  },
+};
+
+function createBaseImpairedHost(): ImpairedHost {
+  return { name: "", cause: "" };
+}
+
+export const ImpairedHost: MessageFns<ImpairedHost> = {
+  encode(message: ImpairedHost, writer: Writer = new Writer()): Writer {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.cause !== "") {
+      writer.uint32(18).string(message.cause);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ImpairedHost {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseImpairedHost();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.cause = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ImpairedHost>): ImpairedHost {
+    return ImpairedHost.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ImpairedHost>): ImpairedHost {
+    const message = createBaseImpairedHost();
+    message.name = object.name ?? "";
+    message.cause = object.cause ?? "";
     return message;
   },
 };

@@ -1,7 +1,7 @@
 /** Adds the listed problems of hosts, masters and etcd to a check, and marks what the leader's answers cannot decide. */
 import { hostOf, isLoopback } from "../../../../../core/model/host-port.ts";
 import { clusterProblems, hostOfEndpoint } from "../../../../../core/model/problems/cluster.ts";
-import { hostName, hostProblem, hostStateOf } from "../../../../../core/model/problems/hosts.ts";
+import { failedDiskProblem, hostName, hostProblem, hostStateOf } from "../../../../../core/model/problems/hosts.ts";
 import type { Problem as Listed } from "../../../../../core/model/problems/problem.ts";
 import type { AgentView, MasterView, Status } from "../../../../../sdk/index.ts";
 import type { Incident, Incidents } from "./incident.ts";
@@ -42,7 +42,7 @@ export function findClusterProblems(findings: Findings, view: ClusterView, incid
 function findHosts(findings: Findings, { agents, isPartial, agentsOn }: ClusterView, incidents: Incidents): void {
   const listed = new Set(agents.map(({ id }) => id));
   for (const agent of agents) {
-    const { id, record, confirmed, silence } = agent;
+    const { id, record, confirmed, silence, fault } = agent;
     const isUnreachable = record?.standing?.$case === "unreachableAt";
     const [name, state] = [hostName(record?.info?.hostname || id), hostStateOf({ ...agent, isUnreachable })];
     // A reinstalled host has a new agent, and the old one stays unreachable.
@@ -52,7 +52,8 @@ function findHosts(findings: Findings, { agents, isPartial, agentsOn }: ClusterV
     const address = hostOf(record?.address ?? "");
     if (!isLoopback(address)) findings.addresses.set(address, name);
     if (!confirmed || silence !== undefined) findings.unknown.add(keyOf("host", name));
-    if (state === "lost") findings.addListed(hostProblem(name, silence === "silent"));
+    if (state !== "lost") continue;
+    findings.addListed(silence === "diskFailed" && fault !== undefined ? failedDiskProblem(name, fault) : hostProblem(name, silence === "silent"));
   }
   for (const { key, kind, subject } of incidents.values()) if (kind === "host" && agentsOn(subject).length === 0) findings.removed.add(key);
   if (!isPartial) findings.sources.add("hosts");

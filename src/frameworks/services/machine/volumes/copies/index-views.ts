@@ -56,6 +56,7 @@ export function indexViews(state: State, service: Service, withSnapshots: boolea
     index: volume.index,
     host: volume.host,
     hostState: volume.set?.isGone === true ? "gone" : isWriterAway(state, volume) ? "silent" : "up",
+    ...(state.instances.silentHosts.get(volume.agentId)?.isDiskFailed && { isDiskFailed: true }),
     copies: copyViews(state, service, volume),
     ...(isWriter(volume) && inventoryAndLease(state, service, volume)),
     divergedOn: divergedOf(state, service, volume.index).map(({ host }) => host),

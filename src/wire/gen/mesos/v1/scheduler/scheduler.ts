@@ -169,7 +169,7 @@ export const Event_Hosts_State = {
   UNCONFIRMED: 2,
   /** SILENT - Neither the agent nor the kernel of its host answers. */
   SILENT: 3,
-  /** OVERDUE - The agent has exceeded the ping timeout, but is not marked unreachable yet. Its host may be running. */
+  /** OVERDUE - The agent has exceeded the ping timeout, but is not marked unreachable yet, or its disk has failed. Its host may be running. */
   OVERDUE: 4,
   /** REMOVED - The agent was marked unreachable or gone, which the updates of its tasks have reported. */
   REMOVED: 5,
@@ -194,7 +194,11 @@ export interface Event_Hosts_Host {
     | Event_Hosts_State
     | undefined;
   /** How long this leader has considered it SILENT or OVERDUE. */
-  seconds?: number | undefined;
+  seconds?:
+    | number
+    | undefined;
+  /** Only with OVERDUE: the agent responds, but cannot write to its disk. */
+  diskFailed?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1436,7 +1440,7 @@ export const Event_Hosts: MessageFns<Event_Hosts, "mesos.v1.scheduler.Event.Host
 };
 
 function createBaseEvent_Hosts_Host(): Event_Hosts_Host {
-  return { agentId: undefined, state: undefined, seconds: undefined };
+  return { agentId: undefined, state: undefined, seconds: undefined, diskFailed: undefined };
 }
 
 export const Event_Hosts_Host: MessageFns<Event_Hosts_Host, "mesos.v1.scheduler.Event.Hosts.Host"> = {
@@ -1451,6 +1455,9 @@ export const Event_Hosts_Host: MessageFns<Event_Hosts_Host, "mesos.v1.scheduler.
     }
     if (message.seconds !== undefined) {
       writer.uint32(25).double(message.seconds);
+    }
+    if (message.diskFailed !== undefined) {
+      writer.uint32(32).bool(message.diskFailed);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1479,6 +1486,11 @@ export const Event_Hosts_Host: MessageFns<Event_Hosts_Host, "mesos.v1.scheduler.
             message.seconds = reader.double();
             continue;
           }
+          case 4: {
+            if (tag !== 32) break;
+            message.diskFailed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1499,6 +1511,7 @@ export const Event_Hosts_Host: MessageFns<Event_Hosts_Host, "mesos.v1.scheduler.
       : undefined;
     message.state = object.state ?? undefined;
     message.seconds = object.seconds ?? undefined;
+    message.diskFailed = object.diskFailed ?? undefined;
     return message;
   },
 };

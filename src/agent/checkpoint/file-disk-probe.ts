@@ -1,0 +1,61 @@
+/** Proves with a small file that a disk takes writes (8.17). */
+import { constants, readFileSync } from "node:fs";
+import { open, realpath, stat } from "node:fs/promises";
+import { basename, join, resolve } from "node:path";
+import type { DiskProbe } from "../../core/interfaces/disk-probe.ts";
+
+const BLOCK = Buffer.alloc(4096);
+const { O_CREAT, O_DIRECTORY, O_DSYNC, O_WRONLY } = constants;
+/** Node does not define it. Other systems than Linux refuse to open a directory for writing, which is no disk error. */
+const O_TMPFILE = 0o20000000 | O_DIRECTORY;
+/** The column of completed writes in the kernel's statistics of a block device. */
+const WRITES_COLUMN = 4;
+
+export class FileDiskProbe implements DiskProbe {
+  readonly workDirectory: string;
+  /** By directory: the file with its device's statistics. It is looked up while the disk works. */
+  readonly #statistics = new Map<string, string | undefined>();
+  #workDevice: number | undefined;
+
+  constructor(workDirectory: string) {
+    this.workDirectory = workDirectory;
+  }
+
+  async write(directory: string): Promise<void> {
+    const path = resolve(this.workDirectory, directory);
+    const { dev: device } = await stat(path);
+    const isWorkDirectory = directory === this.workDirectory;
+    if (isWorkDirectory) this.#workDevice = device;
+    else if (device === this.#workDevice) return;
+    if (!this.#statistics.has(directory)) this.#statistics.set(directory, await statisticsFileOf(path).catch(() => undefined));
+    // Overwriting needs no free space. The root of a MOUNT disk belongs to a task, so the file there has no name.
+    const [name, flags] = isWorkDirectory ? [join(path, "disk-check"), O_CREAT] : [path, O_TMPFILE];
+    await using file = await open(name, flags | O_WRONLY | O_DSYNC, 0o600);
+    await file.write(BLOCK, 0, BLOCK.length, 0);
+  }
+
+  completedWrites(directory: string): number | undefined {
+    const file = this.#statistics.get(directory);
+    try {
+      return file === undefined ? undefined : Number(readFileSync(file, "latin1").trim().split(/\s+/)[WRITES_COLUMN]);
+    } catch {
+      return undefined;
+    }
+  }
+}
+
+/** The device number of a file does not name a block device on Btrfs, so the source of the mount is used where it is one. */
+async function statisticsFileOf(directory: string): Promise<string | undefined> {
+  const inside = join(await realpath(directory), "/");
+  await using table = await open("/proc/self/mountinfo");
+  const mounts = (await table.readFile("utf8")).matchAll(/^\S+ \S+ (?<number>\S+) \S+ (?<point>\S+) .* - \S+ (?<source>\S+) /gm);
+  const above = [...mounts].map(({ groups }) => groups!).filter(({ point }) => inside.startsWith(join(unescaped(point!), "/")));
+  // If several mounts have the same point, the last one is visible.
+  const { number = "0:", source = "" } = above.sort((a, b) => a.point!.length - b.point!.length).at(-1) ?? {};
+  if (!number.startsWith("0:")) return `/sys/dev/block/${number}/stat`;
+  return source.startsWith("/dev/") ? `/sys/class/block/${basename(await realpath(source))}/stat` : undefined;
+}
+
+function unescaped(text: string): string {
+  return text.replace(/\\([0-7]{3})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 8)));
+}

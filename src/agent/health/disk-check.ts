@@ -1,0 +1,84 @@
+/** Writes to one directory again and again, and keeps the record from which its disk is judged (8.17). */
+import { type DiskRecord, ERRORS_IN_A_ROW, failureOf, isDiskError } from "../../core/agent/disk-verdict.ts";
+import type { DiskProbe } from "../../core/interfaces/disk-probe.ts";
+import type { Clock } from "../../util/async/clock.ts";
+
+/** A write that has waited this long can explain the failure of a task's check. */
+const STALL_SECONDS = 3;
+const SECOND_MS = 1_000;
+
+export class DiskCheck implements Disposable {
+  readonly directory: string;
+  readonly #probe: DiskProbe;
+  readonly #clock: Clock;
+  readonly #onChange: () => void;
+  #record: DiskRecord;
+  #failure: string | undefined;
+  #writing: Promise<void> | undefined;
+  #wroteAt = -Infinity;
+  #stalledAt = -Infinity;
+  #completedWrites: number | undefined;
+  #cancelTimer: () => void = () => {};
+
+  constructor(directory: string, probe: DiskProbe, clock: Clock, onChange: () => void) {
+    this.directory = directory;
+    this.#probe = probe;
+    this.#clock = clock;
+    this.#onChange = onChange;
+    this.#record = { waitedSeconds: 0, idleSeconds: 0, errors: [], hasWorked: false, isWorkDirectory: directory === probe.workDirectory };
+  }
+
+  /** Completes "the disk …". Undefined while it counts as working. */
+  get failure(): string | undefined {
+    return this.#failure;
+  }
+
+  /** The last time at which a write had been waiting for some seconds. */
+  get stalledAt(): number {
+    return this.#stalledAt;
+  }
+
+  /** There is one write at a time, and at most one a second, so a disk that hangs holds one thread. Never rejects. */
+  async write(): Promise<void> {
+    if (this.#clock.now() - this.#wroteAt >= SECOND_MS) this.#writing ??= this.#writeOnce().finally(() => (this.#writing = undefined));
+    await this.#writing;
+  }
+
+  [Symbol.dispose](): void {
+    this.#cancelTimer();
+  }
+
+  async #writeOnce(): Promise<void> {
+    this.#completedWrites = undefined;
+    this.#countSecond();
+    const code = await this.#probe.write(this.directory).then(
+      () => undefined,
+      (error: unknown) => (error as NodeJS.ErrnoException).code ?? "",
+    );
+    this.#cancelTimer();
+    this.#wroteAt = this.#clock.now();
+    const errors = code !== undefined && isDiskError(code) ? [...this.#record.errors, code].slice(-ERRORS_IN_A_ROW) : [];
+    this.#update({ waitedSeconds: 0, idleSeconds: 0, errors, hasWorked: this.#record.hasWorked || code === undefined });
+  }
+
+  #countSecond(): void {
+    this.#cancelTimer = this.#clock.after(SECOND_MS, () => {
+      const [before, now] = [this.#completedWrites, this.#probe.completedWrites(this.directory)];
+      this.#completedWrites = now;
+      const waitedSeconds = this.#record.waitedSeconds + 1;
+      if (waitedSeconds >= STALL_SECONDS) this.#stalledAt = this.#clock.now();
+      // Only a write of its own clears a disk that hangs.
+      const hasProgress = before !== undefined && now !== before && this.#failure === undefined;
+      this.#countSecond();
+      this.#update({ waitedSeconds, idleSeconds: hasProgress ? 0 : this.#record.idleSeconds + 1 });
+    });
+  }
+
+  #update(change: Partial<DiskRecord>): void {
+    this.#record = { ...this.#record, ...change };
+    const failure = failureOf(this.#record);
+    if (failure === this.#failure) return;
+    this.#failure = failure;
+    this.#onChange();
+  }
+}

@@ -1,0 +1,36 @@
+/** Connects the health of the disks with the agent's tasks and its journal (8.17). */
+import { isHealthy } from "../../core/agent/checks.ts";
+import type { AgentState } from "../../core/agent/state.ts";
+import type { ProbeResult } from "../../core/interfaces/checks.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { mountsOf } from "../runs/launch-volumes.ts";
+import type { HostHealth } from "./host-health.ts";
+
+/** A shortage has its own rules, and does not make a host count as lost. */
+const SHORTAGES: ReadonlySet<string> = new Set(["ENOSPC", "EDQUOT", "EFBIG", "EMFILE", "ENFILE", "ENOMEM"]);
+
+/** The directories that may be on other disks than the work directory, and have volumes. Relative ones are below it. */
+export function volumeRootsOf({ reservations }: Readonly<AgentState>): string[] {
+  return reservations.readyVolumes.map(({ disk }) => (disk.type === "ROOT" ? "volumes" : disk.root));
+}
+
+/** Returns the run and its guests if it writes to volumes. */
+export function writersOf({ tasks }: Readonly<AgentState>, runId: string): string[] {
+  const task = tasks.get(runId);
+  if (task === undefined || mountsOf(task).length === 0) return [];
+  return [task, ...(task.guests ?? [])].map(({ run }) => run.id);
+}
+
+/** Returns the system's code for why the journal cannot be written, unless that is a shortage. */
+export function journalErrorOf(error: unknown): string | undefined {
+  const { code = "", syscall } = (error ?? {}) as NodeJS.ErrnoException;
+  return syscall === undefined || SHORTAGES.has(code) ? undefined : code;
+}
+
+/** A check that has failed during a stall of a disk proves nothing about its task, so it is repeated once after the stall. */
+export async function runDespiteStall(run: () => Promise<ProbeResult>, health: HostHealth, clock: Clock): Promise<ProbeResult> {
+  const startedAt = clock.now();
+  const result = await run();
+  if (isHealthy(result) || !(await health.hasStalledSince(startedAt))) return result;
+  return run();
+}

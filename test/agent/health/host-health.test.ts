@@ -1,0 +1,101 @@
+import { setImmediate } from "node:timers/promises";
+import test from "ava";
+import { journalErrorOf, runDespiteStall } from "../../../src/agent/health/disk-effects.ts";
+import { HostHealth } from "../../../src/agent/health/host-health.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+
+/** A directory's state is "hung", "slow" or an error code. A slow device completes the writes of others. */
+function open(t, directories = []) {
+  const [clock, states, waiting, causes, stop] = [new ManualClock(), new Map(), [], [], new AbortController()];
+  const probe = {
+    workDirectory: "/work",
+    async write(directory) {
+      const state = states.get(directory);
+      if (state === "hung" || state === "slow") await new Promise((resolve) => void waiting.push(resolve));
+      else if (state !== undefined) throw Object.assign(new Error(state), { code: state });
+    },
+    completedWrites: (directory) => (states.get(directory) === "slow" ? clock.now() : 0),
+  };
+  const health = new HostHealth({ probe, clock, directories: () => directories, onChange: (fault) => causes.push(fault?.cause) });
+  const running = health.run(stop.signal);
+  t.teardown(() => (stop.abort(), running));
+  async function pass(seconds) {
+    for (let second = 0; second <= seconds; second++) {
+      await setImmediate();
+      if (second < seconds) clock.advance(1_000);
+    }
+  }
+  function heal() {
+    states.clear();
+    for (const resolve of waiting.splice(0)) resolve();
+  }
+  return { health, clock, states, waiting, causes, pass, heal };
+}
+
+for (const [state, cause, seconds] of [
+  ["hung", "hangs", 18],
+  ["EIO", "fails with EIO", 6],
+  ["EROFS", "is read-only", 6],
+]) {
+  for (const directory of ["/work", "/data"]) {
+    test(`8.17 the disk of ${directory} is reported within ${seconds} s if it ${cause}, and gets new tasks 10 s after its return`, async (t) => {
+      const { health, states, causes, waiting, pass, heal } = open(t, ["/data"]);
+      await pass(3);
+      states.set(directory, state);
+      await pass(seconds);
+      t.deepEqual(health.fault, { cause: `the disk of ${directory} ${cause}`, isDiskFailed: true });
+      await pass(60);
+      t.true(waiting.length <= 1);
+      heal();
+      await pass(9);
+      t.like(health.fault, { isDiskFailed: false });
+      await pass(7);
+      t.deepEqual([health.fault, causes.length], [undefined, 3]);
+    });
+  }
+}
+
+test("8.17 a disk that completes other writes is only slow, until one write has waited for two minutes", async (t) => {
+  const { health, states, pass } = open(t);
+  await pass(3);
+  states.set("/work", "slow");
+  await pass(120);
+  t.is(health.fault, undefined);
+  await pass(3);
+  t.true(health.hasFailedDisk);
+});
+
+test("8.17 a full disk, a single error and data that was always read-only are no failures", async (t) => {
+  const directories = [];
+  const { states, causes, pass } = open(t, directories);
+  states.set("/archive", "EROFS");
+  directories.push("/archive");
+  for (const state of ["EIO", "ENOSPC", "ENOSPC", "EMFILE", "EMFILE", "EIO", undefined]) {
+    await pass(0);
+    states.set("/work", state);
+    await pass(3);
+  }
+  t.deepEqual(causes, []);
+});
+
+test("8.17 a journal that cannot be written is a failure, unless its disk is only full", (t) => {
+  const { health } = open(t);
+  health.setJournalError(journalErrorOf({ code: "ENOSPC", syscall: "write" }));
+  t.is(health.fault, undefined);
+  health.setJournalError(journalErrorOf({ code: "EPERM", syscall: "open" }));
+  t.deepEqual(health.fault, { cause: "the journal on the disk of /work cannot be written (EPERM)", isDiskFailed: true });
+});
+
+test("8.17 a task's check that fails during a stall is repeated after it, and any other failure counts", async (t) => {
+  const { health, clock, states, pass, heal } = open(t);
+  const results = [{ kind: "failed" }, { kind: "connected" }, { kind: "refused" }, { kind: "connected" }];
+  const check = () => runDespiteStall(async () => results.shift(), health, clock);
+  await pass(2);
+  states.set("/work", "hung");
+  const during = check();
+  await pass(40);
+  heal();
+  t.deepEqual(await during, { kind: "connected" });
+  await pass(1);
+  t.deepEqual(await check(), { kind: "refused" });
+});
