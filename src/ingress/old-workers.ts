@@ -1,12 +1,12 @@
 /** Tracks the connections that HAProxy's workers from before a reload still have to instances. */
-import { KEEP_ALIVE_PREFIX, SECOND_STEP, SUCCESSOR, TERMINATION } from "./haproxy/names.ts";
+import { KEEP_ALIVE_PREFIX, RELAY, SECOND_STEP, SUCCESSOR, TERMINATION } from "./haproxy/names.ts";
 import { type Control, MAX_SEPARATE_QUERIES, type StatRow } from "./haproxy/control.ts";
 import { TLS_PREFIX } from "./plan.ts";
 
 type Row = StatRow<"scur">;
 
 /** They lead to HAProxy itself. */
-const INTERNAL_BACKENDS = new Set([SECOND_STEP, SUCCESSOR, TERMINATION]);
+const INTERNAL_BACKENDS = new Set([RELAY, SECOND_STEP, SUCCESSOR, TERMINATION]);
 
 export class OldWorkers {
   readonly #control: Control;

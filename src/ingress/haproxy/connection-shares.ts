@@ -1,6 +1,6 @@
 /**
  * Gives each owner a share of a worker's open requests and connections, by the rule of `reserveFor`. A stick table counts them for each
- * owner and in total. A write counts once in each of its two steps. While all routes have one owner, nothing is counted.
+ * owner and in total. A write counts once in each of its steps. While all routes have one owner, nothing is counted.
  */
 import { reserveFor } from "../../util/base/reserve.ts";
 import { SEVERAL_OWNERS } from "../owner-map.ts";

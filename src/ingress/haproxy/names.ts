@@ -12,6 +12,8 @@ export const KEEP_ALIVE_MAP = `${CONFIG_DIRECTORY}/keepalive.map`;
 export const TURNS_TABLE = "turns";
 /** The backend through which a write reaches its second step. */
 export const SECOND_STEP = "writes";
+/** With HAProxy 2, a write whose body is still arriving passes it between the two steps. */
+export const RELAY = "relay";
 export const SUCCESSOR = "successor";
 /** The backend for the connections of the HTTPS port that are not passed through. */
 export const TERMINATION = "termination";

@@ -1,5 +1,5 @@
 /** One owner's slow instances and lasting connections do not use up HAProxy's capacity. */
-import { Agent } from "node:http";
+import { Agent, request } from "node:http";
 import { connect } from "node:net";
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
@@ -31,6 +31,34 @@ test("an owner at its share gets 503 on all its routes until a request ends, and
   for (const response of rig.held) response.end("done");
   t.deepEqual(new Set(await Promise.all(slow)), new Set(["done"]));
   await eventually("room for ads", async () => (await rig.get("chat.test")) === "served");
+});
+
+test("an owner's unfinished uploads do not take more of HAProxy's connections than its share", async (t) => {
+  const rig = await openRig(t, { connectionCapacity: 40 });
+  const instance = await rig.instance("served");
+  const of = (owner: string) => ({ ...service([`${owner}.test`], instance), owner });
+  await rig.apply({ "/ads": of("ads"), "/pay": of("pay") });
+  let isRefused = false;
+  for (let count = 1; !isRefused; count++) {
+    const upload = request({
+      host: LOOPBACK,
+      port: rig.options.httpPort,
+      path: "/hold",
+      method: "POST",
+      headers: { host: "ads.test" },
+      agent: false,
+    });
+    t.teardown(() => upload.destroy());
+    upload.on("error", () => {}).on("response", ({ statusCode }) => (isRefused = statusCode === 503));
+    upload.flushHeaders();
+    await eventually("a held or refused upload", () => isRefused || rig.held.length === count);
+  }
+  await eventually("at most 40 connections", async () => {
+    const frontends = await rig.haproxy.control.stats({ of: "frontends", columns: ["scur"] });
+    return frontends.reduce((sum, { scur }) => sum + scur, 0) <= 40;
+  });
+  t.deepEqual([await rig.get("pay.test"), rig.held.length >= 10], ["served", true]);
+  t.notRegex(String(Object.keys(rig.held[0].req.headers)), /mesarch/);
 });
 
 test("the only owner has no share", async (t) => {
