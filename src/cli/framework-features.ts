@@ -88,6 +88,11 @@ const CAPABILITIES: Readonly<Record<Capability, Row>> = {
     message: `${OLD}, in which a service without ulimits may open only 1,024 files. ${REAPPLY}`,
   },
   runVolumes: { since: "0.6.0", message: `${OLD}, in which the command does not get the volumes of %s, so what it writes there is lost` },
+  duplicateWrites: {
+    since: "0.6.0",
+    refused: /\]\.(allowDuplicateWrites): /,
+    message: `${OLD}, in which a route cannot have %s; nothing was changed`,
+  },
 };
 
 /** The releases up to 0.4.0 list no features. Each is recognized by an endpoint that it added: any status but 404 shows that it exists. */

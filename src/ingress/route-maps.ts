@@ -6,7 +6,8 @@
  *     shop.example/         |slot-0|13
  *     shop.example/admin/   |slot-0||9f3c…|KEY|41d7…
  *
- * There, 9f3c… and 41d7… name the lists of its addresses and users; see access-lists.ts.
+ * There, 9f3c… and 41d7… name the lists of its addresses and users; see access-lists.ts. Either kind of value begins with `!` if the
+ * route allows duplicate writes, so that a plain route stays as cheap with that option.
  *
  * The map `passthrough` has the hosts whose TLS connections go to a backend unchanged, with the allowed addresses if there is a list:
  *
@@ -35,6 +36,7 @@ export const ROUTE_FIELDS = [
 ] as const;
 /** As `allow`, it closes a route. No backend has this name. */
 export const CLOSED = "closed";
+export const ONE_STEP_MARK = "!";
 
 export interface PlacedRoute {
   readonly route: HttpRoute;
@@ -79,7 +81,8 @@ export function routeMaps(placed: readonly PlacedRoute[]): RouteMaps {
       maps.passthrough.set(host, `${each.backend ?? CLOSED}|${allow === undefined ? "" : allowValue(allow)}`);
       if (!maps.routes.has(key)) maps.hosts.set(host, "https");
     } else {
-      maps.routes.set(key, valueOf(each, key.length < (longestProtected.get(host) ?? 0) ? key.length : undefined));
+      const value = valueOf(each, key.length < (longestProtected.get(host) ?? 0) ? key.length : undefined);
+      maps.routes.set(key, each.route.allowDuplicateWrites ? ONE_STEP_MARK + value : value);
       maps.hosts.set(host, tls ? "https" : "http");
     }
     if (rewritesResponses) maps.prefixes.set(`${path}|${path}/`, "1");

@@ -5,10 +5,10 @@ import type { IsolatedHost } from "../../../test/support/isolated-hosts.ts";
 import type { PartialFindings } from "../partial-findings.ts";
 import { commandLine, descendants, totalProcessorSeconds } from "../processes.ts";
 import { percentile } from "../samples.ts";
-import { NGINX_PORTS, PLAIN_HOST, TLS_HOST, TRAEFIK_PORTS } from "./other-proxies.ts";
+import { NGINX_PORTS, ONE_STEP_PATH, PLAIN_HOST, TLS_HOST, TRAEFIK_PORTS } from "./other-proxies.ts";
 import { type Load, runWrk } from "./wrk.ts";
 
-const SMALL: Load = { page: "/", connections: 32 };
+const CONNECTIONS = 32;
 const NGINX_GOALS = { GET: 0.9, POST: 0.8 } as const;
 
 interface Proxy {
@@ -35,14 +35,20 @@ interface Sample {
 interface Case {
   readonly scheme: "http" | "https";
   readonly method: "GET" | "POST";
+  readonly page: string;
 }
 
-const CASES = (["GET", "POST"] as const).flatMap((method) => (["http", "https"] as const).map((scheme): Case => ({ scheme, method })));
+const REQUESTS = [
+  { method: "GET", page: "/" },
+  { method: "POST", page: "/" },
+  { method: "POST", page: ONE_STEP_PATH },
+] as const;
+const CASES = REQUESTS.flatMap((request) => (["http", "https"] as const).map((scheme): Case => ({ scheme, ...request })));
 
 /** `upstream` is the server's address:port. It reports the number of its connections so far at /connections. */
 export async function compareProxies(client: IsolatedHost, upstream: string, rounds: number, findings: PartialFindings): Promise<void> {
   for (const each of CASES) {
-    const load = { ...SMALL, method: each.method };
+    const load = loadFor(each);
     for (const proxy of PROXIES) await eventually(`a warm-up of ${proxy.name}`, () => runWrk(client, commandFor(proxy, each), load));
     const direct: number[] = [];
     const samples = PROXIES.map((): Sample[] => []);
@@ -57,6 +63,10 @@ export async function compareProxies(client: IsolatedHost, upstream: string, rou
   }
 }
 
+function loadFor({ method, page }: Case): Load {
+  return { method, page, connections: CONNECTIONS };
+}
+
 function commandFor({ ports }: Proxy, { scheme }: Case): string {
   return `wrk ${scheme}://${scheme === "http" ? PLAIN_HOST : TLS_HOST}:${ports[scheme]}`;
 }
@@ -66,17 +76,18 @@ async function measure(client: IsolatedHost, upstream: string, proxy: Proxy, eac
   if (pids.length === 0) throw new Error(`${proxy.name} has no process`);
   const connections = async (): Promise<number> => Number(await client.sh(`curl -sS http://${upstream}/connections`));
   const before = { connections: await connections(), seconds: totalProcessorSeconds(pids) };
-  const { rate, requests } = await runWrk(client, commandFor(proxy, each), { ...SMALL, method: each.method });
+  const { rate, requests } = await runWrk(client, commandFor(proxy, each), loadFor(each));
   const seconds = totalProcessorSeconds(pids) - before.seconds;
   // One connection is that of curl.
   const opened = (await connections()) - before.connections - 1;
   return { rate, processorMicros: (seconds * 1e6) / requests, connectionsPer1000: (opened * 1_000) / requests };
 }
 
-function report(findings: PartialFindings, { scheme, method }: Case, direct: number[], samples: readonly (readonly Sample[])[]): void {
-  const key = `${method.toLowerCase()}_${scheme}`;
+function report(findings: PartialFindings, { scheme, method, page }: Case, direct: number[], samples: readonly (readonly Sample[])[]): void {
+  const isOneStep = page === ONE_STEP_PATH;
+  const key = `${method.toLowerCase()}${isOneStep ? "_one_step" : ""}_${scheme}`;
   const directRate = Math.round(percentile(direct, 0.5));
-  const title = `traffic: ${method} over ${scheme === "http" ? "HTTP" : "TLS"}, direct without TLS`;
+  const title = `traffic: ${method}${isOneStep ? " with allowDuplicateWrites" : ""} over ${scheme === "http" ? "HTTP" : "TLS"}, direct without TLS`;
   findings.add({ name: title, value: `${directRate} a second` }, { [`${key}_direct`]: directRate });
   for (const [index, { name }] of PROXIES.entries()) {
     const median = (figure: keyof Sample): number => medianOf(samples[index]!, (sample) => sample[figure]);

@@ -6,6 +6,8 @@ import type { IsolatedHost } from "../../../test/support/isolated-hosts.ts";
 
 export const PLAIN_HOST = "plain.test";
 export const TLS_HOST = "tls.test";
+/** The ingress's route for this path allows duplicate writes. */
+export const ONE_STEP_PATH = "/one-step";
 /** It has the certificate of `TLS_HOST`, and its key. */
 export const PEM_FILE = "/root/tls.pem";
 export const NGINX_PORTS = { http: 7080, https: 7443 } as const;

@@ -11,7 +11,7 @@ import type { Benchmark } from "../benchmark.ts";
 import { PartialFindings } from "../partial-findings.ts";
 import { percentile } from "../samples.ts";
 import { compareProxies } from "./compare-proxies.ts";
-import { PEM_FILE, PLAIN_HOST, startOtherProxies, TLS_HOST } from "./other-proxies.ts";
+import { ONE_STEP_PATH, PEM_FILE, PLAIN_HOST, startOtherProxies, TLS_HOST } from "./other-proxies.ts";
 import { measurePowerCuts } from "./power-cuts.ts";
 import { installWrk, type Load, type Result, RUN_SECONDS, runWrk } from "./wrk.ts";
 
@@ -88,8 +88,9 @@ async function deploy(cluster: AppCluster): Promise<{ paths: Path[]; upstream: s
   const [h1, h2] = cluster.hosts as [IsolatedHost, IsolatedHost];
   const networks = [{ name: "cluster" }];
   const server = { args: ["/run/bin/node", "-e", SERVER], cpus: 1.5, mem: 512, constraints: [["hostname", "IS", h2.name]] };
+  const sites = [{ host: PLAIN_HOST }, { host: TLS_HOST, tls: { secret: "tls" } }];
   await cluster.apply([
-    { id: "plain", ...server, routes: [{ host: PLAIN_HOST }, { host: TLS_HOST, tls: { secret: "tls" } }] },
+    { id: "plain", ...server, routes: [...sites, ...sites.map((site) => ({ ...site, path: ONE_STEP_PATH, allowDuplicateWrites: true }))] },
     { id: "container", ...server, networks, routes: [{ host: "container.test", port: PORT }] },
     { id: "client", cmd: "sleep infinity", cpus: 0.1, networks, constraints: [["hostname", "IS", h1.name]] },
   ]);

@@ -62,6 +62,8 @@ export interface HttpRoute {
   readonly sticky?: true | undefined;
   /** The instances speak HTTP/2 without TLS. All routes of a pool have the same value. */
   readonly h2c?: true | undefined;
+  /** Its writes take no second step, so a client may repeat them. */
+  readonly allowDuplicateWrites?: true | undefined;
   /** For a wildcard: the names that it does not match, because they are granted to others. For `*`, that includes their subdomains. */
   readonly except?: readonly string[] | undefined;
 }

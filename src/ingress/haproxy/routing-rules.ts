@@ -6,7 +6,7 @@ import { BACKEND_CHOICE, SERVER_CHOICE } from "./keep-alive-config.ts";
 import { FLAGS_FILE, mapFile, SUCCESSOR } from "./names.ts";
 import { MISDIRECTED_RULE } from "./passthrough-config.ts";
 import { respond } from "./responses.ts";
-import { FIRST_STEP_RULES, grpcErrorRules } from "./second-step.ts";
+import { FIRST_STEP_RULES, grpcErrorRules, ONE_STEP_RULE } from "./second-step.ts";
 
 /**
  * `txn.site` is the host of the routes that apply: the request's own, its wildcard, or else `*`. `map_beg` finds the longest prefix.
@@ -36,6 +36,7 @@ export function routingRules(settings: IngressSettings, step: "first" | "second"
   ${[...siteRules, ...redirects].join("\n  ")}
   http-request set-var(txn.path) path
   http-request set-var(txn.backend) var(txn.site),concat(,txn.path,/),map_beg(${mapFile("routes")}) if { var(txn.scheme) -m found }
+${ONE_STEP_RULE}
 ${admission}
 ${SERVER_CHOICE}
   http-request allow if { var(txn.server) -m found } || { var(txn.backend) -m beg slot- }

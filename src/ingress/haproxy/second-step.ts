@@ -15,6 +15,7 @@
  * Both steps apply the route's checks. The first one must, because HAProxy 2.6 loses a refusal that arrives while it still sends the body.
  * Only the second one changes the path and the response, and writes the access log.
  */
+import { ONE_STEP_MARK } from "../route-maps.ts";
 import type { IngressSettings } from "../settings.ts";
 import { httpShareRules } from "./connection-shares.ts";
 import { RELAY, SECOND_STEP } from "./names.ts";
@@ -28,12 +29,22 @@ const HAS_GRPC_STATUS = "{ res.fhdr(grpc-status) -m found }";
 /** The second step reports a timeout, so the first one waits longer, by more than the attempts to connect usually take. */
 const TIMEOUT_MARGIN_MS = 30_000;
 
-/** A worker that stops has closed the socket. Without an instance, the first step responds with 503 itself. */
-const CAN_STEP = "{ var(txn.backend) -m beg slot- } !{ stopping } { var(txn.backend),nbsrv gt 0 }";
-const WRITES = ["!{ method GET HEAD OPTIONS }", "{ req.fhdr(content-length) -m found }", "{ req.fhdr(transfer-encoding) -m found }"];
+/** The requests that take no second step. */
+const EXCEPTIONS = [
+  "{ method GET HEAD OPTIONS } !{ req.fhdr(content-length) -m found } !{ req.fhdr(transfer-encoding) -m found }",
+  "{ var(txn.one_step) -m found }",
+  "!{ var(txn.backend) -m beg slot- }",
+  // A worker that stops has closed the socket.
+  "{ stopping }",
+  // Without an instance, the first step responds with 503 itself.
+  "!{ var(txn.backend),nbsrv gt 0 }",
+];
+
+/** It removes the mark of a route that allows duplicate writes from `txn.backend`. */
+export const ONE_STEP_RULE = `  http-request set-var(txn.backend) var(txn.backend),set-var(txn.one_step),bytes(1) if { var(txn.backend) -m beg '${ONE_STEP_MARK}' }`;
 
 /** They end the first step of a write, if `txn.backend` is a slot. */
-export const FIRST_STEP_RULES = `  http-request set-var(txn.target) var(txn.backend) if ${WRITES.map((write) => `${write} ${CAN_STEP}`).join(" || ")}
+export const FIRST_STEP_RULES = `  http-request set-var(txn.target) var(txn.backend) unless ${EXCEPTIONS.join(" || ")}
   http-request set-var(txn.backend) str(${SECOND_STEP}) if { var(txn.target) -m found }
   http-request allow if { var(txn.target) -m found }`;
 

@@ -307,6 +307,30 @@ testBothWays("a cookie keeps a client on one instance, on every ingress, until t
   }
 });
 
+testBothWays("only a route that allows duplicate writes skips their second step, and it keeps its other features", async (t, rig) => {
+  const fast = { allowDuplicateWrites: true };
+  const routes = {
+    "a.test": fast,
+    "a.test/pay": {},
+    "a.test/api": { ...fast, stripPrefix: true },
+    "a.test/admin": { ...fast, allow: ["192.0.2.1"] },
+    "plain.test": fast,
+  };
+  await rig.apply({ web: routed(routes, await mirror(t)) });
+  async function post(target) {
+    const result = await rig.get(target, { method: "POST", body: "x" });
+    const frontends = await rig.haproxy.control.stats({ of: "frontends", columns: ["stot"] });
+    return [result, frontends.find(({ proxy }) => proxy === "second-step").stot];
+  }
+  t.deepEqual(await post("plain.test/x"), ["- /x", 0]);
+  t.deepEqual(await post("a.test/x"), ["- /x", 0]);
+  t.deepEqual(await post("a.test/api/x"), ["/api /x", 0]);
+  t.deepEqual(await post("a.test/admin"), [403, 0]);
+  t.deepEqual(await post("a.test/pay"), ["- /pay", 1]);
+  await rig.apply({ web: routed({ "plain.test": {} }, await mirror(t)) });
+  t.deepEqual(await post("plain.test/x"), ["- /x", 2]);
+});
+
 testBothWays("gRPC calls have streams and trailers, with and without TLS", async (t, rig) => {
   const same = (bytes) => bytes;
   const server = new grpc.Server();

@@ -4,7 +4,7 @@ import { MAX_RANGES, parseRange } from "../../routing/address-ranges.ts";
 import { isDomain, type Route } from "./routes.ts";
 
 /** These determine how a request reaches an instance. */
-const FORWARDING_FIELDS = ["stripPrefix", "rewriteResponses", "sticky", "protocol"];
+const FORWARDING_FIELDS = ["stripPrefix", "rewriteResponses", "sticky", "protocol", "allowDuplicateWrites"];
 export const HTTP_FEATURES: readonly string[] = ["basicAuth", "redirect", ...FORWARDING_FIELDS];
 
 export function readHttpFeatures(fields: Fields, { host, path }: Route): Route {
@@ -27,6 +27,7 @@ export function readHttpFeatures(fields: Fields, { host, path }: Route): Route {
     rewriteResponses,
     sticky: fields.get("sticky")?.boolean() || undefined,
     protocol: readProtocol(fields.get("protocol")),
+    allowDuplicateWrites: fields.get("allowDuplicateWrites")?.boolean() || undefined,
   };
 }
 

@@ -30,6 +30,8 @@ export interface Route {
   readonly sticky?: true | undefined;
   /** Both mean HTTP/2 without TLS. */
   readonly protocol?: "h2c" | "grpc" | undefined;
+  /** Writes are faster, but a client may repeat one whose instance has dropped the connection. */
+  readonly allowDuplicateWrites?: true | undefined;
 }
 
 /** The ingress needs these for HTTP and HTTPS. */
@@ -70,7 +72,8 @@ export function partKey(part: RoutePart): string {
 }
 
 /** Describes what the route does besides forwarding. */
-export function featuresOf({ tls, httpPort, allow, basicAuth, redirect, stripPrefix, sticky, protocol }: Route): string[] {
+export function featuresOf(route: Route): string[] {
+  const { tls, httpPort, allow, basicAuth, redirect, stripPrefix, sticky, protocol, allowDuplicateWrites } = route;
   const features = [
     tls === "passthrough" ? "TLS passthrough" : undefined,
     httpPort ? `HTTP to port ${httpPort}` : undefined,
@@ -80,6 +83,7 @@ export function featuresOf({ tls, httpPort, allow, basicAuth, redirect, stripPre
     stripPrefix && "stripPrefix",
     sticky && "sticky",
     protocol,
+    allowDuplicateWrites && "allowDuplicateWrites",
   ];
   return features.filter((feature) => feature !== undefined);
 }

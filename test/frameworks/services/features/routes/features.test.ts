@@ -32,6 +32,7 @@ test("an invalid feature is refused with its reason", async (t) => {
     [{ redirect: "other.example", sticky: true }, /cannot be combined with redirect/],
     [{ stripPrefix: true }, /needs a path/],
     [{ rewriteResponses: false }, /needs stripPrefix/],
+    [{ host: undefined, publicPort: 7000, allowDuplicateWrites: true }, /cannot be combined with publicPort/],
     [{ protocol: "quic" }, /not a protocol/],
     [{ host: undefined, publicPort: 7000, basicAuth }, /cannot be combined with publicPort/],
   ];
@@ -44,7 +45,7 @@ test("the features reach the table and the views, also after a takeover, and a c
   cluster.run(4_000);
   const routes = [
     { host, path: "/api", stripPrefix: true, sticky: true, allow },
-    { host: "grpc.example", protocol: "grpc" },
+    { host: "grpc.example", protocol: "grpc", allowDuplicateWrites: true },
     { host: "www.shop.example", redirect: "Shop.example" },
     { publicPort: 7000, allow: "192.0.2.1" },
   ];
@@ -54,7 +55,7 @@ test("the features reach the table and the views, also after a takeover, and a c
   const { pools } = fromWire(new TableReader(cluster).read().services["/web"]);
   t.like(pools, [
     { httpRoutes: [{ path: "/api", stripPrefix: true, sticky: true, allow }], tcpPorts: [7000], allowByPort: { 7000: ["192.0.2.1"] } },
-    { httpRoutes: [{ h2c: true }] },
+    { httpRoutes: [{ h2c: true, allowDuplicateWrites: true }] },
     { httpRoutes: [{ redirect: host }] },
   ]);
   t.deepEqual(
@@ -63,7 +64,7 @@ test("the features reach the table and the views, also after a takeover, and a c
   );
   t.deepEqual(
     cluster.service().routes.map(({ features }) => features.join(", ")),
-    ["allow 10.0.0.0/8 2001:db8::/32, stripPrefix, sticky", "grpc", "redirect to shop.example", "allow 192.0.2.1"],
+    ["allow 10.0.0.0/8 2001:db8::/32, stripPrefix, sticky", "grpc, allowDuplicateWrites", "redirect to shop.example", "allow 192.0.2.1"],
   );
 });
 

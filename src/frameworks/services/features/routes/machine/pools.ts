@@ -40,7 +40,7 @@ export function routedService(state: State, id: string): RoutedService | undefin
 }
 
 function httpRouteOf(state: State, owner: string, route: RoutePart): HttpRoute {
-  const { host = "", path = "/", allow, basicAuth, redirect, stripPrefix, sticky, protocol } = route;
+  const { host = "", path = "/", allow, basicAuth, redirect, stripPrefix, sticky, protocol, allowDuplicateWrites } = route;
   const users = basicAuth && usersOf(state, owner, basicAuth.secret);
   const except = namesOfOthers(state, owner, host);
   return {
@@ -55,6 +55,7 @@ function httpRouteOf(state: State, owner: string, route: RoutePart): HttpRoute {
     ...(stripPrefix && route.rewriteResponses !== false && { rewritesResponses: true }),
     ...(sticky && { sticky }),
     ...(protocol && { h2c: true }),
+    ...(allowDuplicateWrites && { allowDuplicateWrites }),
     ...(except.length > 0 && { except }),
   };
 }
