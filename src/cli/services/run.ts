@@ -1,6 +1,6 @@
 /** `mesarch service run`: the services framework launches the command, and this process follows it through the masters. */
 import type { Command } from "commander";
-import { keepsOwnData, type OneOffCommand } from "../../frameworks/services/launch/one-off.ts";
+import { endMessageOf, keepsOwnData, type OneOffCommand } from "../../frameworks/services/launch/one-off.ts";
 import type { OneOffView } from "../../frameworks/services/views.ts";
 import { exitStatus, isTerminal, taskStateName } from "../../sdk/tasks/tasks.ts";
 import { delay } from "../../util/async/abort.ts";
@@ -186,7 +186,7 @@ async function follow(client: Client, taskId: string, interrupted: AbortSignal):
     if (task.shownState === TaskState.TASK_FINISHED) return isComplete ? 0 : 1;
     const code = status && exitStatus(status);
     const isOwnExit = task.shownState === TaskState.TASK_FAILED && code !== undefined && status?.reason === undefined;
-    if (!isOwnExit) client.note(`${taskStateName(task.shownState)}: ${printable(status?.message ?? "")}`);
+    if (!isOwnExit) client.note(`${taskStateName(task.shownState)}: ${printable(status?.message === undefined ? "" : endMessageOf(status))}`);
     return code || 1;
   }
 }

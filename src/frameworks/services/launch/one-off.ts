@@ -1,5 +1,7 @@
 /** Builds the task of `mesarch service run` from a service's definition. */
-import { MesarchError, type TaskInfo } from "../../../sdk/index.ts";
+import { labelOf } from "../../../core/model/labels.ts";
+import { HOLDER_GONE_LABEL } from "../../../core/model/shared-volumes.ts";
+import { MesarchError, type TaskInfo, taskStateName, type TaskStatus } from "../../../sdk/index.ts";
 import { type App, persistentVolumes, sharedVolumes, type Volume } from "../definitions/app.ts";
 import { isKeptMount } from "../definitions/image-volumes.ts";
 import type { Launch } from "./launch.ts";
@@ -43,6 +45,18 @@ export function oneOffAppWithVolumes(service: App, command: OneOffCommand): App 
     );
   }
   return { ...app, volumesFrom: service.volumesFrom ?? service.id, container: { ...app.container!, volumes } };
+}
+
+/** The image's health check would fail beside `sleep`, and `exec` does not use the image's entry point. */
+export const SETUP_REMEDY: string =
+  "If the service cannot start without this command, apply it with the entry point sleep infinity and without health checks. In a Compose " +
+  "file, that is entrypoint: [sleep, infinity], command: [] and healthcheck: { disable: true }. Run the original entry point and its " +
+  "arguments with mesarch service exec, and then apply the original definition.";
+
+/** Adds the remedy to the message of a command that has ended because its service's instance did. */
+export function endMessageOf(status: TaskStatus): string {
+  const message = status.message ?? taskStateName(status.state);
+  return labelOf(status, HOLDER_GONE_LABEL) === undefined ? message : `${message}. It has volumes only while the instance runs. ${SETUP_REMEDY}`;
 }
 
 export function volumesRefusal(id: string, reason: string, remedy: string): MesarchError {

@@ -2,12 +2,12 @@
  * Launches the commands of `mesarch service run`. Nothing is stored: a command that still waits is lost in a takeover, so it starts at
  * most once, and the next term recognizes a running one by its task id.
  */
-import { exitStatus, MesarchError, type TaskChange, type TaskInfo, taskStateName } from "../../../../sdk/index.ts";
+import { exitStatus, MesarchError, type TaskChange, type TaskInfo } from "../../../../sdk/index.ts";
 import { reserveFor } from "../../../../util/base/reserve.ts";
 import { briefReason } from "../../../common/waiting/brief-reason.ts";
 import { type App, roleOf } from "../../definitions/app.ts";
 import type { Launch } from "../../launch/launch.ts";
-import { oneOffTaskOf, volumesRefusal } from "../../launch/one-off.ts";
+import { endMessageOf, oneOffTaskOf, SETUP_REMEDY, volumesRefusal } from "../../launch/one-off.ts";
 import type { OneOffView } from "../../views.ts";
 import { holderWait } from "../volumes/guests/guest-views.ts";
 import { runningInstanceOf } from "../volumes/guests/holders.ts";
@@ -89,7 +89,7 @@ export function applyOneOffChange(state: State, change: TaskChange): boolean {
   if (version !== undefined && oneOff!.isForBackups !== true) learnImage(state, oneOff!.service, version.runVersion, change.task.status);
   if (oneOff === undefined || change.type !== "ended") return oneOff !== undefined;
   const { status, error } = change;
-  const message = error instanceof Error ? error.message : status && (status.message ?? taskStateName(status.state));
+  const message = error instanceof Error ? error.message : status && endMessageOf(status);
   oneOff.result = { taskId, state: "ended", host, hasRun: change.task.hasStarted || (status && exitStatus(status)) !== undefined, message };
   state.deadlines.set(`oneOff:${taskId}`, state.now + LEASE_MS);
   return true;
@@ -122,10 +122,7 @@ function checkVolumes(state: State, service: Service, { id, volumesFrom }: App):
     throw volumesRefusal(id, "each of its instances has its own", `Run it in an instance with mesarch service exec ${id}.`);
   }
   if (isGuest || runningInstanceOf(state, service) !== undefined) return;
-  const remedy =
-    "Start the service first. If it cannot start without this command, apply it with the entry point sleep and the argument infinity, " +
-    `run the command with mesarch service exec ${id}, and then apply the original definition.`;
-  throw volumesRefusal(id, "its instance is not running", remedy);
+  throw volumesRefusal(id, "its instance is not running", `Start the service first. ${SETUP_REMEDY}`);
 }
 
 function checkCount({ instances: { oneOffs } }: State, principal: string): void {

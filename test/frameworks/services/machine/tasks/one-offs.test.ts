@@ -1,8 +1,9 @@
 import test from "ava";
-import { GUEST_LABEL } from "../../../../../src/core/model/shared-volumes.ts";
+import { GUEST_LABEL, HOLDER_GONE_LABEL } from "../../../../../src/core/model/shared-volumes.ts";
 import { oneOffAppOf, oneOffAppWithVolumes } from "../../../../../src/frameworks/services/launch/one-off.ts";
 import { remove } from "../../../../../src/frameworks/services/machine/commands/commands.ts";
 import { killOneOff, renewOneOff, startOneOff } from "../../../../../src/frameworks/services/machine/tasks/one-offs.ts";
+import { TaskState } from "../../../../../src/sdk/index.ts";
 import { clientOf } from "../../api/in-process.ts";
 import { SimulatedCluster } from "../../driver.ts";
 
@@ -63,6 +64,17 @@ test("a command that cannot get its service's volumes is refused with a remedy",
   ]) {
     t.regex(t.throws(() => startWithVolumes(withService(fields, 2)), { code: "refused", message }).remedy, /service exec.*--no-volumes/);
   }
+});
+
+test("a command that ends with a crashing instance gets the remedy for a service that needs it first", (t) => {
+  const cluster = withService(stateful(MOUNT));
+  const taskId = startWithVolumes(cluster);
+  cluster.run(2_000);
+  const labels = { labels: [{ key: HOLDER_GONE_LABEL, value: "true" }] };
+  cluster.report(cluster.tasks.get(taskId), { state: TaskState.TASK_KILLED, message: "Killed before it was started", labels });
+  cluster.run(1_000);
+  const { message } = cluster.command((state) => renewOneOff(state, taskId));
+  t.regex(message, /^Killed before it was started\. .*healthcheck: \{ disable: true \}.*service exec/);
 });
 
 test("a command outlives its client and a takeover, but not its service", (t) => {
