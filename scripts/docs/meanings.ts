@@ -40,7 +40,8 @@ export const attributeMeanings: Readonly<Record<AttributeName, string>> = {
   "mesarch.registry.revision": "etcd revision of the write",
   "mesarch.failover.id": "failover, the same on all of its spans",
   "mesarch.failover.cause": "`bootstrap`, `crash`, `silence`, `stuck`, `handover` or `expiry`",
-  "mesarch.handover.order": "`stop` (the process was told to end), `operator`, or `reach` (another master reaches more agents)",
+  "mesarch.handover.order":
+    "`stop` (the process was told to end), `operator`, `reach` (another master reaches more agents), or `disk` (a disk of the leader has failed)",
   "mesarch.tasks.carried": "number of tasks carried over",
   "mesarch.master.previous": "name of the previous leader",
   "mesarch.drill.id": "drill that caused the failover",

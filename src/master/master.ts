@@ -310,6 +310,7 @@ export class Master implements AsyncDisposable {
       hostProbes: this.#hostProbes?.list(),
       backup: this.#options.backup?.(),
       fillingDisks: this.#report.ownDisks(),
+      failedDisks: this.#report.ownFailedDisks(),
       telemetryFailure: this.#deps.telemetry.exportFailure(),
       clientWarnings: this.#report.ownClientWarnings(),
       handingOver: this.#roles.leadership?.isReleased ?? false,

@@ -7,7 +7,7 @@ import { type BatchLimitSettings, defaultBatchLimit } from "./leading/batch-limi
 import { defaultPacing, type PacingSettings } from "./leading/pacer.ts";
 import { STATE_ROWS_FORMAT } from "../core/registry/formats.ts";
 import type { BackupStatus } from "../wire/gen/mesarch/v1/backup.ts";
-import type { Warning } from "../wire/gen/mesarch/v1/overview.ts";
+import type { FailedDisk, Warning } from "../wire/gen/mesarch/v1/overview.ts";
 import type { Address } from "../wire/gen/mesos/v1/mesos.ts";
 
 /** What a master process is told. Milliseconds unless the name says otherwise. */
@@ -59,6 +59,8 @@ export interface MasterOptions {
   readonly backup?: (() => BackupStatus) | undefined;
   /** Returns the latest measurements of the disks that this host's daemons use. */
   readonly disks?: (() => readonly DiskSpace[]) | undefined;
+  /** Returns the disks with this master's logs or keys that take no writes. */
+  readonly failedDisks?: (() => FailedDisk[]) | undefined;
   /** Set in a cluster that `mesarch setup` has created, where the host of each etcd member has one master. */
   readonly hasMasterPerEtcdMember?: boolean | undefined;
   readonly machine: MasterSettings;

@@ -121,6 +121,11 @@ export class Masters implements AsyncDisposable {
     this.#network.cut(b, a);
   }
 
+  /** Messages from the first master to the second are held back, and those in the other direction arrive. */
+  cutOneWay(from: string, to: string): void {
+    this.#network.cut(from, to);
+  }
+
   heal(a: string, b: string): void {
     this.#network.heal(a, b);
     this.#network.heal(b, a);

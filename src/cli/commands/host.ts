@@ -55,6 +55,12 @@ export const define: Define = (command, io) => {
     command.command("compact-etcd").description("free etcd's unused space, and make a full etcd writable; run it on one master's host"),
     io,
   );
+  defineEndCorruption(
+    command
+      .command("clear-etcd-alarm")
+      .description("end etcd's alarm about corrupt data, if all members have the same data; run it on a master's host"),
+    io,
+  );
   defineRemove(
     command.command("remove <member>").description("remove a lost or retired host from etcd, by its name or id; run it on a master's host"),
     io,
@@ -175,6 +181,14 @@ function defineCompact(command: Command, io: Io): void {
       const etcd = await etcdAccess(await etcdConfigOf(compiled, command, io));
       await compactEtcd(etcd, (line) => void io.stderr.write(`${line}\n`), await etcdDisks(compiled.values.root, io));
     });
+}
+
+function defineEndCorruption(command: Command, io: Io): void {
+  addOptions(command, hostEtcdOptions, hostEtcdSources).action(async () => {
+    const compiled = await compileOptions(command, hostEtcdOptions, io, () => [], hostEtcdSources);
+    const { clearEtcdAlarm } = await import("../host/clear-etcd-alarm.ts");
+    io.stderr.write(`${await clearEtcdAlarm(await etcdAccess(await etcdConfigOf(compiled, command, io)))}\n`);
+  });
 }
 
 function defineRemove(command: Command, io: Io): void {

@@ -25,6 +25,7 @@ import { keepEtcdDefragmented } from "./etcd-defragmentation.ts";
 import { keepEtcdCertificate, rememberEtcdMembers } from "./etcd-upkeep.ts";
 import { loadJsonOption } from "./json-option.ts";
 import { masterBackups } from "./master-backups.ts";
+import { checkMasterDisks } from "./master-disks.ts";
 import { loadPolicy } from "../security/load-policy.ts";
 import { openAuditLog, logDenials } from "../../security/audit-log.ts";
 import type { DaemonSignals } from "../io.ts";
@@ -72,7 +73,8 @@ export async function runMaster(
   const hasMasterPerEtcdMember = config.etcdCaKey !== undefined && config.etcdMembersFile !== undefined;
   const files = [config.logFile, config.auditLog, config.etcdMembersFile].map((file) => file && dirname(file));
   using watch = new DiskWatch([...(isInstalled("master", configFile) ? writtenDirectories() : []), config.backupDir, ...files]);
-  const reports = { open, disks: () => watch.disks, hasMasterPerEtcdMember, doubts: warnings, jwtWarning: jwtWarning(config), backup: () => backups.status() };
+  const failedDisks = await checkMasterDisks(config, log, upkeep.signal);
+  const reports = { open, disks: () => watch.disks, failedDisks, hasMasterPerEtcdMember, doubts: warnings, jwtWarning: jwtWarning(config), backup: () => backups.status() };
   const http = configured.http && { ...configured.http, waitsForPort: isInstalled("master", configFile) };
   const options = { ...configured, ...(http && { http }), audit, master: { ...configured.master, ...reports } };
   const onStoreError = (error: StoreUnavailable): void => log.debug("etcd", { error });

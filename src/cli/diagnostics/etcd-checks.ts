@@ -63,8 +63,6 @@ function checkMembership(members: readonly MemberReport[]): readonly Finding[] {
 }
 
 function checkSpace({ address, status, alarms, metrics }: MemberReport): Finding {
-  if (alarms.includes("CORRUPT"))
-    return failure("etcd-space", `${address} reports corrupt data`, "Replace the corrupt member: see docs/cluster/hosts.md.");
   if (alarms.includes("NOSPACE")) return failure("etcd-space", `${address} is full, and refuses writes`, FREE_SPACE);
   const quota = status!.quotaBytes || (metrics.get("etcd_server_quota_backend_bytes") ?? 0);
   const used = `${address} uses ${measuredSize(status!.inUseBytes)} of ${quota > 0 ? measuredSize(quota) : "an unknown quota"}`;

@@ -1,6 +1,8 @@
 /** Runs all checks of `mesarch doctor`. A part that cannot be examined becomes a finding, and the others still run. */
 import { existsSync } from "node:fs";
+import { ETCD_DIRECTORY } from "../../core/model/problems/cluster.ts";
 import { workloadProblems } from "../../core/model/problems/workloads.ts";
+import { findCorruption } from "../../master/etcd/corruption.ts";
 import { inspectMember } from "../../master/etcd/inspect.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Client } from "../client.ts";
@@ -12,6 +14,7 @@ import { protectionIn, readWorkloads, type Workloads } from "../workload-health.
 import { examineAccess } from "./access-checks.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import { type ClusterFacts, readClusterFacts } from "./cluster-facts.ts";
+import { checkCorruption } from "./corruption-checks.ts";
 import { readDaemonFlags } from "./daemon-flags.ts";
 import { checkEtcdMembers } from "./etcd-checks.ts";
 import { failure, type Finding, skipped } from "./finding.ts";
@@ -24,9 +27,6 @@ import { checkTenantIsolation } from "./tenant-checks.ts";
 import { examineNetwork } from "./network-checks.ts";
 import { workloadFindings } from "./problem-findings.ts";
 import { checkVolumes } from "./volume-checks.ts";
-
-/** Where `mesarch setup` keeps etcd's data. */
-const ETCD_DIRECTORY = "/var/lib/mesarch/etcd";
 
 export const examineOptions = {
   ...localOptions,
@@ -49,7 +49,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   client.note("checking this host, etcd and the cluster");
   const [host, etcd, cluster] = await Promise.all([
     readHostFacts(daemons, directories),
-    examineEtcd(daemons.master),
+    examineEtcd(daemons.master, options.masterConfig),
     readClusterFacts(client.operator).catch((error: Error) => error),
   ]);
   const facts = cluster instanceof Error ? undefined : cluster;
@@ -78,12 +78,19 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   };
 }
 
-async function examineEtcd(master: MasterConfig | undefined): Promise<Finding[]> {
+async function examineEtcd(master: MasterConfig | undefined, configFile: string | undefined): Promise<Finding[]> {
   if (master === undefined) return [skipped("etcd-members", "no master is configured on this host", "Run this command on a master's host, too.")];
   const access = await etcdAccess(master).catch((error: Error) => error);
   if (access instanceof Error) return [skipped("etcd-members", access.message, "Run this command as root.")];
   const members = await Promise.all(access.endpoints.map((address) => inspectMember(address, access)));
-  return checkEtcdMembers(members, master.etcdCert !== undefined);
+  const findings = checkEtcdMembers(members, master.etcdCert !== undefined);
+  if (!members.some(({ alarms }) => alarms.includes("CORRUPT"))) return findings;
+  const corruption = await findCorruption(access).catch((error: Error) => error);
+  if (corruption instanceof Error) {
+    const message = `etcd reports corrupt data, and its members cannot be compared: ${corruption.message}`;
+    return [failure("etcd-space", message, "Replace no member yet. Start all members, and repeat this command."), ...findings];
+  }
+  return corruption === undefined ? findings : [checkCorruption(corruption, { isManaged: master.etcdCaKey !== undefined, configFile }), ...findings];
 }
 
 function clusterFailure(error: Error): Finding {

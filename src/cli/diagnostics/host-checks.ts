@@ -3,7 +3,7 @@ import { fullnessOf, isFilling } from "../../core/model/disk-space.ts";
 import { DISK_REMEDY } from "../../core/model/problems/cluster.ts";
 import { measuredSize } from "../output/render.ts";
 import { checkCertificates, failure, type Finding, ok, orElse, skipped, warning } from "./finding.ts";
-import type { Disk, HostFacts } from "./host-facts.ts";
+import type { Disk, HostFacts, UnmeasuredDisk } from "./host-facts.ts";
 
 /** etcd recommends a disk that syncs faster than this. An agent's journal has the same needs. */
 export const MAX_SYNC_MS = 10;
@@ -21,7 +21,7 @@ const LIMITS: Readonly<Record<string, { readonly least: number; readonly remedy:
 export function checkHost({ disks, limits, controlGroups, certificates }: HostFacts, now: number): Finding[] {
   return [
     ...orElse(
-      disks.flatMap((disk) => ("error" in disk ? unmeasured(disk.directory, disk.error) : checkDisk(disk))),
+      disks.flatMap((disk) => ("error" in disk ? unmeasured(disk) : checkDisk(disk))),
       skipped("disk-sync", "no data directory is known on this host", "Name one with --directories."),
     ),
     ...checkLimits(limits),
@@ -30,7 +30,9 @@ export function checkHost({ disks, limits, controlGroups, certificates }: HostFa
   ];
 }
 
-function unmeasured(directory: string, error: string): Finding {
+function unmeasured({ directory, error, hasFailed = false }: UnmeasuredDisk): Finding {
+  if (hasFailed)
+    return failure("disk-sync", `the disk of ${directory} has failed: ${error}`, "Read the kernel's log. See docs/recover/failed-disks.md.");
   return skipped("disk-sync", `${directory} cannot be written: ${error}`, "Run this command as root, after the daemon has created the directory.");
 }
 

@@ -4,15 +4,18 @@ import { existsSync } from "node:fs";
 import { open, readFile, statfs, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { workPaths } from "../../agent/checkpoint/paths.ts";
+import { isDiskError } from "../../core/agent/disk-verdict.ts";
 import { fileTrouble } from "../../util/base/file-errors.ts";
 import { certificatesIn } from "../../util/base/pem.ts";
 import { type DiskMeasure, measureOf } from "../../util/files/disk-watch.ts";
+import { ProgramError, runProgram } from "../../util/programs/run-program.ts";
 import type { Certificate } from "./finding.ts";
 import type { LocalDaemons } from "./local-daemons.ts";
 
 const SYNC_SAMPLES = 50;
 /** A slow disk gives fewer samples instead of a long wait. */
 const SYNC_BUDGET_MS = 2_000;
+const HUNG_MS = 15_000;
 const CGROUP_ROOT = "/sys/fs/cgroup";
 
 /** Its path is the measured directory. */
@@ -21,8 +24,15 @@ export interface Disk extends DiskMeasure {
   readonly syncMs: readonly number[];
 }
 
+export interface UnmeasuredDisk {
+  readonly directory: string;
+  readonly error: string;
+  /** The disk is the cause, and not a missing directory or permission. */
+  readonly hasFailed?: boolean;
+}
+
 export interface HostFacts {
-  readonly disks: readonly (Disk | { readonly directory: string; readonly error: string })[];
+  readonly disks: readonly (Disk | UnmeasuredDisk)[];
   /** By the name of the sysctl, or `nofile`. Limits that cannot be read are absent. */
   readonly limits: Readonly<Record<string, number>>;
   /** Undefined unless an agent is configured here. */
@@ -35,7 +45,7 @@ export async function readHostFacts(daemons: LocalDaemons, directories: readonly
   const disks: HostFacts["disks"][number][] = [];
   // One at a time, because two directories may be on one disk.
   for (const directory of new Set([...directories, ...(agent === undefined ? [] : [agent.workDir])])) {
-    disks.push(await measureDisk(directory).catch((error: unknown) => ({ directory, error: fileTrouble(error) })));
+    disks.push(await examineDisk(directory));
   }
   return {
     disks,
@@ -45,8 +55,30 @@ export async function readHostFacts(daemons: LocalDaemons, directories: readonly
   };
 }
 
+async function examineDisk(directory: string): Promise<Disk | UnmeasuredDisk> {
+  if (await hangs(directory)) return { directory, error: `a write did not finish within ${HUNG_MS / 1_000} s`, hasFailed: true };
+  return measureDisk(directory).catch((error: NodeJS.ErrnoException) => {
+    return { directory, error: fileTrouble(error), hasFailed: isDiskError(error.code ?? "") };
+  });
+}
+
+/** A child process writes first, because a process cannot exit while one of its threads waits for a disk. The child removes its file. */
+async function hangs(directory: string): Promise<boolean> {
+  const script = 'dd if=/dev/zero of="$1" bs=2048 count=1 conv=fsync,excl; rm -f -- "$1"';
+  try {
+    await runProgram("sh", ["-c", script, "sh", scratchFileIn(directory)], { timeoutMs: HUNG_MS, neverKills: true });
+    return false;
+  } catch (error) {
+    return error instanceof ProgramError && error.failure === "timeout";
+  }
+}
+
+function scratchFileIn(directory: string): string {
+  return join(directory, `.mesarch-doctor-${randomUUID()}`);
+}
+
 async function measureDisk(directory: string): Promise<Disk> {
-  const path = join(directory, `.mesarch-doctor-${randomUUID()}`);
+  const path = scratchFileIn(directory);
   await using file = await open(path, "wx", 0o600);
   await unlink(path);
   const syncMs: number[] = [];

@@ -44,7 +44,7 @@ export async function compactEtcd(etcd: EtcdOptions, note: (line: string) => voi
     if (quota > 0 && afterBytes >= quota * MAX_USED_SHARE) tooFull.push(`${name} still uses ${measuredSize(afterBytes)} of ${measuredSize(quota)}`);
   }
   // A member that is still full raises the alarm again at its next write.
-  await explained(first, first.clearSpaceAlarms());
+  await explained(first, first.clearAlarms("NOSPACE"));
   if (lackingRoom.length > 0) {
     throw new MesarchError("exhausted", `a defragmentation writes a second database, for which a disk lacks room: ${lackingRoom.join(", ")}`, {
       remedy: "Free space on the disk of /var/lib/mesarch/etcd on that host, and repeat this command there.",
@@ -83,7 +83,7 @@ async function findMembers(first: EtcdAdmin, etcd: EtcdOptions, connections: Dis
   return { targets, missing };
 }
 
-function explained<T>({ endpoint }: EtcdAdmin, call: Promise<T>): Promise<T> {
+export function explained<T>({ endpoint }: EtcdAdmin, call: Promise<T>): Promise<T> {
   return call.catch((error: unknown) => {
     throw new MesarchError("unavailable", `the etcd member at ${endpoint} ${adminFailure(error)}`, {
       remedy: "Check its log and its free disk space, and repeat this command. If etcd has users, connect as its root.",

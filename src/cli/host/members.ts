@@ -35,6 +35,11 @@ export const memberRows: Kind<MemberRow> = {
 
 const hexId = ({ id }: EtcdMember): string => BigInt(id).toString(16);
 
+/** Returns what `mesarch host remove` accepts. A member that has never started has no name. */
+export function memberName(member: EtcdMember): string {
+  return member.name || hexId(member);
+}
+
 export async function listMembers(etcd: EtcdOptions): Promise<MemberRow[]> {
   using admin = await EtcdAdmin.connect(etcd).catch(() => EtcdAdmin.connect(etcd, true));
   const rowOf = async (member: EtcdMember): Promise<MemberRow> => {

@@ -5,6 +5,8 @@ import type { StoreUnavailable } from "../../core/interfaces/store-errors.ts";
 
 /** A member in trouble is tried again sooner than this. */
 const LATELY_MS = 15_000;
+/** Every member gives this error during an alarm about any member. */
+const CORRUPT = "etcdserver: corrupt cluster";
 
 export class EtcdTroubles {
   #members: readonly string[];
@@ -30,6 +32,7 @@ export class EtcdTroubles {
   describe(): string {
     const since = this.#clock.now() - LATELY_MS;
     const lately = this.#members.map((address) => ({ address, trouble: this.#last.get(address) })).filter(({ trouble }) => trouble !== undefined && trouble.at >= since);
+    if (lately.some(({ trouble }) => trouble!.said.includes(CORRUPT))) return "etcd refuses all writes because of corrupt data: run mesarch doctor on a master's host";
     if (lately.length * 2 <= this.#members.length) return "";
     const what = lately.some(({ trouble }) => trouble!.hasNoLeader) ? "etcd has no quorum (a majority of its members must be running)" : "too few etcd members can be reached";
     return `${what}: ${this.members("answers")}`;

@@ -1,6 +1,6 @@
 /** The administrative calls of etcd: membership, snapshots and disk space. Each goes to one member and is sent once. */
 import type { CallOptions } from "@grpc/grpc-js";
-import type { Etcd3, IMember } from "etcd3";
+import type { Etcd3, IAlarmMember, ICallable, IHashKVResponse, IMember } from "etcd3";
 import { describeConnectionError, withoutGrpcText } from "../../util/base/connection-errors.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { StoreCompacted } from "../../core/interfaces/store-errors.ts";
@@ -16,6 +16,10 @@ const TIMEOUT_MS = 5_000;
 const SNAPSHOT_IDLE_MS = 60_000;
 /** For calls that process the whole database, or wait for one that does. */
 const MAINTENANCE_TIMEOUT_MS = 600_000;
+/** A member reads its whole database for a checksum. */
+const CHECKSUM_TIMEOUT_MS = 60_000;
+
+type AlarmType = "NOSPACE" | "CORRUPT";
 
 export interface EtcdMember {
   /** In decimal. */
@@ -118,12 +122,27 @@ export class EtcdAdmin implements Disposable {
     await this.#etcd.maintenance.moveLeader({ targetID: id }, deadline());
   }
 
-  /** An alarm about corrupt data stays. */
-  async clearSpaceAlarms(): Promise<void> {
+  /** Returns the ids of the members that such an alarm names. Each alarm affects the whole cluster. */
+  async alarmedMembers(type: AlarmType): Promise<string[]> {
+    return (await this.#alarms(type)).map(({ memberID }) => memberID);
+  }
+
+  async clearAlarms(type: AlarmType): Promise<void> {
+    for (const alarm of await this.#alarms(type)) await this.#etcd.maintenance.alarm({ ...alarm, action: "Deactivate" }, deadline());
+  }
+
+  async #alarms(type: AlarmType): Promise<IAlarmMember[]> {
     const { alarms } = await this.#etcd.maintenance.alarm({ action: "Get" }, deadline());
-    for (const alarm of alarms.filter((each) => String(each.alarm).toUpperCase() === "NOSPACE")) {
-      await this.#etcd.maintenance.alarm({ ...alarm, action: "Deactivate" }, deadline());
-    }
+    return alarms.filter(({ alarm }) => String(alarm).toUpperCase() === type);
+  }
+
+  /** Covers all revisions of all keys. It first waits until the member has applied all committed changes. */
+  async checksum(): Promise<{ readonly memberId: string; readonly checksum: string }> {
+    await this.#check(false);
+    // etcd3's own method misspells the name of this call.
+    const { client } = this.#etcd.maintenance as unknown as { readonly client: ICallable<unknown> };
+    const { header, hash } = await client.exec<IHashKVResponse>("Maintenance", "HashKV", { revision: 0 }, callTimeout(CHECKSUM_TIMEOUT_MS));
+    return { memberId: header.member_id, checksum: `${header.revision}/${hash}` };
   }
 
   /** Returns the function that releases the lock, or undefined if the lock is held. It expires by itself after `seconds`. */

@@ -9,6 +9,7 @@ import { expiryWarnings, validities } from "./expiry.ts";
 import { storeError } from "./faults.ts";
 import { doubtsOf, isAgreed, isSetAside, refusalOf, storeCluster } from "./membership.ts";
 import type { EtcdConfig, EtcdTls } from "./options.ts";
+import { HungLeaderDetector } from "./progress.ts";
 import type { MemberSize } from "./size.ts";
 import type { MemberStatus } from "./status.ts";
 import { backoffMs } from "../../util/base/backoff.ts";
@@ -37,6 +38,8 @@ const UNSERVED_MAX_MS = 2_000;
 /** How long after the first answer more than half of the endpoints are waited for, to tell which cluster is the store. */
 const FIRST_PATIENCE_MS = 5_000;
 
+const STALLED = "it responds, but stores none of the writes that the other members store";
+
 /** The members of one etcd cluster, one of them preferred until it fails. Who is no part of it, or not yet, is asked nothing. */
 export class EtcdClient {
   readonly config: EtcdConfig;
@@ -47,6 +50,7 @@ export class EtcdClient {
   /** The member that leads etcd and the term, as far as known. */
   #leader: Endpoint | undefined;
   #term = 0;
+  readonly #hungLeader = new HungLeaderDetector();
   /** The etcd cluster that is the store, once that is known. */
   #cluster: string | undefined;
   readonly #clusterKnown = Promise.withResolvers<void>();
@@ -62,6 +66,7 @@ export class EtcdClient {
   readonly #owner: EndpointOwner = {
     onStatus: (endpoint, status) => this.#onStatus(endpoint, status),
     isSpare: (endpoint) => this.#leader?.healthy === true && endpoint !== this.#leader,
+    appliedIndexOf: (cluster) => Math.max(0, ...this.#endpoints.map(({ healthy, status }) => (healthy && status?.clusterId === cluster ? status.appliedIndex : 0))),
   };
 
   constructor(config: EtcdConfig) {
@@ -185,13 +190,14 @@ export class EtcdClient {
 
   /** The state of each member, as of its last pulse. */
   get members(): EtcdMember[] {
-    return this.#endpoints.map(({ address, healthy, status, trouble, servedAt }) => ({
+    return this.#endpoints.map(({ address, healthy, isStalled, status, trouble, servedAt }) => ({
       endpoint: address,
       healthy,
       isLeader: healthy && status?.isLeader === true,
       version: status?.version ?? "",
       usedBytes: status?.inUseBytes ?? 0,
-      error: healthy ? "" : (trouble?.message ?? ""),
+      error: healthy ? "" : isStalled ? STALLED : (trouble?.message ?? ""),
+      ...(isStalled && { isStalled }),
       ...(!healthy && !isSetAside(status, this.#cluster) && { downMs: Math.round(performance.now() - servedAt) }),
     }));
   }
@@ -254,11 +260,18 @@ export class EtcdClient {
     this.#lookAtMembers();
     if (this.#cluster === undefined) return;
     if (status.clusterId !== this.#cluster) endpoint.healthy = false;
-    else if (status.serves) {
+    else if (endpoint.healthy) {
       this.#onLeader(endpoint, status);
+      if (this.#hungLeader.observe(status, performance.now())) this.#replaceLeader(status.memberId);
       this.#served?.abort();
       this.#served = undefined;
     }
+  }
+
+  /** This client may have no status of the hung leader, so the request goes to every failing member (3.22). */
+  #replaceLeader(successorId: string): void {
+    const failing = this.#endpoints.filter(({ healthy, status }) => !healthy && !isSetAside(status, this.#cluster));
+    for (const endpoint of [...failing, ...this.#discovered]) endpoint.transferLeadership(successorId);
   }
 
   #takeTls(tls: EtcdTls | undefined): void {

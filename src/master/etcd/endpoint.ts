@@ -7,6 +7,7 @@ import { acceptingIps } from "../../wire/tls-connector.ts";
 import { type StoreError, StoreUnavailable } from "../../core/interfaces/store-errors.ts";
 import { storeError } from "./faults.ts";
 import type { EtcdConfig, EtcdTls } from "./options.ts";
+import { MemberProgress } from "./progress.ts";
 import { askStatus, type MemberStatus } from "./status.ts";
 import { callTimeout } from "../../wire/call-timeout.ts";
 
@@ -29,6 +30,8 @@ export interface EndpointOwner {
   onStatus(endpoint: Endpoint, status: MemberStatus): void;
   /** Whether requests go to another member, which is healthy and leads etcd. */
   isSpare(endpoint: Endpoint): boolean;
+  /** The highest applied index among the healthy members of this cluster. */
+  appliedIndexOf(clusterId: string): number;
 }
 
 /** A member without an etcd leader answers at once instead of leaving us waiting. */
@@ -51,6 +54,8 @@ export class Endpoint {
   #formerEtcd: Etcd3 | undefined;
   /** Takes requests, as of its last good pulse; false from a failure until the next one. */
   healthy = false;
+  /** It responds, but has stopped applying what the other members apply (3.22). */
+  isStalled = false;
   /** As of its last good pulse. */
   status: MemberStatus | undefined;
   /** When a pulse last found that it takes requests, or when this object was created, by `performance.now`. */
@@ -60,6 +65,7 @@ export class Endpoint {
   readonly #pulseMs: number;
   readonly #onTrouble: EtcdConfig["onTrouble"];
   readonly #owner: EndpointOwner;
+  readonly #progress = new MemberProgress();
   #timer: NodeJS.Timeout | undefined;
   #missed = 0;
   #streams = 0;
@@ -104,6 +110,11 @@ export class Endpoint {
     return { interceptors: [requireLeader, this.#sameCluster] };
   }
 
+  /** Asks this member to hand etcd's leadership to another. It refuses unless it leads, and the next pulses show the outcome. */
+  transferLeadership(memberId: string): void {
+    this.etcd.maintenance.moveLeader({ targetID: memberId }, callTimeout(ANSWER_MAX_MS)).catch(() => {});
+  }
+
   renewTls(tls: EtcdTls): void {
     this.#formerEtcd?.close();
     this.#formerEtcd = this.etcd;
@@ -146,8 +157,9 @@ export class Endpoint {
       const status = await askStatus(this.etcd, callTimeout(ANSWER_MAX_MS));
       if (this.#closed) return;
       this.#missed = 0;
-      this.healthy = status.serves;
-      if (status.serves) this.servedAt = performance.now();
+      this.#checkProgress(status);
+      this.healthy = status.serves && !this.isStalled;
+      if (this.healthy) this.servedAt = performance.now();
       this.status = status;
       this.trouble = undefined;
       // To requests it says nothing for as long as it has never known one.
@@ -155,6 +167,7 @@ export class Endpoint {
       this.#owner.onStatus(this, status);
     } catch (cause) {
       this.#missedOne();
+      this.isStalled = false;
       this.trouble = storeError("status", this.address, cause);
       if (!this.#closed && this.trouble instanceof StoreUnavailable) this.#onTrouble(this.trouble);
     } finally {
@@ -166,10 +179,20 @@ export class Endpoint {
     this.#schedule(performance.now() < this.#hastyUntil ? Math.min(hastyMs, this.#pulseMs) : untilTick(systemClock, periodMs));
   }
 
+  #checkProgress({ serves, appliedIndex, clusterId }: MemberStatus): void {
+    const wasStalled = this.isStalled;
+    const standsStill = this.#progress.observe(appliedIndex, this.#owner.appliedIndexOf(clusterId), performance.now());
+    this.isStalled = serves && standsStill;
+    if (this.isStalled && !wasStalled) this.#endStreams();
+  }
+
   #missedOne(): void {
     this.healthy = false;
     this.#missed += 1;
-    if (this.#missed !== PULSES_MISSED_MAX) return;
+    if (this.#missed === PULSES_MISSED_MAX) this.#endStreams();
+  }
+
+  #endStreams(): void {
     this.#lost.abort();
     this.#lost = new AbortController();
   }

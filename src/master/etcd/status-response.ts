@@ -9,7 +9,7 @@ const varint = (field: number): number => (field << 3) | WireType.Varint;
 const delimited = (field: number): number => (field << 3) | WireType.LengthDelimited;
 
 /** The fields that a master uses. */
-export type StatusResponse = Omit<IStatusResponse, "raftIndex" | "raftAppliedIndex" | "errors"> & { dbSizeQuota: string };
+export type StatusResponse = Omit<IStatusResponse, "raftIndex" | "errors"> & { dbSizeQuota: string };
 
 export function decodeStatusResponse(input: Buffer): StatusResponse {
   const reader = new Reader(input);
@@ -19,6 +19,7 @@ export function decodeStatusResponse(input: Buffer): StatusResponse {
     dbSize: "0",
     leader: "0",
     raftTerm: "0",
+    raftAppliedIndex: "0",
     dbSizeInUse: "0",
     isLearner: false,
     dbSizeQuota: "0",
@@ -30,6 +31,7 @@ export function decodeStatusResponse(input: Buffer): StatusResponse {
     else if (tag === varint(3)) response.dbSize = reader.int64Text();
     else if (tag === varint(4)) response.leader = String(reader.uint64());
     else if (tag === varint(6)) response.raftTerm = String(reader.uint64());
+    else if (tag === varint(7)) response.raftAppliedIndex = String(reader.uint64());
     else if (tag === varint(9)) response.dbSizeInUse = reader.int64Text();
     else if (tag === varint(10)) response.isLearner = reader.bool();
     else if (tag === varint(12)) response.dbSizeQuota = reader.int64Text();

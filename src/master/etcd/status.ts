@@ -8,6 +8,8 @@ const NO_REQUEST = Buffer.alloc(0);
 export interface MemberStatus {
   /** Of the etcd cluster that it belongs to. */
   readonly clusterId: string;
+  /** In decimal. */
+  readonly memberId: string;
   readonly version: string;
   /** It knows a leader, and takes part in the votes: only then it takes requests. */
   readonly serves: boolean;
@@ -15,6 +17,8 @@ export interface MemberStatus {
   readonly isLearner: boolean;
   readonly isLeader: boolean;
   readonly term: number;
+  /** How far it has applied the Raft log. */
+  readonly appliedIndex: number;
   readonly fileBytes: number;
   /** Of the file, what is not free to be written again. */
   readonly inUseBytes: number;
@@ -35,14 +39,17 @@ export function askStatus(etcd: Etcd3, options: CallOptions): Promise<MemberStat
   });
 }
 
-function memberStatus({ header, version, leader, isLearner, raftTerm, dbSize, dbSizeInUse, dbSizeQuota }: StatusResponse): MemberStatus {
+function memberStatus(response: StatusResponse): MemberStatus {
+  const { header, version, leader, isLearner, raftTerm, raftAppliedIndex, dbSize, dbSizeInUse, dbSizeQuota } = response;
   return {
     clusterId: header.cluster_id,
+    memberId: header.member_id,
     version,
     serves: leader !== "0" && !isLearner,
     isLearner,
     isLeader: leader === header.member_id,
     term: Number(raftTerm),
+    appliedIndex: Number(raftAppliedIndex),
     fileBytes: Number(dbSize),
     inUseBytes: Number(dbSizeInUse) || Number(dbSize),
     quotaBytes: Math.max(0, Number(dbSizeQuota)),

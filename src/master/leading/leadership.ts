@@ -377,7 +377,7 @@ export class Leadership {
     return this.#deps.watchtower.candidates.some(({ createRevision }) => createRevision === this.#fence.createRevision);
   }
 
-  /** Hands over once others have reached far more for a while (2.16, 2.20). */
+  /** Hands over once others have reached far more for a while (2.16, 2.20), or a disk has failed (2.22). */
   #watchReach(): () => void {
     const { clock, telemetry, report, options } = this.#deps;
     let since: number | undefined;
@@ -395,6 +395,11 @@ export class Leadership {
           ...others,
         });
         void this.handOver("reach");
+        return;
+      }
+      if (report.ownFailedDisks() !== undefined && report.hasSoundSuccessor(this.#heads[0]) && report.mayHandOver()) {
+        telemetry.log.warn("handing over leadership: a disk of this master has failed");
+        void this.handOver("disk");
         return;
       }
       cancel = clock.after(REACH_LOOK_MS, look);

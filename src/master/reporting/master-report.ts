@@ -6,20 +6,20 @@ import { epochText } from "../../util/base/epoch.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Caller } from "../../core/model/caller.ts";
 import { fillingDisks } from "../../core/model/disk-space.ts";
-import { clusterProblems, describeFailingBackups, isUnauthenticated, measuredProblems } from "../../core/model/problems/cluster.ts";
+import { clusterProblems, describeFailingBackups, hostOfEndpoint, isUnauthenticated, measuredProblems } from "../../core/model/problems/cluster.ts";
 import { nextStep, type Problem } from "../../core/model/problems/problem.ts";
 import { describeExportFailure } from "../../core/model/problems/telemetry.ts";
 import { withDisks } from "../../core/views/faults.ts";
 import { isSearch, search } from "../../core/views/lists/search.ts";
 import { warning, type WarningKind } from "../../core/views/overview.ts";
 import { answerFromTables, type Asker, type OperatorAnswer, searchTask, status as statusOf } from "../../core/views/queries.ts";
-import { httpText } from "../../core/model/host-port.ts";
+import { hostOf, httpText } from "../../core/model/host-port.ts";
 import type { StoreSize } from "../../core/interfaces/registry.ts";
 import { MAKE_ROOM } from "../../core/interfaces/store-errors.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { BackupStatus } from "../../wire/gen/mesarch/v1/backup.ts";
 import type { MasterView, MissingMasters, OperatorRequest, OperatorResponse, Status } from "../../wire/gen/mesarch/v1/operator.ts";
-import type { EtcdMember, Faults, FillingDisks, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
+import type { EtcdMember, FailedDisk, FailedDisks, Faults, FillingDisks, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
 import type { ClientWarnings, PeerHeartbeat } from "../../wire/gen/mesarch/v1/peers.ts";
 import type { Reach } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Address } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -115,7 +115,7 @@ export class MasterReport {
     return this.#options.reach();
   }
 
-  /** Handing over for lack of agents happens once a minute at most (2.16). */
+  /** Handing over for lack of agents or for a failed disk happens once a minute at most (2.16, 2.22). */
   mayHandOver(): boolean {
     const now = this.#options.clock.now();
     if (now - this.#handedOverAt < HANDOVER_PAUSE_MS) return false;
@@ -229,6 +229,18 @@ export class MasterReport {
     return disks.length === 0 ? undefined : { disks };
   }
 
+  /** Undefined while all take writes. */
+  ownFailedDisks(): FailedDisks | undefined {
+    const disks = this.#options.options.failedDisks?.() ?? [];
+    return disks.length === 0 ? undefined : { disks };
+  }
+
+  /** Whether a master whose disks work could lead immediately, and reaches enough agents to stay the leader (2.22). */
+  hasSoundSuccessor(revision: number): boolean {
+    const isSound = ({ record }: KnownCandidate): boolean => this.#peers.get(record.master)?.failedDisks === undefined;
+    return this.#ready(revision).some((one) => isSound(one) && 2 * (this.agentsOf(one) ?? 0) >= this.reach().agents);
+  }
+
   /** Undefined while there are none. */
   ownClientWarnings(): ClientWarnings | undefined {
     const warnings = this.#options.options.clientWarnings?.() ?? [];
@@ -265,10 +277,27 @@ export class MasterReport {
     const all = [...faults.warnings, ...this.#warnings(), ...warningsOf("missingMaster", describeMissing(missing))];
     // The same may be known in several ways.
     const warnings = all.filter(({ message }, position) => all.findIndex((each) => each.message === message) === position);
-    const stoppedMembers = etcdMembers?.().filter((member) => (member.downMs ?? 0) >= MEMBER_DOWN_MS) ?? [];
+    const stoppedMembers = etcdMembers?.().flatMap((member) => ((member.downMs ?? 0) >= MEMBER_DOWN_MS ? [this.#withHost(member)] : [])) ?? [];
     const reports = [{ master: options.name, fillingDisks: this.ownDisks() }, ...this.#livePeers()];
     const disks = reports.flatMap(({ master, fillingDisks: own }) => fillingDisks(own?.disks ?? []).map((disk) => ({ ...disk, host: master })));
-    return withDisks({ ...faults, warnings, stoppedMembers }, disks);
+    const failed = this.#failedDisks();
+    return withDisks({ ...faults, warnings, stoppedMembers, ...(failed.length > 0 && { masterDisks: { disks: failed } }) }, disks);
+  }
+
+  /** The report of a master that has stopped sending heartbeats is not current. */
+  #failedDisks(): FailedDisk[] {
+    const { options, watchtower } = this.#options;
+    const current = this.#livePeers().filter(({ master }) => watchtower.lastHeardMs(master)! < MEMBER_DOWN_MS);
+    const reports = [{ master: options.name, failedDisks: this.ownFailedDisks() }, ...current];
+    return reports.flatMap(({ master, failedDisks }) => failedDisks?.disks.map((disk) => ({ ...disk, master })) ?? []);
+  }
+
+  /** `mesarch setup` and `join` name each master after its host. */
+  #withHost(member: EtcdMember): EtcdMember {
+    const { options, watchtower } = this.#options;
+    if (options.hasMasterPerEtcdMember !== true) return member;
+    const master = watchtower.candidates.find(({ record }) => hostOf(record.address) === hostOfEndpoint(member.endpoint));
+    return master === undefined ? member : { ...member, host: master.record.master };
   }
 
   /** How old is what a standby knows while nobody leads. */

@@ -2,8 +2,8 @@
 import { handoverPhases, type HandoverPhase } from "./spans.ts";
 import type { Telemetry } from "../telemetry.ts";
 
-/** Who wanted it: the process is told to stop, an operator, or the master itself since a peer reaches more agents. */
-export type HandoverOrder = "stop" | "operator" | "reach";
+/** The cause: the process is stopping, an operator's command, a peer that reaches more agents, or a failed disk. */
+export type HandoverOrder = "stop" | "operator" | "reach" | "disk";
 
 export interface HandoverTimes {
   readonly order: HandoverOrder;

@@ -19,7 +19,8 @@ const uint64 = fc.bigInt(0n, 2n ** 64n - 1n).map(String);
 const header = partial({ cluster_id: uint64, member_id: uint64, revision: int64, raft_term: uint64 });
 
 test("a status response has the same values as from etcd3, and the quota of etcd 3.6", (t) => {
-  const used = { header, version: fc.string(), dbSize: int64, leader: uint64, raftTerm: uint64, dbSizeInUse: int64, isLearner: flag };
+  const raft = { leader: uint64, raftTerm: uint64, raftAppliedIndex: uint64 };
+  const used = { header, version: fc.string(), dbSize: int64, dbSizeInUse: int64, isLearner: flag, ...raft };
   const quotas = { "0": "", "4294967296": "608080808010", "-1": "60ffffffffffffffffff01" };
   const statuses = partial({ ...used, raftIndex: uint64, errors: few(fc.string()) });
   fc.assert(

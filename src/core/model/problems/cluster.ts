@@ -1,7 +1,7 @@
 /** Finds the problems of hosts, masters and etcd in a status. It also accepts the status of every earlier release. */
 import type { BackupStatus } from "../../../wire/gen/mesarch/v1/backup.ts";
 import type { MissingMaster, Status } from "../../../wire/gen/mesarch/v1/operator.ts";
-import type { DiskUse, EtcdMember, Warning } from "../../../wire/gen/mesarch/v1/overview.ts";
+import type { DiskUse, EtcdMember, FailedDisk, Warning } from "../../../wire/gen/mesarch/v1/overview.ts";
 import { describeDisk, isFull } from "../disk-space.ts";
 import { hostOf } from "../host-port.ts";
 import { failedDiskProblem, hostProblem, impairedHostProblem, otherHostsProblem } from "./hosts.ts";
@@ -22,6 +22,8 @@ type WarningRule = Pick<Problem, "kind" | "subject" | "severity" | "title">;
 
 /** Launches are refused at 80 %. */
 export const ETCD_WARNING_SHARE = 0.6;
+/** Where `mesarch setup` keeps etcd's data. */
+export const ETCD_DIRECTORY = "/var/lib/mesarch/etcd";
 export const DISK_REMEDY = "Delete files there, or enlarge the file system. Programs that write to it fail when it is full.";
 const UNTYPED_REMEDY = "Look up this message in docs/reference/warnings.md.";
 /** These describe a choice of configuration, and no fault. */
@@ -69,6 +71,7 @@ export function measuredProblems(status: StatusFacts): Problem[] {
   return [
     ...members.map((member) => memberProblem(member, missing?.isComplete === true)),
     ...(faults.warnings.some(({ kind }) => kind === "storeFull") ? [] : quotaProblem(status)),
+    ...(faults.masterDisks?.disks ?? []).map(masterDiskProblem),
     ...faults.disks.map(diskProblem),
     ...(faults.unlistedDisks > 0 ? [otherDisksProblem(faults.unlistedDisks)] : []),
   ];
@@ -124,15 +127,19 @@ export function masterProblem(master: MissingMaster, isManaged: boolean, isMembe
   };
 }
 
-function memberProblem({ endpoint, error }: EtcdMember, isManaged: boolean): Problem {
+function memberProblem({ endpoint, error, host, isStalled = false }: EtcdMember, isManaged: boolean): Problem {
+  const member = host === undefined ? endpoint : `${endpoint} on ${host}`;
+  const state = isStalled ? "hangs" : "is down";
+  const disk = `the disk of ${isManaged ? ETCD_DIRECTORY : "its data directory"} on ${host ?? hostOfEndpoint(endpoint)}`;
+  const step = isStalled ? ". The member returns by itself when that disk works" : ", and start the member there";
   return {
     kind: "etcd",
     subject: endpoint,
     severity: "warning",
-    title: `The etcd member ${endpoint} is down`,
-    cause: `the etcd member ${endpoint} is down: ${error || "it is not part of a quorum"}`,
-    remedy: `Nothing can start or change without a majority of the members. Check the disk of ${hostOfEndpoint(endpoint)}, and start the member there.`,
-    commands: isManaged ? [command("host start etcd")] : [],
+    title: `The etcd member ${member} ${state}`,
+    cause: `the etcd member ${member} ${state}: ${error || "it is not part of a quorum"}`,
+    remedy: `Nothing can start or change without a majority of the members. Check ${disk}${step}.`,
+    commands: isManaged && !isStalled ? [command("host start etcd")] : [],
   };
 }
 
@@ -155,6 +162,21 @@ function diskProblem(disk: DiskUse): Problem {
     remedy: DISK_REMEDY,
     commands: [],
     ...(isFull(disk) && { occurrence: "full" }),
+  };
+}
+
+function masterDiskProblem({ master = "", directory, failure }: FailedDisk): Problem {
+  return {
+    kind: "disk",
+    subject: `${master}:${directory}`,
+    severity: "warning",
+    title: `A disk of master ${master} has failed`,
+    cause: `the disk of ${directory} on master ${master} ${failure}`,
+    remedy:
+      `Read the kernel's log on the host of ${master}. That master leads only if no other can, and may be unable to restart. ` +
+      "It returns by itself when the disk works again.",
+    commands: [],
+    occurrence: "failed",
   };
 }
 

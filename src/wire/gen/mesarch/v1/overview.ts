@@ -63,7 +63,15 @@ export interface EtcdMember {
    * For how long it has not been healthy. Absent while it is, for a learner or a member of another cluster, and in the
    * responses of releases up to 0.4.0.
    */
-  downMs?: number | undefined;
+  downMs?:
+    | number
+    | undefined;
+  /** Set if it responds, but has stopped storing writes. */
+  isStalled?:
+    | boolean
+    | undefined;
+  /** The name of its host. Set only for stopped members, in a cluster that `mesarch setup` has created. */
+  host?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -79,6 +87,10 @@ export interface Faults {
   unlistedDisks: number;
   /** The members of etcd that have been down for a while. */
   stoppedMembers: EtcdMember[];
+  /** The disks of masters that take no writes. Absent while there are none. */
+  masterDisks?:
+    | FailedDisks
+    | undefined;
   /** The hosts that are not lost, but get no new tasks. */
   impairedHosts: ImpairedHost[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -96,6 +108,20 @@ export interface LostHost {
 export interface ImpairedHost {
   name: string;
   cause: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface FailedDisks {
+  disks: FailedDisk[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface FailedDisk {
+  directory: string;
+  /** Completes "the disk of the directory …". */
+  failure: string;
+  /** Set only in the status. */
+  master?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -430,6 +456,8 @@ function createBaseEtcdMember(): EtcdMember {
     usedBytes: 0,
     error: "",
     downMs: undefined,
+    isStalled: undefined,
+    host: undefined,
   };
 }
 
@@ -455,6 +483,12 @@ export const EtcdMember: MessageFns<EtcdMember> = {
     }
     if (message.downMs !== undefined) {
       writer.uint32(56).uint64(message.downMs);
+    }
+    if (message.isStalled !== undefined) {
+      writer.uint32(64).bool(message.isStalled);
+    }
+    if (message.host !== undefined) {
+      writer.uint32(74).string(message.host);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -503,6 +537,16 @@ export const EtcdMember: MessageFns<EtcdMember> = {
             message.downMs = reader.uint64Number();
             continue;
           }
+          case 8: {
+            if (tag !== 64) break;
+            message.isStalled = reader.bool();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) break;
+            message.host = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -525,6 +569,8 @@ export const EtcdMember: MessageFns<EtcdMember> = {
     message.usedBytes = object.usedBytes ?? 0;
     message.error = object.error ?? "";
     message.downMs = object.downMs ?? undefined;
+    message.isStalled = object.isStalled ?? undefined;
+    message.host = object.host ?? undefined;
     return message;
   },
 };
@@ -537,6 +583,7 @@ function createBaseFaults(): Faults {
     disks: [],
     unlistedDisks: 0,
     stoppedMembers: [],
+    masterDisks: undefined,
     impairedHosts: [],
   };
 }
@@ -560,6 +607,9 @@ export const Faults: MessageFns<Faults> = {
     }
     for (const v of message.stoppedMembers) {
       EtcdMember.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.masterDisks !== undefined) {
+      FailedDisks.encode(message.masterDisks, writer.uint32(58).fork()).join();
     }
     for (const v of message.impairedHosts) {
       ImpairedHost.encode(v!, writer.uint32(162).fork()).join();
@@ -606,6 +656,11 @@ export const Faults: MessageFns<Faults> = {
             message.stoppedMembers = appended(message.stoppedMembers, EtcdMember.decode(reader, reader.uint32()));
             continue;
           }
+          case 7: {
+            if (tag !== 58) break;
+            message.masterDisks = FailedDisks.decode(reader, reader.uint32());
+            continue;
+          }
           case 20: {
             if (tag !== 162) break;
             message.impairedHosts = appended(message.impairedHosts, ImpairedHost.decode(reader, reader.uint32()));
@@ -632,6 +687,9 @@ export const Faults: MessageFns<Faults> = {
     message.disks = object.disks?.map((e) => DiskUse.fromPartial(e)) || [];
     message.unlistedDisks = object.unlistedDisks ?? 0;
     message.stoppedMembers = object.stoppedMembers?.map((e) => EtcdMember.fromPartial(e)) || [];
+    message.masterDisks = (object.masterDisks !== undefined && object.masterDisks !== null)
+      ? FailedDisks.fromPartial(object.masterDisks)
+      : undefined;
     message.impairedHosts = object.impairedHosts?.map((e) => ImpairedHost.fromPartial(e)) || [];
     return message;
   },
@@ -752,6 +810,116 @@ export const ImpairedHost: MessageFns<ImpairedHost> = {
     const message = createBaseImpairedHost();
     message.name = object.name ?? "";
     message.cause = object.cause ?? "";
+    return message;
+  },
+};
+
+function createBaseFailedDisks(): FailedDisks {
+  return { disks: [] };
+}
+
+export const FailedDisks: MessageFns<FailedDisks> = {
+  encode(message: FailedDisks, writer: Writer = new Writer()): Writer {
+    for (const v of message.disks) {
+      FailedDisk.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): FailedDisks {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseFailedDisks();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.disks = appended(message.disks, FailedDisk.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<FailedDisks>): FailedDisks {
+    return FailedDisks.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FailedDisks>): FailedDisks {
+    const message = createBaseFailedDisks();
+    message.disks = object.disks?.map((e) => FailedDisk.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseFailedDisk(): FailedDisk {
+  return { directory: "", failure: "", master: undefined };
+}
+
+export const FailedDisk: MessageFns<FailedDisk> = {
+  encode(message: FailedDisk, writer: Writer = new Writer()): Writer {
+    if (message.directory !== "") {
+      writer.uint32(10).string(message.directory);
+    }
+    if (message.failure !== "") {
+      writer.uint32(18).string(message.failure);
+    }
+    if (message.master !== undefined) {
+      writer.uint32(26).string(message.master);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): FailedDisk {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseFailedDisk();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.directory = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.failure = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.master = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<FailedDisk>): FailedDisk {
+    return FailedDisk.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FailedDisk>): FailedDisk {
+    const message = createBaseFailedDisk();
+    message.directory = object.directory ?? "";
+    message.failure = object.failure ?? "";
+    message.master = object.master ?? undefined;
     return message;
   },
 };

@@ -20,7 +20,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { BackupStatus } from "./backup.ts";
-import { FillingDisks, Warning } from "./overview.ts";
+import { FailedDisks, FillingDisks, Warning } from "./overview.ts";
 import { EpochId } from "./registry.ts";
 
 export const protobufPackage = "mesarch.v1";
@@ -65,7 +65,11 @@ export interface PeerHeartbeat {
     | string
     | undefined;
   /** Absent while there are none. */
-  clientWarnings?: ClientWarnings | undefined;
+  clientWarnings?:
+    | ClientWarnings
+    | undefined;
+  /** Absent while the disks with the sender's logs and keys take writes (2.22). */
+  failedDisks?: FailedDisks | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -140,6 +144,7 @@ function createBasePeerHeartbeat(): PeerHeartbeat {
     fillingDisks: undefined,
     telemetryFailure: undefined,
     clientWarnings: undefined,
+    failedDisks: undefined,
   };
 }
 
@@ -204,6 +209,9 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     }
     if (message.clientWarnings !== undefined) {
       ClientWarnings.encode(message.clientWarnings, writer.uint32(162).fork()).join();
+    }
+    if (message.failedDisks !== undefined) {
+      FailedDisks.encode(message.failedDisks, writer.uint32(170).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -317,6 +325,11 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
             message.clientWarnings = ClientWarnings.decode(reader, reader.uint32());
             continue;
           }
+          case 21: {
+            if (tag !== 170) break;
+            message.failedDisks = FailedDisks.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -361,6 +374,9 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     message.telemetryFailure = object.telemetryFailure ?? undefined;
     message.clientWarnings = (object.clientWarnings !== undefined && object.clientWarnings !== null)
       ? ClientWarnings.fromPartial(object.clientWarnings)
+      : undefined;
+    message.failedDisks = (object.failedDisks !== undefined && object.failedDisks !== null)
+      ? FailedDisks.fromPartial(object.failedDisks)
       : undefined;
     return message;
   },
