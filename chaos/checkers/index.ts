@@ -23,6 +23,7 @@ import { executors } from "./executors.ts";
 import { frameworkTerms } from "./framework-terms.ts";
 import { frameworks } from "./frameworks.ts";
 import { hostDetection } from "./hosts/detection.ts";
+import { failedDisks } from "./hosts/disks.ts";
 import { discovery } from "./hosts/discovery.ts";
 import { replacements } from "./hosts/replacements.ts";
 import { spread } from "./hosts/spread.ts";
@@ -106,6 +107,7 @@ const CHECKERS: readonly Checker[] = [
   restartPolicy,
   cron,
   hostDetection,
+  failedDisks,
   discovery,
   replacements,
   spread,
@@ -169,6 +171,8 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I77",
   "I80",
   "I81",
+  "I83",
+  "I84",
   ...Array.from({ length: 9 }, (_, index) => `I${index + 67}`),
 ]);
 

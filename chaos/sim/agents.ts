@@ -41,6 +41,7 @@ export interface AgentsWorld {
   readonly syncMs: number;
   readonly hasClusterNetwork?: boolean;
   readonly hasCopies?: boolean;
+  readonly checksDisks?: boolean;
 }
 
 /** A supervisor starts an agent that was sent away again after this. */
@@ -159,7 +160,7 @@ export class AgentHost {
     this.#obeyed = checkpoint.epoch;
     const random = new Chance(seed, `agent/${this.name}/${this.#starts}`).random;
     this.#say("agentStarted", { agent: this.id || this.name, starts: checkpoint.starts });
-    const containers = new SimContainers(this.host, process, time, (order, launch) => this.#say("agentOrdered", { agent: this.id || this.name, order, launch }, this.#epoch));
+    const containers = new SimContainers(this.host, process, this.disk, (order, launch) => this.#say("agentOrdered", { agent: this.id || this.name, order, launch }, this.#epoch));
     const telemetry = silentTelemetry(`agent/${this.name}`, this.#world.write);
     const transport = new SimCopyTransport(network, process);
     void Agent.start(
@@ -176,10 +177,11 @@ export class AgentHost {
       {
         checkpoint,
         containers,
+        diskProbe: this.#world.checksDisks === true ? this.disk.probe(process) : undefined,
         ...this.#volumes.open(process),
         provisioner: this.#provisioner(process),
         copies: this.data && { store: this.data.open(process), transport, watchdog: this.#leases.open(process) },
-        checks: new SimChecks({ time, process, host: this.host, chance: new Chance(seed, `checks/${this.name}/${this.#starts}`) }),
+        checks: new SimChecks({ time, process, disk: this.disk, host: this.host, chance: new Chance(seed, `checks/${this.name}/${this.#starts}`) }),
         fetcher: { fetch: async () => {} },
         sandboxes: { path: (launchId) => `/sandbox/${launchId}`, showTask: async () => {}, forgotten: async () => {}, collect: async () => {} },
         dialer: new SimMasterDialer(network, process, (epoch) => {

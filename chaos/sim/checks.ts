@@ -3,12 +3,14 @@ import type { Checks, ProbeResult, Probe } from "../../src/core/interfaces/check
 import type { InnerCommand } from "../../src/core/interfaces/containers.ts";
 import type { Chance } from "./chance.ts";
 import type { SimHost } from "./containers.ts";
+import type { SimDisk } from "./disk.ts";
 import type { SimProcess, VirtualTime } from "./virtual-time.ts";
 
 export interface ChecksWorld {
   readonly time: VirtualTime;
   readonly chance: Chance;
   readonly host: SimHost;
+  readonly disk: SimDisk;
   /** The agent process that requests the checks. */
   readonly process: SimProcess;
 }
@@ -29,10 +31,12 @@ export class SimChecks implements Checks {
   }
 
   run(probe: Probe, timeoutMs: number): Promise<ProbeResult> {
-    const { time, chance, host, process } = this.#world;
+    const { time, chance, host, disk, process } = this.#world;
     const hangs = chance.happens(HANGS) && host.mayFail && timeoutMs < Infinity;
     const isUndone = chance.happens(UNDONE) && host.mayFail;
     return new Promise((resolve) => {
+      // The task is not ill, but its check hangs with the disk.
+      if (disk.failure === "hung" && timeoutMs < Infinity) return void time.after(timeoutMs, () => process.deliver(() => resolve(TIMED_OUT)));
       time.after(hangs ? timeoutMs : chance.tailed(CHECK_MS), () => {
         const finding: ProbeResult = isUndone || probe.kind !== "command" ? NOT_STARTED : this.#find(probe.command, hangs);
         process.deliver(() => resolve(finding));
@@ -48,10 +52,11 @@ export class SimChecks implements Checks {
     if (command.value === "true" || command.value === "false") return { kind: "exited", status: Number(command.value === "false") };
     const isUnhealthy = host.mayFail && ageMs >= unhealthyFrom(command.value);
     if (isUnhealthy || hangs) host.fellIll(runId);
-    return hangs ? { kind: "failed", reason: "it took too long" } : { kind: "exited", status: isUnhealthy ? 1 : 0 };
+    return hangs ? TIMED_OUT : { kind: "exited", status: isUnhealthy ? 1 : 0 };
   }
 }
 
+const TIMED_OUT: ProbeResult = { kind: "failed", reason: "it took too long" };
 const NOT_STARTED: ProbeResult = { kind: "undone", reason: "nothing can be begun here now" };
 
 /** Returns the command line of a health check that fails once its task has reached this age. */

@@ -3,6 +3,7 @@ import type { Containers, RunListener, RunSpec, RunState } from "../../src/core/
 import type { Unrecorded } from "../history/event.ts";
 import { SimulatedHost } from "../twins/simulated-containers.ts";
 import { Chance } from "./chance.ts";
+import type { SimDisk } from "./disk.ts";
 import { type ExecutorEndpoint, SimExecutor } from "./executors.ts";
 import type { SimProcess, VirtualTime } from "./virtual-time.ts";
 import { exitStatusOf, lengthOf } from "./workload.ts";
@@ -197,13 +198,13 @@ export class SimContainers implements Containers {
   readonly #inner: Containers;
   readonly #process: SimProcess;
   readonly #ordered: (order: "launch" | "kill" | "cancel", runId: string) => void;
-  readonly #time: VirtualTime;
+  readonly #disk: SimDisk;
 
-  constructor(host: SimHost, process: SimProcess, time: VirtualTime, ordered: (order: "launch" | "kill" | "cancel", runId: string) => void) {
+  constructor(host: SimHost, process: SimProcess, disk: SimDisk, ordered: (order: "launch" | "kill" | "cancel", runId: string) => void) {
     this.#host = host;
     this.#inner = host.open();
     this.#process = process;
-    this.#time = time;
+    this.#disk = disk;
     this.#ordered = ordered;
     process.onDeath(() => void this.#inner[Symbol.asyncDispose]());
   }
@@ -230,6 +231,14 @@ export class SimContainers implements Containers {
     });
   }
 
+  abort(runId: string): void {
+    this.#disk.time.after(1, () => {
+      if (!this.#process.alive || this.#host.runs.get(runId)?.state.kind !== "running") return;
+      this.#host.signalled(runId, "KILL");
+      this.#host.finish(runId, 137);
+    });
+  }
+
   inspect(runId: string): Promise<RunState> {
     return this.#act(() => this.#inner.inspect(runId));
   }
@@ -243,7 +252,7 @@ export class SimContainers implements Containers {
   }
 
   watch(listener: RunListener): void {
-    this.#inner.watch((runId, state) => this.#process.deliver(() => listener(runId, state)));
+    this.#inner.watch((runId, state) => this.#disk.whenWorking(() => this.#process.deliver(() => listener(runId, state))));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -253,13 +262,14 @@ export class SimContainers implements Containers {
   /** What is done takes a moment, in which the process may die. */
   #act<T>(act: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.#time.after(1, () => {
+      const work = (): void => {
         if (!this.#process.alive) return;
         act().then(
           (value) => this.#process.deliver(() => resolve(value)),
           (error: unknown) => this.#process.deliver(() => reject(error as Error)),
         );
-      });
+      };
+      this.#disk.time.after(1, () => this.#disk.whenWorking(work));
     });
   }
 }

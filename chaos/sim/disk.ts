@@ -4,11 +4,14 @@
 import { type Epoch, NO_EPOCH } from "../../src/util/base/epoch.ts";
 import { MesarchError } from "../../src/util/base/errors.ts";
 import type { Checkpoint } from "../../src/core/interfaces/checkpoint.ts";
+import type { DiskProbe } from "../../src/core/interfaces/disk-probe.ts";
 import { encoded } from "../../src/wire/encoded.ts";
 import { JournalRecord } from "../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import type { BatchMark } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import type { Chance } from "./chance.ts";
 import type { SimProcess, VirtualTime } from "./virtual-time.ts";
+
+export type DiskFailure = "hung" | "EIO" | "EROFS";
 
 export class SimDisk {
   readonly time: VirtualTime;
@@ -21,6 +24,9 @@ export class SimDisk {
   full = false;
   /** Extra time of every write, in milliseconds. */
   slowMs = 0;
+  /** Set while no write succeeds. */
+  failure: DiskFailure | undefined;
+  readonly #waiting: (() => void)[] = [];
   /** Called as soon as something is durable, before its writer knows. */
   onWritten: () => void = () => {};
 
@@ -33,6 +39,35 @@ export class SimDisk {
   /** Names the newest batch that anything in the journal rests on (9.6). */
   get actedOn(): BatchMark | undefined {
     return this.journal.map((bytes) => JournalRecord.decode(bytes).actedOn).findLast((mark) => mark !== undefined);
+  }
+
+  repair(): void {
+    this.failure = undefined;
+    for (const work of this.#waiting.splice(0)) this.whenWorking(work);
+  }
+
+  /** For work that hangs with the disk, or is repeated until the disk takes it. */
+  whenWorking(work: () => void): void {
+    if (this.failure === undefined) work();
+    else this.#waiting.push(work);
+  }
+
+  after(ms: number, work: () => void): void {
+    this.time.after(ms + this.slowMs, () => this.whenWorking(work));
+  }
+
+  /** Ends a write after its time, and after a hang. `end` gets the error if the write has failed. */
+  write(ms: number, end: (error?: Error) => void): void {
+    this.time.after(ms + this.slowMs, () => {
+      if (this.failure === undefined || this.failure === "hung") return this.whenWorking(end);
+      end(Object.assign(new Error(this.failure), { code: this.failure, syscall: "write" }));
+    });
+  }
+
+  probe(process: SimProcess): DiskProbe {
+    const write = (): Promise<void> =>
+      new Promise((resolve, reject) => this.write(this.syncMs, (error) => process.deliver(() => (error === undefined ? resolve() : reject(error)))));
+    return { workDirectory: "/work", write, completedWrites: () => undefined };
   }
 
   /** Everything on it is deleted. */
@@ -125,23 +160,25 @@ class SimCheckpoint implements Checkpoint {
 
   /** `done` when it is durable; `crashed` instead if the process dies before. A dead process hears nothing. */
   #write(done: () => unknown, crashed: () => unknown, check: () => void): Promise<void> {
-    const { time, chance, syncMs, slowMs } = this.#disk;
+    const { chance, syncMs } = this.#disk;
     return new Promise((resolve, reject) => {
       let over = false;
       const forget = this.#process.onDeath(() => {
         if (!over) crashed();
         over = true;
       });
-      time.after(chance.tailed(syncMs) + slowMs, () => {
+      this.#disk.write(chance.tailed(syncMs), (failure) => {
         forget();
         if (over) return;
         over = true;
         try {
+          if (failure !== undefined) throw failure;
           check();
           done();
           this.#disk.onWritten();
           this.#process.deliver(resolve);
         } catch (error) {
+          if (failure !== undefined) this.#appendable = false;
           this.#process.deliver(() => reject(error as Error));
         }
       });

@@ -5,6 +5,7 @@ import type { ServerSnapshot } from "../twins/memory-store-server.ts";
 import { builtInStrikes } from "./built-in/faults.ts";
 import type { SimCluster } from "./cluster.ts";
 import { copyStrikes } from "./copies/faults.ts";
+import { diskStrikes } from "./disks/faults.ts";
 import { LEADER, type Fault, type FaultName } from "./plan.ts";
 import type { AgentHost } from "./agents.ts";
 import type { MasterNode } from "./masters.ts";
@@ -27,6 +28,7 @@ const LATE_ALONE_MS = 3_000;
 export const strikes: { readonly [K in FaultName]: Strike } = {
   ...builtInStrikes,
   ...copyStrikes,
+  ...diskStrikes,
   killMaster: (cluster, fault) => {
     const master = masterOf(cluster, fault);
     master.kill();

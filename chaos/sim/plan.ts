@@ -6,6 +6,7 @@ import { agentsNeeded, type Broken, drawBroken, drawLostGuide, drawStranger, isS
 import type { BuiltInFaultName, BuiltInPlan } from "./built-in/plan.ts";
 import { Chance } from "./chance.ts";
 import type { CopyFaultName } from "./copies/plan.ts";
+import type { DiskFaultName } from "./disks/plan.ts";
 import type { FrameworkPlan } from "./frameworks.ts";
 import { meddlingNames, type MeddlingName } from "./meddling.ts";
 import { drawOrders, isResourceOrder, type Order } from "./orders.ts";
@@ -56,7 +57,7 @@ export const faultNames = [
   "lowerStoreLimit",
 ] as const;
 
-export type FaultName = (typeof faultNames)[number] | BuiltInFaultName | CopyFaultName | "cutAgentOneWay";
+export type FaultName = (typeof faultNames)[number] | BuiltInFaultName | CopyFaultName | DiskFaultName | "cutAgentOneWay";
 
 /** What frameworks do to their executors. */
 const dealingNames = ["shutdown", "message", "killUnheard"] as const;

@@ -7,6 +7,7 @@ import { agentBugs } from "./bugs/agents.ts";
 import { builtInBugs } from "./bugs/built-in.ts";
 import { clientBugs } from "./bugs/clients.ts";
 import { copyBugs } from "./bugs/copies.ts";
+import { diskBugs } from "./bugs/disks.ts";
 import { everyHostBugs } from "./bugs/every-host.ts";
 import { executorBugs } from "./bugs/executors.ts";
 import { hostBugs } from "./bugs/hosts.ts";
@@ -35,6 +36,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...routeBugs,
   ...stableBugs,
   ...copyBugs,
+  ...diskBugs,
   ...monitoringBugs,
   { ...resourceBugs.reservationLost, plan: "volumes", seeds: 5 },
   { ...resourceBugs.operationAppliedTwice, plan: "volumes", seeds: 5, inRotation: true },

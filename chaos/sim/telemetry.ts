@@ -6,7 +6,7 @@ import { MesarchError } from "../../src/util/base/errors.ts";
 import type { Unrecorded } from "../history/event.ts";
 
 /** Said by a correct process in a broken world. */
-const EXPECTED = [/agents are disconnected, more than a third/, /^read-only: /, /^launches are refused until etcd has free space/, /^stalled: etcd is out of space/, /^the journal is /, /^the leader told this agent to stop \(gone\)/, /^cannot (create|resize) a volume/, /^the leader refuses this agent.*its machine is down/];
+const EXPECTED = [/agents are disconnected, more than a third/, /^read-only: /, /^launches are refused until etcd has free space/, /^stalled: etcd is out of space/, /^the journal is /, /^this host takes no new tasks/, /^the leader told this agent to stop \(gone\)/, /^cannot (create|resize) a volume/, /^the leader refuses this agent.*its machine is down/];
 
 const SILENT_HOST = /^an agent's host is silent/;
 

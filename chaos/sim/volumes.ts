@@ -103,7 +103,7 @@ export class SimVolumes {
   /** Never settles if the process dies first. */
   #after(process: SimProcess, typicalMs: number, change: () => Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#disk.time.after(this.#chance.tailed(typicalMs) + this.#disk.slowMs, () => {
+      this.#disk.after(this.#chance.tailed(typicalMs), () => {
         if (!process.alive) return;
         change().then(
           () => process.deliver(resolve),

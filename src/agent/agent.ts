@@ -452,7 +452,7 @@ export class Agent implements Component {
     const [certificateDoubt, { acceptsAnyIssuer }] = [this.#ports.certificateDoubt?.(), this.#ports];
     const telemetryFailure = this.#ports.telemetry.exportFailure();
     const fault = this.#health?.fault;
-    const warnings = { ...(fault && { fault }), ...(certificateDoubt && { certificateDoubt }), ...(telemetryFailure && { telemetryFailure }) };
+    const warnings = { ...(fault && { fault, agentId: this.state.identity.agentId }), ...(certificateDoubt && { certificateDoubt }), ...(telemetryFailure && { telemetryFailure }) };
     const value = { ...body.value, ...warnings, ...(acceptsAnyIssuer === true && { acceptsAnyIssuer }) };
     const disks = fillingDisks(this.#ports.disks?.disks ?? []);
     return { ...message, body: { $case: "pong", value: disks.length === 0 ? value : { ...value, fillingDisks: { disks } } } };

@@ -373,6 +373,7 @@ function toInput({ session, parts }: Stream, body: NonNullable<AgentMessage["bod
         acceptsAnyIssuer: body.value.acceptsAnyIssuer,
         ...(body.value.telemetryFailure && { telemetryFailure: body.value.telemetryFailure.slice(0, MAX_FAILURE_LENGTH) }),
         ...(body.value.fault && { fault: { ...body.value.fault, cause: body.value.fault.cause.slice(0, MAX_FAILURE_LENGTH) } }),
+        ...(body.value.agentId && { agentId: body.value.agentId }),
         ...(body.value.fillingDisks && { fillingDisks: fillingDisks(body.value.fillingDisks.disks) }),
       };
     case "epochRefused": {

@@ -1,5 +1,8 @@
-/** An ext4 file system with a journal, in a sparse image, whose power can be cut. It needs root. */
+/** An ext4 file system with a journal, in a sparse image, whose power can be cut, and which can hang or turn read-only. It needs root. */
 import { spawnSync } from "node:child_process";
+import { statSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { basename } from "node:path";
 import { runProgram, TOOL_TIMEOUT_MS } from "../../src/util/programs/run-program.ts";
 import { eventually } from "./eventually.ts";
 import { missingProgram } from "./host-programs.ts";
@@ -21,6 +24,7 @@ export class JournaledDisk {
   readonly #mebibytes: number;
   #isFormatted = false;
   #device: string | undefined;
+  #isFrozen = false;
 
   /** For `test.skipIf`. */
   static get missing(): string | undefined {
@@ -41,13 +45,31 @@ export class JournaledDisk {
     this.#isFormatted = true;
     const device = (await run("losetup", ["--find", "--show", this.#image])).trim();
     // A device that is detached while it is mounted is freed with its last mount.
-    await run("mount", ["-o", "noinit_itable", device, this.#directory]).finally(() => run("losetup", ["--detach", device]));
+    await run("mount", ["-o", "noinit_itable,errors=remount-ro", device, this.#directory]).finally(() => run("losetup", ["--detach", device]));
     this.#device = device;
   }
 
   /** Every write that has not been synced is lost, and all further I/O fails. */
   async cutPower(): Promise<void> {
     if (this.#device !== undefined) await run("perl", ["-e", SHUT_DOWN, this.#directory, this.#device]);
+  }
+
+  /** Every write waits until `thaw`. */
+  async freeze(): Promise<void> {
+    if (this.#device === undefined || statSync(this.#directory).dev !== statSync(this.#device).rdev)
+      throw new Error(`${this.#directory} is not mounted`);
+    this.#isFrozen = true;
+    await run("fsfreeze", ["--freeze", this.#directory]);
+  }
+
+  async thaw(): Promise<void> {
+    if (this.#isFrozen) await run("fsfreeze", ["--unfreeze", this.#directory]);
+    this.#isFrozen = false;
+  }
+
+  /** The kernel finds an error, as on a failing device. */
+  async turnReadOnly(): Promise<void> {
+    await writeFile(`/sys/fs/ext4/${basename(this.#device!)}/trigger_fs_error`, "a test");
   }
 
   /** Waits until the images on this disk are released, because Btrfs does not mount one file system from two devices. */
@@ -61,6 +83,8 @@ export class JournaledDisk {
 
   /** For a process that exits. */
   abandon(): void {
+    if (this.#isFrozen) spawnSync("fsfreeze", ["--unfreeze", this.#directory]);
+    this.#isFrozen = false;
     if (this.#device !== undefined) spawnSync("umount", ["--lazy", this.#directory]);
     this.#device = undefined;
   }

@@ -56,7 +56,7 @@ function isBetweenAgents({ target }: FaultWindow, hosts: readonly string[]): boo
 }
 
 /** The hosts of the tasks that renewed leases of this lineage at one time, and that still ran at another. */
-function followersAt(evidence: Evidence, lineage: string, time: number, until: number): string[] {
+export function followersAt(evidence: Evidence, lineage: string, time: number, until: number): string[] {
   return evidence.of("copyTask").flatMap(({ value: { task, host, instruction } }) => {
     const life = evidence.witnesses.byTask.get(task)?.[0];
     if (instruction.action !== "follow" || instruction.lineage !== lineage || instruction.leaseSerial === undefined || life === undefined) return [];

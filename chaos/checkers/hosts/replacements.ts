@@ -10,6 +10,7 @@ type Service = EventOf<"serviceSteady">["value"] & { readonly all: readonly Inst
 
 /** From the loss of a host to the start of the replacements. */
 const REPLACEMENT_DEADLINE_MS = 20_000;
+const DISK_REPLACEMENT_DEADLINE_MS = 30_000;
 
 export function replacements(evidence: Evidence): readonly Verdict[] {
   const timeline = new HostTimeline(evidence);
@@ -20,12 +21,14 @@ export function replacements(evidence: Evidence): readonly Verdict[] {
 /** I53. Tested: periods in which some hosts stayed down, and all others stayed healthy. */
 function deadlines(timeline: HostTimeline, services: readonly Service[]): Verdict {
   const tally = new Tally("I53");
-  const down = timeline.hosts.map((host) => timeline.due(timeline.down(host), REPLACEMENT_DEADLINE_MS));
+  const down = timeline.hosts.map((host) => {
+    return timeline.due(timeline.down(host), REPLACEMENT_DEADLINE_MS).or(timeline.due(timeline.diskFailed(host), DISK_REPLACEMENT_DEADLINE_MS));
+  });
   const healthy = timeline.hosts.map((host) => timeline.due(timeline.healthy(host), REPLACEMENT_DEADLINE_MS));
   const unchanged = Periods.atLeast(timeline.hosts.length, [...down, ...healthy]);
   const during = unchanged.and(Periods.any(down)).and(Periods.any(healthy));
   for (const { service, instances, all } of services.filter(({ isExclusive }) => !isExclusive)) {
-    const usable = all.map(({ host, running }) => running.without(timeline.down(host)));
+    const usable = all.map(({ host, running }) => running.without(timeline.down(host)).without(timeline.diskFailed(host)));
     checkRule(tally, { during, must: Periods.atLeast(instances, usable) }, `${service} has fewer than ${instances} instances on healthy hosts`);
   }
   return tally.verdict();

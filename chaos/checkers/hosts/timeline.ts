@@ -14,6 +14,9 @@ const HANDOVER_MS = 1_000;
 /** A replacement needs 5 s of silence, and the report may have been under way for a moment. */
 const MIN_SILENCE_MS = 4_500;
 
+const DISK_FAULTS = new Set(["hangDisk", "failDisk", "readOnlyDisk", "stallDisks"]);
+/** An agent tries its disk again within this time. */
+const DISK_CHECK_MS = 3_000;
 /** These faults move no deadline. */
 const AGENT_FAULTS = new Set([
   "loseAgentHost",
@@ -23,6 +26,7 @@ const AGENT_FAULTS = new Set([
   "cutAgentOneWay",
   "cutAgentFromLeader",
   "cutMasterFromAgents",
+  ...DISK_FAULTS,
 ]);
 /** A standby takes over, however long these faults last. */
 const FAILOVER_FAULTS = new Set(["loseMasterHost", "loseInstanceHost", "killMaster", "killInstance", "stepDown"]);
@@ -78,10 +82,16 @@ export class HostTimeline {
     return Periods.where(this.#evidence.of("leads"), ({ value }) => value.master === master);
   }
 
-  /** The host's agent runs, and the leader can reach it. */
+  diskFailed(host: string): Periods {
+    const faults = this.#evidence.faults.all.filter(({ name, target }) => DISK_FAULTS.has(name) && target === `agent/${host}`);
+    return new Periods(faults.map(({ from, to }) => [from, to]));
+  }
+
+  /** The host's agent runs, has seen its disk work, and the leader can reach it. */
   healthy(host: string): Periods {
     const reached = this.masters.map((master) => this.leading(master).and(this.reachedBy(master, host)));
-    return Periods.any(reached).and(this.agentRunning(host));
+    const unproven = new Periods(this.diskFailed(host).all.map(([from, to]) => [from, to + DISK_CHECK_MS]));
+    return Periods.any(reached).and(this.agentRunning(host)).without(unproven);
   }
 
   /** The registry has the host's agent as neither unreachable nor gone. */

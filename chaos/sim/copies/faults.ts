@@ -36,7 +36,7 @@ export const copyStrikes: Readonly<Record<CopyFaultName, Strike>> = {
 };
 
 /** An even target prefers the host of the instance with a lease. */
-function writerOf({ agents }: SimCluster, { target }: Fault): AgentHost {
+export function writerOf({ agents }: SimCluster, { target }: Fault): AgentHost {
   const prefix = target % 2 === 0 ? "leased." : "db.";
   const hosts = agents.filter(({ data }) => data!.writers.some((task) => task.startsWith(prefix)));
   const candidates = hosts.length > 0 ? hosts : agents;

@@ -47,9 +47,9 @@ export class HostData {
 
   /** A call takes effect only if the process is alive when its time has passed. */
   open(process: SimProcess): SnapshotStore {
-    const { time, syncMs } = this.#disk;
+    const { syncMs } = this.#disk;
     const delay = (call: StoreCall): Promise<void> =>
-      new Promise((resolve) => time.after(this.#chance.tailed(TYPICAL_MS[call] ?? syncMs) + this.#disk.slowMs, () => process.deliver(resolve)));
+      new Promise((resolve) => this.#disk.after(this.#chance.tailed(TYPICAL_MS[call] ?? syncMs), () => process.deliver(resolve)));
     return this.snapshots.open(delay);
   }
 

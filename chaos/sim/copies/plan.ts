@@ -1,5 +1,6 @@
 /** Plans in which services have standby copies: their users' commands, and the faults that concern copies. */
 import { Chance } from "../chance.ts";
+import { diskFaultNames, drawsDiskFaults } from "../disks/plan.ts";
 import { type Fault, type FaultName, healAt, type Plan, QUIET_MS } from "../plan.ts";
 import { byTime, drawTimes } from "../timing.ts";
 
@@ -25,7 +26,7 @@ export function withCopies(plan: Plan): Plan {
   const isKept = ({ name }: { readonly name: string }): boolean => new Chance(plan.seed, `copies/keeps/${name}`).happens(0.5);
   const builtIn = plan.builtIn!;
   const kept = plan.faults.filter(isKept);
-  const outages = [...copyFaultNames, "killAllMasters", "storeWithoutQuorum"] as const;
+  const outages = [...copyFaultNames, "killAllMasters", "storeWithoutQuorum", ...(drawsDiskFaults(plan) ? diskFaultNames : [])] as const;
   const faults = [...kept, ...outages.flatMap((name) => drawFaults(plan, name)), ...drawRestore(plan, kept)];
   const commands = builtIn.commands.filter((command) => command.name === "update" || (isKept(command) && !command.name.endsWith("Job")));
   const frameworks = plan.frameworks.map((framework) => ({ ...framework, jobs: 0 }));

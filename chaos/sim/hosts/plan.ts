@@ -1,6 +1,7 @@
 /** Plans about the loss of hosts. Their faults come in episodes, and the cluster is otherwise healthy, so deadlines can be checked. */
 import type { UserCommand } from "../built-in/plan.ts";
 import { Chance } from "../chance.ts";
+import { drawsDiskFaults, hostDiskFaultNames } from "../disks/plan.ts";
 import { type Fault, type FaultName, healAt, LEADER, type Plan } from "../plan.ts";
 
 interface Episode {
@@ -15,6 +16,8 @@ interface Episode {
 const FIRST_EPISODE_MS = 15_000;
 /** Too short for a verdict, for a replacement, for a replacement to become ready, and for the default ping timeout; then longer. */
 const DURATIONS_MS = [1_000, 7_000, 13_000, 32_000, 32_000, 95_000];
+/** A disk counts as hung only after about this long. */
+const DISK_VERDICT_MS = 15_000;
 const FLAPPING_MS = 70_000;
 const CONTROL_FAULTS: readonly FaultName[] = ["stepDown", "killMaster", "freezeMaster", "storeWithoutQuorum", "slowHost", "killInstance"];
 const SHAPES = [
@@ -49,6 +52,13 @@ const EPISODES: Readonly<Record<string, (episode: Episode) => Fault[]>> = {
   leaderCutFromAll: ({ at, forMs }) => [{ at, name: "cutMasterFromAgents", target: LEADER, forMs }],
 };
 
+const DISK_EPISODES: readonly ((episode: Episode) => Fault[])[] = [
+  ...hostDiskFaultNames.map(
+    (name) => (episode: Episode) => withControlFault(episode, onAgents(name, { ...episode, forMs: episode.forMs + DISK_VERDICT_MS })),
+  ),
+  ({ at, forMs }) => [{ at, name: "stallDisks", target: 0, forMs: forMs + DISK_VERDICT_MS }],
+];
+
 export function withHostEpisodes({ broken: _broken, ...drawn }: Plan): Plan {
   const chance = new Chance(drawn.seed, "hosts");
   const plan = { ...drawn, ...chance.pick(SHAPES), masters: 3, heartbeatMs: 250, frameworks: [], actions: [], orders: [] };
@@ -70,7 +80,8 @@ function drawEpisodes(plan: Plan, chance: Chance): Fault[] {
     const agent = chance.pick(all);
     const agents = chance.happens(0.4) ? all.filter((other) => zoneOf(plan, other) === zoneOf(plan, agent)) : [agent];
     const forMs = Math.round(chance.pick(DURATIONS_MS) * chance.between(0.85, 1.15));
-    faults.push(...chance.pick(Object.values(EPISODES))({ chance, at, forMs, agents }));
+    const episodes = drawsDiskFaults(plan) && chance.happens(0.7) ? DISK_EPISODES : Object.values(EPISODES);
+    faults.push(...chance.pick(episodes)({ chance, at, forMs, agents }));
     at = Math.max(...faults.map((fault) => fault.at + fault.forMs)) + chance.integer(3_000, 15_000);
   }
   return faults.filter((fault) => fault.at < healAt(plan));

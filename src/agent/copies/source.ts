@@ -150,6 +150,8 @@ export class SnapshotSource implements CopySource {
     const { sets, clock } = this.#options;
     const { signal } = transfer;
     if (slot !== undefined) yield* withHeartbeats(slot.granted, Infinity, clock);
+    // After a hang of the disk, the caller may have given up long ago.
+    signal.throwIfAborted();
     const chunks = sets.store.send(key, snapshot, parent, signal)[Symbol.asyncIterator]();
     try {
       for (;;) {

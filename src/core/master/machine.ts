@@ -73,7 +73,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   agentUpdate: updates.received,
   agentForgot: updates.forgotten,
   agentOperationFinished: operations.finished,
-  agentPong: liveness.pong,
+  agentPong: agents.pong,
   agentPreemption: preemptionReported,
   agentNetworkClaim: network.claimed,
   agentEpochRefused: agents.epochRefused,

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import test from "ava";
 import { planOfSeed } from "../../../chaos/sim/built-in/plan.ts";
 import { Chance } from "../../../chaos/sim/chance.ts";
@@ -15,6 +16,12 @@ test.serial("services keep all invariants while hosts are lost, and each invaria
   for (const { flaws, plan } of results) t.deepEqual(flaws, [], `seed ${plan.seed}`);
   const untested = ["I49", "I50", "I51", "I52", "I53", "I54", "I55", "I56"].filter((name) => results.every(({ tested }) => tested[name] === 0));
   t.deepEqual(untested, []);
+});
+
+test.serial("8.17: a stall of all disks ends nothing, and a host whose disk fails is replaced, also across a failover", async (t) => {
+  const { flaws, tested } = await judge(JSON.parse(readFileSync(new URL("../../../chaos/sim/plans/failed-disks.json", import.meta.url), "utf8")));
+  t.deepEqual(flaws, []);
+  for (const invariant of ["I53", "I83", "I84"]) t.true(tested[invariant] > 0, invariant);
 });
 
 test("an eighth of the seeds lose hosts, and the seeds of the core's planted bugs have no host checks", (t) => {

@@ -76,6 +76,10 @@ export class Database {
     return [...this.#acknowledged].filter(([id, at]) => at < before && !present.has(id)).map(([id]) => id);
   }
 
+  get lastAcknowledgedAt(): number {
+    return this.#acknowledged.values().reduce((last, at) => Math.max(last, at), 0);
+  }
+
   /** After a recovery, the writes from this time on are no longer expected. */
   forgetSince(time: number): void {
     for (const [id, at] of this.#acknowledged) if (at >= time) this.#acknowledged.delete(id);

@@ -61,9 +61,20 @@ export function opened(state: MasterState, tx: Tx, { session, caller, greeting }
     contest: undefined,
   };
   state.agents.add(stream);
-  // A name that is none, or another's, claims nothing; its report will be refused.
-  if (idError(greeting.agentId) === undefined && whyNot(state, stream, greeting.agentId) === undefined) state.agents.claim(stream, greeting.agentId);
+  claim(state, stream, greeting.agentId);
   if (!setBack.isShown(state, tx, greeting.actedOn, setBack.by(state, stream))) welcome(state, tx, stream);
+}
+
+/** A name that is none, or another's, claims nothing; its report will be refused. */
+function claim(state: MasterState, stream: AgentStream, agentId: string): void {
+  if (idError(agentId) === undefined && whyNot(state, stream, agentId) === undefined) state.agents.claim(stream, agentId);
+}
+
+/** An agent with a failed disk cannot report, so its pong claims its id as a greeting would (5.9). */
+export function pong(state: MasterState, tx: Tx, input: Of<"agentPong">): void {
+  const stream = state.agents.open.get(input.session);
+  if (stream?.agentId === "" && input.agentId !== undefined) claim(state, stream, input.agentId);
+  liveness.pong(state, tx, input);
 }
 
 /** A process that speaks on another stream is asked there first: this may be somebody who only says that it is the same (8.6). */

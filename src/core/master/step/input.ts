@@ -98,6 +98,7 @@ export type Input =
       readonly telemetryFailure?: string | undefined;
       readonly fillingDisks?: readonly DiskSpace[] | undefined;
       readonly fault?: HostFault | undefined;
+      readonly agentId?: string | undefined;
     }
   | {
       readonly kind: "agentEpochRefused";

@@ -213,7 +213,11 @@ export interface Pong {
     | string
     | undefined;
   /** Absent while the agent can do its job (8.17). When it changes, the agent sends a pong with the sequence 0. */
-  fault?: HostFault | undefined;
+  fault?:
+    | HostFault
+    | undefined;
+  /** Only with `fault`. The greeting lacks the id if the stream is older than the agent's registration. */
+  agentId?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1545,6 +1549,7 @@ function createBasePong(): Pong {
     fillingDisks: undefined,
     telemetryFailure: undefined,
     fault: undefined,
+    agentId: undefined,
   };
 }
 
@@ -1567,6 +1572,9 @@ export const Pong: MessageFns<Pong> = {
     }
     if (message.fault !== undefined) {
       HostFault.encode(message.fault, writer.uint32(50).fork()).join();
+    }
+    if (message.agentId !== undefined) {
+      writer.uint32(58).string(message.agentId);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1610,6 +1618,11 @@ export const Pong: MessageFns<Pong> = {
             message.fault = HostFault.decode(reader, reader.uint32());
             continue;
           }
+          case 7: {
+            if (tag !== 58) break;
+            message.agentId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1635,6 +1648,7 @@ export const Pong: MessageFns<Pong> = {
     message.fault = (object.fault !== undefined && object.fault !== null)
       ? HostFault.fromPartial(object.fault)
       : undefined;
+    message.agentId = object.agentId ?? undefined;
     return message;
   },
 };

@@ -1,0 +1,60 @@
+/** I83 and I84: a host with a failed disk counts as lost, and a stall of all disks ends nothing. */
+import { followersAt } from "../copies/availability.ts";
+import type { Evidence } from "../evidence.ts";
+import { Tally, type Verdict } from "../verdict.ts";
+import { instancesOf } from "./instances.ts";
+import { Periods } from "./periods.ts";
+import { checkRule, HostTimeline } from "./timeline.ts";
+
+/** A write may begin 3 s after the failure, and counts as hung after 15 s. */
+const REPORT_MS = 21_000;
+/** The effects of an earlier fault, such as the stop of an extra instance, have ended by then. */
+const QUIET_BEFORE_MS = 120_000;
+/** This outlasts the time in which a returned host gets no new tasks. */
+const WATCHED_AFTER_MS = 20_000;
+
+export function failedDisks(evidence: Evidence): readonly Verdict[] {
+  return [reports(evidence), stalls(evidence)];
+}
+
+/** I83. Tested: periods in which a disk had failed. */
+function reports(evidence: Evidence): Verdict {
+  const tally = new Tally("I83");
+  const timeline = new HostTimeline(evidence);
+  const instances = evidence.of("serviceSteady").flatMap(({ value }) => instancesOf(evidence, value.service));
+  for (const host of timeline.hosts) {
+    const during = timeline.due(timeline.diskFailed(host).and(timeline.agentRunning(host)), REPORT_MS).and(timeline.registered(host));
+    checkRule(tally, { during, must: timeline.suspected(host) }, `the disk of ${host} has failed, but the host is not reported`);
+    for (const { task, event } of instances.filter((each) => each.host === host && during.has(each.launchedAt))) {
+      tally.violated(`${task} was launched on ${host}, whose disk has failed`, event);
+    }
+  }
+  return tally.verdict();
+}
+
+/** I84. Tested: stalls that met no other fault. */
+function stalls(evidence: Evidence): Verdict {
+  const tally = new Tally("I84");
+  const { all } = evidence.faults;
+  for (const { from, to, event } of new Map(all.filter(({ name }) => name === "stallDisks").map((stall) => [stall.event, stall])).values()) {
+    const others = all.filter((other) => other.event !== event && other.to > from - QUIET_BEFORE_MS);
+    const watched = Periods.between(from, Math.min(to + WATCHED_AFTER_MS, ...others.map((other) => other.from)));
+    if (!watched.has(to)) continue;
+    tally.tested();
+    for (const { task, launchedAt, running } of evidence.of("serviceSteady").flatMap(({ value }) => instancesOf(evidence, value.service))) {
+      if (watched.has(launchedAt)) tally.violated(`${task} was launched because of a stall of all disks`, event);
+      if (running.all.some(([, endedAt]) => watched.has(endedAt))) tally.violated(`${task} ended because of a stall of all disks`, event);
+    }
+    for (const expiry of evidence.of("leaseExpired").filter(({ t, value }) => watched.has(t) && hadCopy(evidence, value.task, from))) {
+      tally.violated(`the lease of ${expiry.value.task} ended during a stall of all disks`, event, expiry);
+    }
+  }
+  return tally.verdict();
+}
+
+/** Whether the instance was meant to run on, and a task on its copy was renewing its lease when the stall began (I73). */
+function hadCopy(evidence: Evidence, task: string, time: number): boolean {
+  const instruction = evidence.of("copyTask").find(({ value }) => value.task === task)?.value.instruction;
+  if (instruction?.action !== "write" || evidence.of("instanceStopping").some(({ value }) => value.task === task)) return false;
+  return followersAt(evidence, instruction.lineage, time, time).length > 0;
+}

@@ -1,0 +1,27 @@
+/** Makes disks hang, fail or turn read-only. */
+import type { AgentHost } from "../agents.ts";
+import { writerOf } from "../copies/faults.ts";
+import type { DiskFailure } from "../disk.ts";
+import type { Strike } from "../faults.ts";
+import type { DiskFaultName } from "./plan.ts";
+
+export const diskStrikes: Readonly<Record<DiskFaultName, Strike>> = {
+  hangDisk: onOneHost("hung"),
+  failDisk: onOneHost("EIO"),
+  readOnlyDisk: onOneHost("EROFS"),
+  stallDisks: ({ agents }) => strike(agents, "hung"),
+};
+
+/** With copies, two of three faults strike the host of a writer. */
+function onOneHost(failure: DiskFailure): Strike {
+  return (cluster, fault) => {
+    const agent = cluster.agents[fault.target % cluster.agents.length]!;
+    return strike([agent.data !== undefined && fault.target % 3 < 2 ? writerOf(cluster, fault) : agent], failure);
+  };
+}
+
+function strike(agents: readonly AgentHost[], failure: DiskFailure): ReturnType<Strike> {
+  if (agents.some(({ disk }) => disk.failure !== undefined)) return undefined;
+  for (const { disk } of agents) disk.failure = failure;
+  return { targets: agents.map(({ name }) => `agent/${name}`), undo: () => agents.forEach(({ disk }) => disk.repair()) };
+}
