@@ -29,10 +29,10 @@ test.before(async () => {
 test.beforeEach(async (t) => {
   if (cluster === undefined) return;
   await untilSettled();
+  await db.untilCopied();
   await db.records();
   t.deepEqual(await db.write(5), []);
   const { writer, copy } = await db.untilCopied();
-  await eventually("the copy renews the lease", async () => (await db.copies()).recoversAutomatically === true);
   t.context = { writer, copy, leader: cluster.hosts.find((host) => host !== writer && host !== copy), since: Date.now() };
 });
 

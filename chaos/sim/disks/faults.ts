@@ -5,6 +5,9 @@ import type { DiskFailure } from "../disk.ts";
 import type { Strike } from "../faults.ts";
 import type { DiskFaultName } from "./plan.ts";
 
+/** Disks that hung together return one after another. */
+const RETURN_GAP_MS = 400;
+
 export const diskStrikes: Readonly<Record<DiskFaultName, Strike>> = {
   hangDisk: onOneHost("hung"),
   failDisk: onOneHost("EIO"),
@@ -23,5 +26,6 @@ function onOneHost(failure: DiskFailure): Strike {
 function strike(agents: readonly AgentHost[], failure: DiskFailure): ReturnType<Strike> {
   if (agents.some(({ disk }) => disk.failure !== undefined)) return undefined;
   for (const { disk } of agents) disk.failure = failure;
-  return { targets: agents.map(({ name }) => `agent/${name}`), undo: () => agents.forEach(({ disk }) => disk.repair()) };
+  const undo = (): void => agents.forEach(({ disk }, index) => disk.time.after(failure === "hung" ? index * RETURN_GAP_MS : 0, () => disk.repair()));
+  return { targets: agents.map(({ name }) => `agent/${name}`), undo };
 }
