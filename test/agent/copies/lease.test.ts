@@ -45,6 +45,17 @@ test("the framework alone keeps the lease, until the copy is back (21.6)", async
   t.is(writer.statuses.length, before);
 });
 
+test("a writer whose volumes have failed keeps its lease only through its copy, although its journal works (21.6, 8.17)", async (t) => {
+  await using world = new MemoryHosts();
+  const { a, b, writer, follower } = await copiedPair(world, { leaseSeconds: SECONDS });
+  a.checkDisk = (directory) => (directory === "/work" ? undefined : new Promise(() => {}));
+  await world.pass(3 * LEASE);
+  t.true(a.isRunning(writer));
+  await b.finish(follower);
+  await world.pass(LEASE);
+  t.false(a.isRunning(writer));
+});
+
 for (const receiver of ["nobody", "master"] as const) {
   test(`the writer is dead one lease after its follower has ended, if ${receiver} acknowledges (21.6)`, async (t) => {
     await using world = new MemoryHosts();

@@ -35,6 +35,7 @@ export class MemoryHost extends CopyLeader {
   readonly answers: FetchAnswer[] = [];
   /** Other agents are refused, or get no answer. */
   network: "up" | "refusing" | "silent" = "up";
+  checkDisk: (directory: string) => Promise<void> | void = () => {};
   beforeCall: (call: StoreCall) => Promise<void> | void = () => {};
   /** The kernel has not freed the space of deleted snapshots yet. */
   isFreeing = false;
@@ -115,6 +116,7 @@ export class MemoryHost extends CopyLeader {
       checkpoint,
       containers: this.runs.open(),
       checks: { run: async () => ({ kind: "exited", status: 0 }) },
+      diskProbe: { workDirectory: "/work", write: async (directory) => this.checkDisk(directory), completedWrites: () => undefined },
       fetcher: { fetch: async () => {} },
       sandboxes: { path: (id) => `/sandboxes/${id}`, forgotten: async () => {}, showTask: async () => {}, collect: async () => {} },
       provisioner: this.provisioner,

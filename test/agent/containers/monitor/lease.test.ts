@@ -1,6 +1,8 @@
 /** The watchdog beside a monitor, with real processes. No agent acts on the leases here. */
+import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { stat } from "node:fs/promises";
+import { mkdtempDisposable, readdir, rename, stat, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { identify, isRunning, type ProcessIdentity } from "../../../../src/agent/containers/host/process-identity.ts";
@@ -62,6 +64,36 @@ for (const shell of SHELLS) {
     t.is(await host.output(spec.runId), "done\n");
   });
 }
+
+/** Resolves when the run's watchdog has completed a round that began after this call. It sleeps in a new process after each. */
+async function watchdogRound(host: ProcessHost, runId: string): Promise<void> {
+  const script = `for pid in $(grep -ls '${runId}' /proc/[0-9]*/cmdline | cut -d/ -f3); do
+    for child in $(cat /proc/$pid/task/$pid/children); do ! grep -qsx 1 -z /proc/$child/cmdline || echo $child; done; done`;
+  const sleeps = new Set();
+  await eventually(() => {
+    for (const pid of spawnSync("sh", { input: script, encoding: "utf8" }).stdout.match(/\d+/g) ?? []) sleeps.add(pid);
+    return sleeps.size >= 3;
+  }, "a round of the watchdog");
+}
+
+test("a lease in memory is renewed, and ends its task, although the run's directory cannot be read (21.6, 8.17)", async (t) => {
+  await using host = await ProcessHost.make();
+  await using memory = await mkdtempDisposable(join(tmpdir(), "mesarch-leases-"));
+  const leases = new LeaseFiles(host.runs, memory.path);
+  const { runId, processes } = await startStubborn(host, leases);
+  const directory = join(host.runs, runId);
+  await watchdogRound(host, runId);
+  await rename(directory, `${directory}.away`);
+  t.true(await leases.renew(runId, leases.now() + 2 * LONG_MS));
+  await watchdogRound(host, runId);
+  t.true(processes.every(isRunning));
+  await writeFile(join(memory.path, runId), "");
+  await eventually(() => !processes.some(isRunning), "the kill");
+  const next = "1".repeat(32);
+  await leases.begin(next, leases.now());
+  t.deepEqual(await readdir(memory.path), [next], "the lease of a removed run is forgotten");
+  await rename(`${directory}.away`, directory);
+});
 
 test("a later agent renews a lease in place, and never shortens it (21.6)", async (t) => {
   await using host = await ProcessHost.make();
