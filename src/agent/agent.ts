@@ -238,6 +238,11 @@ export class Agent implements Component {
     return this.#machine.state;
   }
 
+  /** Undefined while it can do its job. */
+  get fault(): HostFault | undefined {
+    return this.#health?.fault;
+  }
+
   /** The host:port of each master to which it has a link. */
   get linkedMasters(): string[] {
     return this.#links.addresses;

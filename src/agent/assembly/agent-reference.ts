@@ -27,7 +27,7 @@ export class AgentReference {
 
   readonly agentId = (): string => this.agent?.state.identity.agentId ?? "";
   readonly clusterId = (): string => this.agent?.state.identity.clusterId ?? "";
-  readonly readiness = (): Readiness => agentReadiness(this.agent?.state);
+  readonly readiness = (): Readiness => agentReadiness(this.agent?.state, this.agent?.fault);
   readonly report = (): MesosReport | undefined => this.agent?.mesos;
   readonly executors = (): ExecutorSessions | undefined => this.agent?.executors;
   readonly runOf = (launchId: string): string => this.agent?.runOf(launchId) ?? launchId;

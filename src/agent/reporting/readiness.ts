@@ -2,6 +2,7 @@
 import type { AgentState } from "../../core/agent/state.ts";
 import type { Storage } from "../../core/interfaces/checkpoint.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
+import type { HostFault } from "../../wire/gen/mesarch/v1/agents.ts";
 
 const STORAGE_PROBLEMS: Readonly<Record<Storage, string | undefined>> = {
   good: undefined,
@@ -10,12 +11,12 @@ const STORAGE_PROBLEMS: Readonly<Record<Storage, string | undefined>> = {
 };
 
 /** `state` is undefined until the agent has recovered its tasks. */
-export function agentReadiness(state: Pick<AgentState, "leader" | "storage" | "leaving"> | undefined): Readiness {
+export function agentReadiness(state: Pick<AgentState, "leader" | "storage" | "leaving"> | undefined, fault?: HostFault): Readiness {
   return {
     checks: [
       { name: "recovery", problem: state === undefined ? "the agent is still recovering its tasks" : undefined },
       { name: "master", problem: state?.leader?.confirmed === true ? undefined : "the agent is not registered with a leader" },
-      { name: "disk", problem: STORAGE_PROBLEMS[state?.storage ?? "good"] },
+      { name: "disk", problem: STORAGE_PROBLEMS[state?.storage ?? "good"] ?? fault?.cause },
       { name: "shutdown", problem: state?.leaving === undefined ? undefined : "the agent was marked gone" },
     ],
   };

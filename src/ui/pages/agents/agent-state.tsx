@@ -6,6 +6,11 @@ import { isStale } from "../../data/staleness.ts";
 
 export type Agent = Json<AgentView>;
 
+const SILENCES: Readonly<Record<string, string>> = {
+  overdue: "Overdue",
+  diskFailed: "Disk failed",
+};
+
 export function agentName({ id, record }: Agent): string {
   return record?.info?.hostname?.trim() || id;
 }
@@ -31,7 +36,7 @@ export function AgentState({
       {standing === "unreachableAt" ? (
         <Badge tone="bad">Unreachable</Badge>
       ) : silence ? (
-        <Badge tone="bad">{silence === "overdue" ? "Overdue" : "Silent"}</Badge>
+        <Badge tone="bad">{SILENCES[silence] ?? "Silent"}</Badge>
       ) : isUnknown ? (
         <Badge>Registered</Badge>
       ) : (

@@ -1,7 +1,7 @@
 /** Adds the listed problems of hosts, masters and etcd to a check, and marks what the leader's answers cannot decide. */
 import { hostOf, isLoopback } from "../../../../../core/model/host-port.ts";
 import { clusterProblems, hostOfEndpoint } from "../../../../../core/model/problems/cluster.ts";
-import { failedDiskProblem, hostName, hostProblem, hostStateOf } from "../../../../../core/model/problems/hosts.ts";
+import { failedDiskProblem, hostName, hostProblem, hostStateOf, impairedHostProblem } from "../../../../../core/model/problems/hosts.ts";
 import type { Problem as Listed } from "../../../../../core/model/problems/problem.ts";
 import type { AgentView, MasterView, Status } from "../../../../../sdk/index.ts";
 import type { Incident, Incidents } from "./incident.ts";
@@ -39,7 +39,7 @@ export function findClusterProblems(findings: Findings, view: ClusterView, incid
   findings.sources.add("masters");
 }
 
-function findHosts(findings: Findings, { agents, isPartial, agentsOn }: ClusterView, incidents: Incidents): void {
+function findHosts(findings: Findings, { status, agents, isPartial, agentsOn }: ClusterView, incidents: Incidents): void {
   const listed = new Set(agents.map(({ id }) => id));
   for (const agent of agents) {
     const { id, record, confirmed, silence, fault } = agent;
@@ -55,6 +55,7 @@ function findHosts(findings: Findings, { agents, isPartial, agentsOn }: ClusterV
     if (state !== "lost") continue;
     findings.addListed(silence === "diskFailed" && fault !== undefined ? failedDiskProblem(name, fault) : hostProblem(name, silence === "silent"));
   }
+  for (const { name, cause } of status.faults?.impairedHosts ?? []) findings.addListed(impairedHostProblem(name, cause));
   for (const { key, kind, subject } of incidents.values()) if (kind === "host" && agentsOn(subject).length === 0) findings.removed.add(key);
   if (!isPartial) findings.sources.add("hosts");
 }

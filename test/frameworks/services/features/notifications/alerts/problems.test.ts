@@ -151,6 +151,14 @@ test("a host is lost if it is silent or unreachable, unless it is in maintenance
   t.false(checkCluster({ isPartial: true }).isAbsent({ key: "host/other", source: "hosts" }));
 });
 
+test("a host with a failed disk, and one that takes no new tasks, are notified with their causes (5.9)", (t) => {
+  const agents = [agent("a", { confirmed: true, silence: "diskFailed", fault: "the disk of /work hangs" })];
+  const faults = { warnings: [], lostHosts: [], disks: [], stoppedMembers: [], impairedHosts: [{ name: "b", cause: "it has no descriptors" }] };
+  const { problems } = checkCluster({ agents, status: { faults } });
+  t.is(problems.get("host/a").message, "a counts as lost, because the disk of /work hangs");
+  t.is(problems.get("host/b").message, "b gets no new tasks, because it has no descriptors");
+});
+
 test("a missing master names its host, and has not returned just because a leader does not know it", (t) => {
   const missingMasters = { masters: [{ name: "m2", address: "b.example" }], isComplete: true };
   const found = checkCluster({ status: { missingMasters }, agents: [agent("b")] }).problems.get("master/b.example");
