@@ -65,7 +65,7 @@ export function opened(state: MasterState, tx: Tx, { session, caller, greeting }
   if (!setBack.isShown(state, tx, greeting.actedOn, setBack.by(state, stream))) welcome(state, tx, stream);
 }
 
-/** A name that is none, or another's, claims nothing; its report will be refused. */
+/** An id that is invalid, or belongs to another principal, is not claimed, and its report will be refused. */
 function claim(state: MasterState, stream: AgentStream, agentId: string): void {
   if (idError(agentId) === undefined && whyNot(state, stream, agentId) === undefined) state.agents.claim(stream, agentId);
 }
