@@ -187,7 +187,7 @@ export class Agent implements Component {
       this.#abortWriter(runId);
       this.#runner.kill(runId, 0);
     };
-    const directories = (): string[] => volumeRootsOf(this.state);
+    const directories = (): string[] => volumeRootsOf(this.state, ports.diskProbe!.workDirectory);
     this.#health = ports.diskProbe && new HostHealth({ probe: ports.diskProbe, directories, clock, onChange: (fault) => this.#faultChanged(fault) });
     const hasFailedDisk = (): boolean => this.#health?.hasFailedDisk === true;
     const { signal } = this.#scope;

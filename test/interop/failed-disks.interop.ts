@@ -39,7 +39,7 @@ test.beforeEach(async (t) => {
 test.afterEach.always(async (t) => {
   if (cluster === undefined) return;
   for (const host of cluster.hosts) await host.ownDisk.thaw();
-  if (!t.passed) t.log(await cluster.logs());
+  if (!t.passed) t.log((await cluster.hosts[0].run("mesarch service events db; mesarch service events web")).out, await cluster.logs());
 });
 
 test.after.always(() => cluster?.[Symbol.asyncDispose]());
@@ -93,6 +93,19 @@ async function assertRecovery(t, fault, recover) {
   await copy.sh("mesarch data purge db --yes");
 }
 
+// It comes first, because instances still move back for a while after the other cases.
+scenario("a stall of all disks that outlasts the lease and the health checks ends no task", async (t) => {
+  const before = await taskIds();
+  const errors = await db.writeDuring(async () => {
+    await Promise.all(cluster.hosts.map(({ ownDisk }) => ownDisk.freeze()));
+    await delay(2 * LEASE_SECONDS * 1_000);
+    for (const { ownDisk } of cluster.hosts) await ownDisk.thaw();
+    await untilSettled();
+    await db.untilCopied();
+  });
+  t.deepEqual([errors, await taskIds(), await db.lostRecords()], [[], before, []]);
+});
+
 for (const [what, fault] of Object.entries(FAULTS)) {
   scenario(`the writer's disk ${what}: the database continues on its copy, and loses only what the recovery states`, async (t) => {
     await assertRecovery(t, fault, async () => {});
@@ -113,18 +126,6 @@ scenario("a recovery by command ends the old instance although its disk hangs", 
     t.regex((await t.context.copy.run("mesarch data restore copy db --yes --dry-run")).out, /would continue/);
     await t.context.copy.sh("mesarch data restore copy db --host-is-off --yes");
   });
-});
-
-scenario("a stall of all disks that outlasts the lease and the health checks ends no task", async (t) => {
-  const before = await taskIds();
-  const errors = await db.writeDuring(async () => {
-    await Promise.all(cluster.hosts.map(({ ownDisk }) => ownDisk.freeze()));
-    await delay(2 * LEASE_SECONDS * 1_000);
-    for (const { ownDisk } of cluster.hosts) await ownDisk.thaw();
-    await untilSettled();
-    await db.untilCopied();
-  });
-  t.deepEqual([errors, await taskIds(), await db.lostRecords()], [[], before, []]);
 });
 
 scenario("ten minutes of heavy load on all disks raise no alarm", async (t) => {

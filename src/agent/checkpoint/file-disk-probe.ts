@@ -1,7 +1,7 @@
 /** Proves with a small file that a disk takes writes (8.17). */
 import { constants, readFileSync } from "node:fs";
 import { open, realpath, stat } from "node:fs/promises";
-import { basename, join, resolve } from "node:path";
+import { basename, join } from "node:path";
 import type { DiskProbe } from "../../core/interfaces/disk-probe.ts";
 
 const BLOCK = Buffer.alloc(4096);
@@ -22,14 +22,13 @@ export class FileDiskProbe implements DiskProbe {
   }
 
   async write(directory: string): Promise<void> {
-    const path = resolve(this.workDirectory, directory);
-    const { dev: device } = await stat(path);
+    const { dev: device } = await stat(directory);
     const isWorkDirectory = directory === this.workDirectory;
     if (isWorkDirectory) this.#workDevice = device;
     else if (device === this.#workDevice) return;
-    if (!this.#statistics.has(directory)) this.#statistics.set(directory, await statisticsFileOf(path).catch(() => undefined));
+    if (!this.#statistics.has(directory)) this.#statistics.set(directory, await statisticsFileOf(directory).catch(() => undefined));
     // Overwriting needs no free space. The root of a MOUNT disk belongs to a task, so the file there has no name.
-    const [name, flags] = isWorkDirectory ? [join(path, "disk-check"), O_CREAT] : [path, O_TMPFILE];
+    const [name, flags] = isWorkDirectory ? [join(directory, "disk-check"), O_CREAT] : [directory, O_TMPFILE];
     await using file = await open(name, flags | O_WRONLY | O_DSYNC, 0o600);
     await file.write(BLOCK, 0, BLOCK.length, 0);
   }

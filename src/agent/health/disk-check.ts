@@ -1,10 +1,11 @@
 /** Writes to one directory again and again, and keeps the record from which its disk is judged (8.17). */
-import { type DiskRecord, ERRORS_IN_A_ROW, failureOf, isDiskError } from "../../core/agent/disk-verdict.ts";
+import { type DiskRecord, ERRORS_IN_A_ROW, failureOf, HANGS, isDiskError } from "../../core/agent/disk-verdict.ts";
 import type { DiskProbe } from "../../core/interfaces/disk-probe.ts";
 import type { Clock } from "../../util/async/clock.ts";
 
 /** A write that has waited this long can explain the failure of a task's check. */
 const STALL_SECONDS = 3;
+const MAX_RECOVERY_SECONDS = 120;
 const SECOND_MS = 1_000;
 
 export class DiskCheck implements Disposable {
@@ -17,6 +18,7 @@ export class DiskCheck implements Disposable {
   #writing: Promise<void> | undefined;
   #wroteAt = -Infinity;
   #stalledAt = -Infinity;
+  #recoveryEndsAt = -Infinity;
   #completedWrites: number | undefined;
   #cancelTimer: () => void = () => {};
 
@@ -38,6 +40,11 @@ export class DiskCheck implements Disposable {
     return this.#stalledAt;
   }
 
+  /** After a hang, programs get as long again to work off their backlog. */
+  get recoveryEndsAt(): number {
+    return this.#recoveryEndsAt;
+  }
+
   /** There is one write at a time, and at most one a second, so a disk that hangs holds one thread. Never rejects. */
   async write(): Promise<void> {
     if (this.#clock.now() - this.#wroteAt >= SECOND_MS) this.#writing ??= this.#writeOnce().finally(() => (this.#writing = undefined));
@@ -57,6 +64,7 @@ export class DiskCheck implements Disposable {
     );
     this.#cancelTimer();
     this.#wroteAt = this.#clock.now();
+    if (this.#failure === HANGS) this.#recoveryEndsAt = this.#wroteAt + Math.min(this.#record.waitedSeconds, MAX_RECOVERY_SECONDS) * SECOND_MS;
     const errors = code !== undefined && isDiskError(code) ? [...this.#record.errors, code].slice(-ERRORS_IN_A_ROW) : [];
     this.#update({ waitedSeconds: 0, idleSeconds: 0, errors, hasWorked: this.#record.hasWorked || code === undefined });
   }

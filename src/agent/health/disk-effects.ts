@@ -1,4 +1,5 @@
 /** Connects the health of the disks with the agent's tasks and its journal (8.17). */
+import { resolve } from "node:path";
 import { isHealthy } from "../../core/agent/checks.ts";
 import type { AgentState } from "../../core/agent/state.ts";
 import type { ProbeResult } from "../../core/interfaces/checks.ts";
@@ -9,9 +10,9 @@ import type { HostHealth } from "./host-health.ts";
 /** A shortage has its own rules, and does not make a host count as lost. */
 const SHORTAGES: ReadonlySet<string> = new Set(["ENOSPC", "EDQUOT", "EFBIG", "EMFILE", "ENFILE", "ENOMEM"]);
 
-/** The directories that may be on other disks than the work directory, and have volumes. Relative ones are below it. */
-export function volumeRootsOf({ reservations }: Readonly<AgentState>): string[] {
-  return reservations.readyVolumes.map(({ disk }) => (disk.type === "ROOT" ? "volumes" : disk.root));
+/** The directories that may be on other disks than the work directory, and have volumes. */
+export function volumeRootsOf({ reservations }: Readonly<AgentState>, workDirectory: string): string[] {
+  return reservations.readyVolumes.map(({ disk }) => resolve(workDirectory, disk.type === "ROOT" ? "volumes" : disk.root));
 }
 
 /** Returns the run and its guests if it writes to volumes. */
@@ -27,10 +28,15 @@ export function journalErrorOf(error: unknown): string | undefined {
   return syscall === undefined || SHORTAGES.has(code) ? undefined : code;
 }
 
-/** A check that has failed during a stall of a disk proves nothing about its task, so it is repeated once after the stall. */
+/**
+ * A check that fails because of a disk proves nothing about its task. After a short stall it is repeated once, so a disk that is
+ * always slow hides no failure. After a hang, which the leader has seen, failures do not count for a while.
+ */
 export async function runDespiteStall(run: () => Promise<ProbeResult>, health: HostHealth, clock: Clock): Promise<ProbeResult> {
   const startedAt = clock.now();
   const result = await run();
-  if (isHealthy(result) || !(await health.hasStalledSince(startedAt))) return result;
-  return run();
+  if (isHealthy(result)) return result;
+  const hasStalled = await health.hasStalledSince(startedAt);
+  if (health.isRecovering) return { kind: "undone", reason: "a disk of the host has hung" };
+  return hasStalled ? run() : result;
 }

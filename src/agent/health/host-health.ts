@@ -38,6 +38,11 @@ export class HostHealth {
     return this.#fault?.isDiskFailed === true;
   }
 
+  /** Whether programs may still be working off what has piled up while a disk hung. */
+  get isRecovering(): boolean {
+    return this.#checks.values().some(({ recoveryEndsAt }) => this.#options.clock.now() < recoveryEndsAt);
+  }
+
   /** Resolves when the signal has fired, without waiting for a disk. */
   async run(signal: AbortSignal): Promise<void> {
     await repeat(signal, this.#options.clock, async () => {

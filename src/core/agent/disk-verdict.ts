@@ -16,6 +16,7 @@ export interface DiskRecord {
   readonly isWorkDirectory: boolean;
 }
 
+export const HANGS = "hangs";
 const HUNG_SECONDS = 15;
 /** A dying device may still complete a write now and then. */
 const SLOWEST_SECONDS = 120;
@@ -32,7 +33,7 @@ export function isDiskError(code: string): boolean {
 
 /** Completes "the disk …". Returns undefined while it counts as working. */
 export function failureOf({ waitedSeconds, idleSeconds, errors, hasWorked, isWorkDirectory }: DiskRecord): string | undefined {
-  if (idleSeconds >= HUNG_SECONDS || waitedSeconds >= SLOWEST_SECONDS) return "hangs";
+  if (idleSeconds >= HUNG_SECONDS || waitedSeconds >= SLOWEST_SECONDS) return HANGS;
   if (errors.length < ERRORS_IN_A_ROW) return undefined;
   const code = errors.at(-1)!;
   if (code !== "EROFS") return `fails with ${code}`;

@@ -86,16 +86,31 @@ test("8.17 a journal that cannot be written is a failure, unless its disk is onl
   t.deepEqual(health.fault, { cause: "the journal on the disk of /work cannot be written (EPERM)", isDiskFailed: true });
 });
 
-test("8.17 a task's check that fails during a stall is repeated after it, and any other failure counts", async (t) => {
+test("8.17 a task's check that fails during a short stall is repeated after it, and any other failure counts", async (t) => {
   const { health, clock, states, pass, heal } = open(t);
   const results = [{ kind: "failed" }, { kind: "connected" }, { kind: "refused" }, { kind: "connected" }];
   const check = () => runDespiteStall(async () => results.shift(), health, clock);
   await pass(2);
   states.set("/work", "hung");
   const during = check();
-  await pass(40);
+  await pass(10);
   heal();
   t.deepEqual(await during, { kind: "connected" });
   await pass(1);
   t.deepEqual(await check(), { kind: "refused" });
+});
+
+test("8.17 after a hang, a task's failed checks do not count for as long again", async (t) => {
+  const { health, clock, states, pass, heal } = open(t);
+  const check = async () => (await runDespiteStall(async () => ({ kind: "failed" }), health, clock)).kind;
+  await pass(2);
+  states.set("/work", "hung");
+  const during = check();
+  await pass(40);
+  heal();
+  t.is(await during, "undone");
+  await pass(39);
+  t.is(await check(), "undone");
+  await pass(2);
+  t.is(await check(), "failed");
 });
