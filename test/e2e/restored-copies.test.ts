@@ -29,7 +29,9 @@ async function restoredWithSilentHost(t) {
   const advice = new RegExp(`not reported its volumes: ${third.name}\\. .*mesarch data accept /db 0 --host-is-off`);
   await eventually("the advice", async () => advice.test((await rows.view()).doubt), 300_000);
   t.regex((await cluster.command("data", "wipe", "db", "0", "--yes")).err, /cannot be changed yet: etcd was restored/);
-  t.regex((await cluster.command("data", "accept", "db", "0")).err, /--host-is-off/);
+  const { code, err } = await cluster.command("data", "accept", "db", "0");
+  t.is(code, 0);
+  t.regex(err, /instance 0 of db still waits: .*--host-is-off/);
   return { rows, cluster, third };
 }
 

@@ -18,13 +18,20 @@ const POLL_MS = 250;
 /** In addition to the instance's grace period. */
 const STOP_TIMEOUT_MS = 120_000;
 
+interface AcceptResponse {
+  readonly accepted: readonly number[];
+  /** What the index still waits for after a restore of etcd. */
+  readonly doubt?: string;
+}
+
 export function defineAccept(command: Command, io: Io): void {
   command.arguments("<id> [index]").description("let instances whose volumes were lost serve clients with the data they have now");
   clientCommand(command)
     .option("--host-is-off", "after a restore of etcd: state that the hosts which have not reported are off")
     .action((id: string, index: string | undefined, { hostIsOff }: { hostIsOff?: boolean }) =>
       withClient(command, io, async (client) => {
-        const accepted = await acceptData(client, id, index === undefined ? undefined : parseIndex(index), hostIsOff);
+        const { accepted, doubt } = await acceptData(client, id, index === undefined ? undefined : parseIndex(index), hostIsOff);
+        if (doubt !== undefined) client.note(`instance ${index} of ${id} still waits: ${doubt}`);
         const none =
           index === undefined ? `no instance of ${id} is held; to end an import, name its index` : `no instance of ${id} was waiting for that`;
         const message = accepted.length === 0 ? none : `accepted the data of ${id}, instance ${accepted.join(", ")}`;
@@ -102,7 +109,7 @@ async function awaitStop(client: Client, id: string, index: number): Promise<voi
   }
 }
 
-async function acceptData(client: Client, id: string, index: number | undefined, isHostOff: boolean = false): Promise<number[]> {
+async function acceptData(client: Client, id: string, index: number | undefined, isHostOff: boolean = false): Promise<AcceptResponse> {
   const path = `${pathOf("accept", id)}${index === undefined ? "" : `?index=${index}${isHostOff ? "&hostIsOff=true" : ""}`}`;
-  return ((await call(client, { method: "POST", path })) as { accepted: number[] }).accepted;
+  return (await call(client, { method: "POST", path })) as AcceptResponse;
 }

@@ -40,7 +40,9 @@ export const volumeRoutes: Routes<ApiContext> = {
     if (index !== null && !/^\d{1,9}$/.test(index)) throw new MesarchError("invalid", "the index must be a whole number");
     const id = await changeable(context, user, name);
     const options = { author: user.principal || undefined, isHostOff: flag(request, "hostIsOff") };
-    return json({ accepted: await context.services.accept(id, index === null ? undefined : Number(index), options) });
+    const accepted = await context.services.accept(id, index === null ? undefined : Number(index), options);
+    const views = index === null ? [] : (context.services.queries.service(id)?.copies ?? []);
+    return json({ accepted, doubt: views.find((view) => view.index === Number(index))?.doubt });
   },
 };
 

@@ -75,7 +75,7 @@ function outcomeOf(state: State, writer: Writer, choice: WriterChoice): string {
   return `to continue with ${data} on ${hostOf(state, found.agentId)}, without any later writes`;
 }
 
-export function hostNames(state: State, agentIds: readonly string[]): string {
+function hostNames(state: State, agentIds: readonly string[]): string {
   const names = agentIds.map((agentId) => hostOf(state, agentId)).join(", ");
   return agentIds.length < MAX_SILENT ? names : `${names}, and any others that mesarch agent list shows as disconnected`;
 }

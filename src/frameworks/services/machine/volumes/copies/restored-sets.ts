@@ -1,4 +1,5 @@
 /** Corrects the records of a lineage after a restore of etcd, so that they match the inventory (21.7). */
+import { compareSnapshots } from "../../../../../core/model/copy-tasks.ts";
 import { sameContent } from "../../../../../util/base/same-content.ts";
 import { wantsCopy } from "../../../definitions/durability.ts";
 import { forgetInstance } from "../../instances/instances.ts";
@@ -17,7 +18,7 @@ import { forgetCopy, updateCopy, updateSet } from "./set-updates.ts";
 import { copyOf, isAgentAway, isTransferring, isVerified, launchedAt, numberAfter, volumeOf } from "./sets.ts";
 import { endTransfer, recordTransferEvent } from "./transfer-log.ts";
 import { declareOff } from "./unrecorded-writers.ts";
-import { isProven, MAX_SILENT, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
+import { acceptedDataOf, isProven, MAX_SILENT, mayRunOnSilentHost, newestSetOf, type WriterChoice, chooseWriter } from "./writer-choice.ts";
 
 /** Verifies the writer as soon as that is possible. Afterwards it sorts the sets that hosts report late. */
 export function applyInventory(state: State, service: Service, volume: VolumeRecord): void {
@@ -42,6 +43,9 @@ function decide(state: State, service: Service, recorded: Writer): void {
   const isChosen = recorded.set.chosenIn === currentLineage(state);
   const lineage = isComplete && !isChosen ? laterLineageOf(state, recorded) : undefined;
   if (lineage !== undefined) return returnToLineage(state, service, recorded, lineage);
+  if (isComplete && !isProven(choice) && isAcceptanceDue(state, recorded, choice)) {
+    return acceptInventory(state, service, recorded, choice, recorded.set.acceptance!.author);
+  }
   if (!isComplete || !isProven(choice)) return noteAwaited(state, recorded, choice);
   const found = choice.writer === "recorded" ? undefined : choice.writer!;
   const needsGeneration = found?.state.role === "copy" || (isChosen && choice.sets.length > 0);
@@ -50,6 +54,12 @@ function decide(state: State, service: Service, recorded: Writer): void {
   if (writer.token !== recorded.token) {
     recordTransferEvent(state, writer, `continues on ${writer.host}, where it had gone after the restored backup of etcd was made`);
   }
+}
+
+function isAcceptanceDue(state: State, recorded: Writer, choice: WriterChoice): boolean {
+  const { acceptance } = recorded.set;
+  if (acceptance?.givenIn !== currentLineage(state) || mayRunOnSilentHost(state, recorded, choice)) return false;
+  return compareSnapshots(acceptedDataOf(state, recorded, choice), acceptance.data) >= 0;
 }
 
 /** Continues with the newest data that was listed. The silent hosts are off, and the new generation outranks whatever they have. */
@@ -98,6 +108,7 @@ function verify(state: State, service: Service, recorded: Writer, found: FoundSe
     verifiedIn: currentLineage(state),
     awaitedAgents: undefined,
     chosenIn: undefined,
+    acceptance: undefined,
     isUnlisted: (found === undefined && !state.copies.inventory.listed.has(recorded.agentId)) || undefined,
     // The backup may lack later launches, so their leases and serials are unknown.
     launch: isRunning ? launch : undefined,

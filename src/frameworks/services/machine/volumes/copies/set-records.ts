@@ -41,6 +41,8 @@ export interface SetRecord extends Reported {
   readonly awaitedAgents?: readonly string[] | undefined;
   /** Until it is verified: the lineage of the store in which its owner has returned the index to it. */
   readonly chosenIn?: string | undefined;
+  /** Until it is verified: the acceptance that waits for silent hosts. */
+  readonly acceptance?: Acceptance | undefined;
   /** It was verified while its own agent was silent, and that agent may have later data of another lineage. */
   readonly isUnlisted?: true | undefined;
   /** The writer's agent was declared gone, so only the copies have the data. */
@@ -51,6 +53,15 @@ export interface SetRecord extends Reported {
   readonly transfer?: Transfer | undefined;
   /** Newest first. A repeated request may belong to one of them. */
   readonly earlierTransfers?: readonly Transfer[] | undefined;
+}
+
+/** A `data accept` without the statement that the silent hosts are off. */
+export interface Acceptance {
+  /** The lineage of the store, so that it does not outlast another restore. */
+  readonly givenIn: string;
+  /** The newest data that was in contact then. The owner has not agreed to continue with less. */
+  readonly data: SnapshotId;
+  readonly author?: string | undefined;
 }
 
 export interface CopyRecord extends Location, Reported, Pick<VolumeRecord, "token" | "amounts" | "ports" | "disks" | "isConfirmed"> {

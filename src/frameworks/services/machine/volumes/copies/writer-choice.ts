@@ -7,10 +7,11 @@
  */
 import { endOfGeneration } from "../../../../../core/copies/ancestry.ts";
 import { compareSnapshots, type SnapshotId } from "../../../../../core/model/copy-tasks.ts";
+import { orphansOf } from "../../instances/orphan-traffic.ts";
 import type { State } from "../../state.ts";
 import type { FoundSet } from "./inventory-state.ts";
 import type { Writer } from "./set-records.ts";
-import { isAgentAway } from "./sets.ts";
+import { isAgentAway, rivalsOf } from "./sets.ts";
 
 export interface WriterChoice {
   /** The sets of the lineage that were listed. */
@@ -25,6 +26,8 @@ export interface WriterChoice {
 
 /** Bounds the messages and the record. One silent agent is enough to wait. */
 export const MAX_SILENT = 16;
+/** It is older than every snapshot. */
+const NO_DATA: SnapshotId = "0-0";
 
 export function chooseWriter(state: State, recorded: Writer): WriterChoice {
   const { inventory } = state.copies;
@@ -60,6 +63,21 @@ export function newestSetOf(state: State, recorded: Writer, { sets, writer }: Wr
   if (writer === "recorded" && !state.copies.inventory.listed.has(recorded.agentId) && !isAgentAway(state, recorded.agentId)) return undefined;
   const filled = sets.filter((set) => newestDataOf(set) !== undefined);
   return filled.sort((a, b) => compareSnapshots(newestDataOf(b)!, newestDataOf(a)!))[0];
+}
+
+/** The position of the data with which an acceptance continues. */
+export function acceptedDataOf(state: State, recorded: Writer, choice: WriterChoice): SnapshotId {
+  const found = newestSetOf(state, recorded, choice);
+  return found === undefined ? NO_DATA : newestDataOf(found)!;
+}
+
+/** An agent of release 0.5.0 lists no sets, but its tasks are known while it is in contact. */
+export function mayRunOnSilentHost(state: State, recorded: Writer, { silent }: WriterChoice): boolean {
+  if (silent.length === 0) return false;
+  const areTasksKnown = (agentId: string): boolean => state.copies.inventory.isTooOld(agentId) && !isAgentAway(state, agentId);
+  if (silent.length === MAX_SILENT || !silent.every(areTasksKnown)) return true;
+  const hasUnknownTask = orphansOf(state, recorded.serviceId).some(({ record }) => record.launch === undefined);
+  return hasUnknownTask || rivalsOf(state, recorded).length > 0;
 }
 
 function newestDataOf({ state, snapshots }: FoundSet): SnapshotId | undefined {

@@ -113,7 +113,6 @@ test("21.7: a stopped index waits while any agent is silent, and no command chan
     () => cluster.act(beginImport, volumeId(cluster)),
   ];
   for (const attempt of attempts) t.throws(attempt, { code: "conflict", message: /etcd was restored.*agent3/ });
-  t.throws(() => cluster.act(accept, 0), { code: "conflict", message: /may still be running on agent3/ });
   powerOn(cluster, cluster.agents[3]);
   cluster.run(20 * SECOND);
   t.deepEqual([readyOn(cluster), cluster.view().divergedOn], [["agent1"], ["agent0"]]);
@@ -202,6 +201,90 @@ test("21.7: if the host with the newest data is declared gone, the index starts 
   t.true(cluster.view().transfer.lost.from < cluster.view().transfer.lost.until);
 });
 
+/** The backup names agent0. The instance has since been recovered on agent1, where it still runs, out of contact. */
+function acceptedWithoutStatement(t) {
+  const cluster = CopyCluster.running({}, 2);
+  const restore = cluster.backUp();
+  recoverFrom(cluster, cluster.agents[0]);
+  const [orphan] = cluster.liveTasks("/web");
+  cluster.setReachable(orphan.agent, false);
+  restore();
+  powerOn(cluster, cluster.agents[0]);
+  cluster.run(2 * MINUTE);
+  t.deepEqual(cluster.act(accept, 0), [0]);
+  cluster.takeOver();
+  cluster.run(2 * MINUTE);
+  t.deepEqual(cluster.liveTasks("/web"), [orphan]);
+  t.regex(waitsFor(cluster), /not reported its volumes: agent1/);
+  return cluster;
+}
+
+test("I67: an acceptance without --host-is-off succeeds, and the index continues with the newest data when the silent host returns", (t) => {
+  const cluster = acceptedWithoutStatement(t);
+  powerOn(cluster, cluster.agents[1]);
+  cluster.run(MINUTE);
+  t.deepEqual([readyOn(cluster), cluster.view().divergedOn], [["agent1"], ["agent0"]]);
+});
+
+test("21.7: an acceptance without --host-is-off takes effect when the silent host is declared gone", (t) => {
+  const cluster = acceptedWithoutStatement(t);
+  cluster.markGone(cluster.agents[1]);
+  cluster.run(2 * MINUTE);
+  t.deepEqual(readyOn(cluster), ["agent0"]);
+});
+
+test("21.7: a waiting acceptance does not outlast another restore", (t) => {
+  const cluster = acceptedWithoutStatement(t);
+  cluster.backUp()();
+  cluster.run(2 * MINUTE);
+  cluster.markGone(cluster.agents[1]);
+  cluster.run(2 * MINUTE);
+  t.deepEqual(readyOn(cluster), []);
+  t.regex(waitsFor(cluster), /lost with agent1\. Run mesarch data accept/);
+});
+
+test("I69: a waiting acceptance does not continue with less data than was in contact when it was given", (t) => {
+  const cluster = CopyCluster.running();
+  const [first, , third] = cluster.agents;
+  const restore = cluster.backUp();
+  cluster.powerOff(third);
+  cluster.powerOff(first);
+  restore();
+  powerOn(cluster, first);
+  cluster.run(2 * MINUTE);
+  t.deepEqual(cluster.act(accept, 0), [0]);
+  for (const agent of [first, third]) cluster.markGone(agent);
+  cluster.run(2 * MINUTE);
+  t.deepEqual(readyOn(cluster), []);
+  t.deepEqual([cluster.act(accept, 0), readyOn(cluster)], [[0], ["agent1"]]);
+});
+
+test("21.7: agents of release 0.5.0 that are in contact need no --host-is-off, also if the acceptance precedes their timeout", (t) => {
+  for (const waitMs of [0, 2 * MINUTE]) {
+    const cluster = CopyCluster.running();
+    cluster.listSets = () => undefined;
+    cluster.backUp()();
+    cluster.crash(cluster.liveTasks("/web")[0]);
+    cluster.runUntil(() => cluster.machine.isReconciled);
+    cluster.run(waitMs);
+    t.deepEqual([cluster.act(accept, 0), readyOn(cluster), cluster.dataOf()], [[0], ["agent0"], cluster.writes]);
+  }
+});
+
+test("I67: an acceptance without --host-is-off does not replace a later instance that runs on an agent of release 0.5.0", (t) => {
+  const cluster = CopyCluster.running();
+  const restore = cluster.backUp();
+  cluster.move();
+  cluster.run(MINUTE);
+  const [orphan] = cluster.liveTasks("/web");
+  cluster.listSets = () => undefined;
+  restore();
+  cluster.run(2 * MINUTE);
+  cluster.act(accept, 0);
+  cluster.run(2 * MINUTE);
+  t.deepEqual(cluster.liveTasks("/web"), [orphan]);
+});
+
 test("21.7: a switch back that the backup lacks is found, and its volume is not offered for a purge", (t) => {
   const cluster = diverged();
   const [restore, [version]] = [cluster.backUp(), removals(cluster)];
@@ -226,6 +309,7 @@ test("I67: a switch back waits for a later instance that has no record, until it
     cluster.run(2 * MINUTE);
     t.deepEqual(cluster.liveTasks("/web"), [orphan]);
     t.regex(waitsFor(cluster), /its earlier instance on agent2 must end first.*data accept \/web 0 --host-is-off/);
+    t.deepEqual([cluster.act(accept, 0), cluster.liveTasks("/web")], [[], [orphan]]);
     if (isLost) cluster.powerOff(orphan.agent);
     if (isLost) acceptAsOff(cluster);
     else powerOn(cluster, orphan.agent);
