@@ -1,6 +1,7 @@
 /** Draws a story from a seed, plays it, and reduces one that breaks a promise. */
 import { seededRandom } from "../../../../../../src/util/base/random.ts";
 import { MINUTE, SECOND } from "../copies/copy-cluster.ts";
+import { OUTLINES, type OutlineStep } from "./outlines.ts";
 import { type Setup, User } from "./user.ts";
 import { Violation, World } from "./world.ts";
 
@@ -26,7 +27,7 @@ const copyOf = (world: World, choice: number) => {
 const pick = <T>(items: readonly T[], choice: number): T | undefined => items[choice % items.length];
 const command = (act: (user: User, choice: number) => unknown) => (scene: Scene, choice: number) => scene.user.attempt(() => act(scene.user, choice));
 
-/** With their weights. Those with the weight 0 have fixed places in a story. */
+/** With their weights. Those with the weight 0 have fixed places in a story, or occur only in outlines. */
 const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choice: number) => unknown]> = {
   "back up etcd": [0, (scene) => (scene.restore = scene.world.backUp())],
   "restore etcd": [0, restoreEtcd],
@@ -51,6 +52,7 @@ const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choi
     1,
     ({ world }) => world.agents.filter(({ isReachable }) => isReachable).forEach((agent) => (world.switchOff(agent), world.switchOn(agent))),
   ],
+  "lose the writer's disk": [0, ({ world }) => world.lost.size < 2 && world.loseDisk(writerOf(world))],
   "swap the hosts": [3, ({ world }) => swapHosts(world)],
   "drain a copy": [2, ({ world }, choice) => drain(world, copyOf(world, choice))],
   "drain the writer": [1, ({ world }) => drain(world, writerOf(world))],
@@ -65,6 +67,7 @@ const ACTIONS: Record<string, readonly [weight: number, act: (scene: Scene, choi
   move: [3, command((user) => user.move())],
   "move to": [2, command((user, choice) => user.move(`agent${choice % 4}`))],
   recover: [2, command((user) => user.recover())],
+  accept: [1.5, command((user) => user.acceptWithoutStatement())],
   rewind: [1, command((user, choice) => user.rewind(choice))],
   stage: [0.3, command((user) => user.stage())],
   "switch back": [3, command((user, choice) => user.switchBack(pick(user.versions, choice), choice >= 10))],
@@ -92,7 +95,9 @@ export function storyOf(seed: number): Story {
     });
   const restore = (): Step[] => [step("back up etcd", 0), ...some(1 + below(5)), step("restore etcd"), ...some(below(5))];
   const restores = [0, 1, 1, 1, 1, 1, 1, 2][below(8)]!;
-  const steps = restores === 0 ? some(5 + below(9)) : [...some(below(4)), ...Array.from({ length: restores }, restore).flat()];
+  const free = (): Step[] => (restores === 0 ? some(5 + below(9)) : [...some(below(4)), ...Array.from({ length: restores }, restore).flat()]);
+  const varied = ([action, seconds]: OutlineStep): Step[] => [below(8) === 0 ? step(action) : step(action, seconds), ...some(Number(below(6) === 0))];
+  const steps = below(4) === 0 ? [...OUTLINES[below(OUTLINES.length)]!.flatMap(varied), ...some(below(4))] : free();
   const setup = { recoversAutomatically: below(4) === 0, hasBackups: below(4) === 0 };
   // The copy then has an hour of history that no later copy can have.
   return { ...setup, steps: below(3) === 0 ? [step("wait an hour", 0), ...steps] : steps };

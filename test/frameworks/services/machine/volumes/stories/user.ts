@@ -125,6 +125,11 @@ export class User {
     if (this.#world.backedUp !== undefined) this.#change((state) => restoreBackup(state, "/web", 0, "latest", {}));
   }
 
+  /** A script for release 0.5.0 makes no statement about silent hosts. */
+  acceptWithoutStatement(): void {
+    if (this.#view?.doubt !== undefined) this.#accept(false, true);
+  }
+
   /** The times of the kept volumes, as `data kept` lists them. */
   get versions(): string[] {
     return this.#world.machine.queries.removals("/web").map(({ version }) => version);
