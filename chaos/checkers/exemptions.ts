@@ -11,6 +11,7 @@ export const EXEMPTIONS = [
   "I72: a request after a restore covers a writer that the backup has as a copy",
   "I72: the last copy is no longer wanted",
   "I72: replaced writes go with a full set, or with copies that were switched off",
+  "I74: the status shows that a further copy is kept for its history or its writes",
   "I81: the holds were lost with the work directory of a gone agent",
   "I81: containers still run on a host that was declared gone",
   "I81: the restored list of ingresses lacks the ingress",

@@ -69,4 +69,6 @@ export interface CopyObservations {
   readonly copiesWanted: { readonly service: string; readonly isWanted: boolean };
   /** A copy of this instance's data must be younger than `maxAgeMs`: the framework shows it as current, or the cluster is at rest. */
   readonly copyExpected: { readonly task: string; readonly maxAgeMs: number };
+  /** At the end: the hosts of an index's copies, and those for which the status explains why the copy is kept and how to free it. */
+  readonly copiesAtRest: { readonly service: string; readonly index: number; readonly hosts: readonly string[]; readonly kept: readonly string[] };
 }

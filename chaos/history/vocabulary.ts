@@ -134,6 +134,7 @@ const observations: Readonly<Record<ObservationName, true>> = {
   transferShown: true,
   copiesWanted: true,
   copyExpected: true,
+  copiesAtRest: true,
   alertReceived: true,
   serviceOutage: true,
   alertSubstituted: true,

@@ -82,5 +82,15 @@ function currentCopies(evidence: Evidence): Verdict {
       tally.violated(`no other host has received the data of ${task} in the last ${maxAgeMs} ms`, writer.start, expected);
     }
   }
+  for (const event of evidence.of("copiesAtRest")) checkFurtherCopies(tally, event);
   return tally.verdict();
+}
+
+/** An index needs one copy. Each further one takes space, so its owner must be told of it (21.12). */
+function checkFurtherCopies(tally: Tally, event: EventOf<"copiesAtRest">): void {
+  const { service, index, hosts, kept } = event.value;
+  if (hosts.length <= 1) return;
+  const unexplained = hosts.filter((host) => !kept.includes(host));
+  if (unexplained.length === 1) tally.exempted("I74: the status shows that a further copy is kept for its history or its writes");
+  else tally.violated(`instance ${index} of ${service} has copies on ${hosts.join(", ")}, and the status shows [${kept.join(", ")}] as kept`, event);
 }

@@ -84,12 +84,12 @@ export class CopiesWorkload implements BuiltInWorkload {
   unmet(): string[] {
     const queries = this.framework.newest.active?.queries;
     if (queries === undefined) return [];
-    return this.#copiedIndexes(queries).flatMap(({ service, index, copies, transfer }) => {
+    return this.#copiedIndexes(queries).flatMap((subject) => {
+      const { service, index, copies, transfer } = subject;
       const isAtRest = transfer === undefined || transfer.stage === "done" || transfer.stage === "failed";
-      // A second copy stays only for data that the first lacks, and the status must say so.
-      const notices = queries.service(service)?.notices ?? [];
-      const ordinary = copies.filter(({ host }) => !notices.some(({ message }) => message.includes(`--copy ${host} --index ${index}`)));
-      const isCurrent = copies.length > 0 && ordinary.length <= 1 && copies.every(({ state }) => state === "current");
+      // A copy that is shown as kept does not go away by itself. The checker of I74 judges and counts those.
+      const { hosts, kept } = copyHostsOf(queries, subject);
+      const isCurrent = hosts.length === kept.length + 1 && copies.every(({ state }) => state === "current");
       return isAtRest && isCurrent ? [] : [`instance ${index} of ${service} has ${JSON.stringify({ copies, transfer })}`];
     });
   }
@@ -99,6 +99,7 @@ export class CopiesWorkload implements BuiltInWorkload {
     const { time } = this.#cluster;
     const queries = this.framework.newest.active?.queries;
     if (queries === undefined) return;
+    for (const subject of this.#copiedIndexes(queries)) this.framework.observe("copiesAtRest", copyHostsOf(queries, subject));
     const tasks = this.#copiedIndexes(queries).flatMap(({ service, index }) => queries.instances(service).filter((each) => each.index === index));
     const maxAgeMs = 3 * EVERY_SECONDS * 1_000;
     time.after(maxAgeMs / 2, () => tasks.forEach(({ taskId: task }) => this.framework.observe("copyExpected", { task, maxAgeMs })));
@@ -164,6 +165,11 @@ export class CopiesWorkload implements BuiltInWorkload {
 
 function indexesOf(queries: Queries): Index[] {
   return COPY_SERVICES.flatMap(({ id: service }) => (queries.service(service)?.copies ?? []).map((view) => ({ ...view, service })));
+}
+
+function copyHostsOf(queries: Queries, { service, index, copies }: Index): CopyObservations["copiesAtRest"] {
+  const notices = (queries.service(service)?.notices ?? []).filter(({ code, indexes }) => code === "volume_kept" && indexes.includes(index));
+  return { service, index, hosts: copies.flatMap(({ host }) => host ?? []), kept: notices.flatMap(({ copyHost }) => copyHost ?? []) };
 }
 
 function snapshotsOf({ queries }: Services, { service, index }: Index): string[] {

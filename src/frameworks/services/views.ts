@@ -239,6 +239,8 @@ export interface Notice {
     | "surplus";
   readonly message: string;
   readonly indexes: readonly number[];
+  /** For `volume_kept`, if it concerns a copy that is kept beside the needed one. */
+  readonly copyHost?: string | undefined;
 }
 
 /** As in Marathon, `healthy` and `unhealthy` are 0 without health checks. `updated` counts ready instances of the current `runVersion`. */

@@ -215,6 +215,19 @@ test("I74: another host has lately received the instance's data", (t) => {
   rejected(t, expects(recovered().history, 3_000, "b"), "I74", /the data of b/);
 });
 
+const atRest = (hosts: string[], kept: string[]): Story => written().history.observe("copiesAtRest", FRAMEWORK, { ...INDEX, hosts, kept });
+
+test("I74: a further copy may stay if the status shows it as kept", (t) => {
+  excused(t, atRest(["h-s2", "h-s3"], ["h-s3"]), /I74: the status shows/);
+});
+
+test("I74: of several copies, the status must show all but one as kept", (t) => {
+  rejected(t, atRest(["h-s2", "h-s3"], []), "I74", /has copies on h-s2, h-s3/);
+  rejected(t, atRest(["h-s2", "h-s3"], ["h-s4"]), "I74", /shows \[h-s4\] as kept/);
+  rejected(t, atRest(["h-s2", "h-s3"], ["h-s2", "h-s3"]), "I74", /has copies on h-s2, h-s3/);
+  rejected(t, atRest(["h-s2", "h-s3", "h-s4"], ["h-s3"]), "I74", /has copies on h-s2, h-s3, h-s4/);
+});
+
 test("I65: an index may get traffic on another volume with the same lineage", (t) => {
   const { history } = recovered();
   for (const volume of ["h-s1", "h-s2"]) history.observe("volumeServed", FRAMEWORK, { ...INDEX, volume });

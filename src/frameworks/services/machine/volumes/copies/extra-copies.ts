@@ -43,6 +43,6 @@ function noticesOf(state: State, service: Service, writer: Writer): Notice[] {
     const message =
       `a copy of instance ${index} is kept on ${copy.host}, where it reserves ${mebibytesText((size + headroomFor(size)) * MEBIBYTE)}, because ${REASONS[reason]}. ` +
       `To destroy it with its snapshots, run mesarch data purge ${id} --copy ${copy.host} --index ${index}`;
-    return { code: "volume_kept", message, indexes: [index] };
+    return { code: "volume_kept", message, indexes: [index], copyHost: copy.host };
   });
 }
