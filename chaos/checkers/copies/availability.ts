@@ -86,7 +86,7 @@ function currentCopies(evidence: Evidence): Verdict {
   return tally.verdict();
 }
 
-/** An index needs one copy. Each further one takes space, so its owner must be told of it (21.12). */
+/** An index needs one copy. Each further one takes space, so the status must show it (21.12). */
 function checkFurtherCopies(tally: Tally, event: EventOf<"copiesAtRest">): void {
   const { service, index, hosts, kept } = event.value;
   if (hosts.length <= 1) return;

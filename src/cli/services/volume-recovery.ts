@@ -20,7 +20,7 @@ const STOP_TIMEOUT_MS = 120_000;
 
 interface AcceptResponse {
   readonly accepted: readonly number[];
-  /** What the index still waits for after a restore of etcd. */
+  /** After a restore of etcd, it explains why the index still waits. */
   readonly doubt?: string;
 }
 

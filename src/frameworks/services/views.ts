@@ -239,7 +239,7 @@ export interface Notice {
     | "surplus";
   readonly message: string;
   readonly indexes: readonly number[];
-  /** For `volume_kept`, if it concerns a copy that is kept beside the needed one. */
+  /** Set if a `volume_kept` concerns a copy that is kept beside the needed one. */
   readonly copyHost?: string | undefined;
 }
 

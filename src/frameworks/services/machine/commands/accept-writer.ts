@@ -34,7 +34,7 @@ export function acceptWriter(state: State, service: Service, index: number, { au
   return true;
 }
 
-/** Returns whether the index was waiting for an instance on a host that is away. */
+/** Returns whether the index was waiting for an instance on a host that is out of contact. */
 function giveUpRivals(state: State, writer: Writer): boolean {
   const away = rivalsOf(state, writer).flatMap(({ record: { launch } }) => (isAgentAway(state, launch.agentId) ? [launch.agentId] : []));
   giveUpOrphans(state, writer, ({ agentId }) => away.includes(agentId));

@@ -41,7 +41,14 @@ export function resumeSet(state: State, volume: VolumeRecord, serviceId: string)
   if (!isWriter(volume)) return volume;
   endWatch(state, volume);
   const { replacedBy, isGone, from } = volume.set;
-  const cleared = { acceptance: undefined, replacedBy: undefined, isSealed: undefined, fetchedSerial: undefined, problem: undefined, isUnlisted: undefined };
+  const cleared = {
+    acceptance: undefined,
+    replacedBy: undefined,
+    isSealed: undefined,
+    fetchedSerial: undefined,
+    problem: undefined,
+    isUnlisted: undefined,
+  };
   // A new generation would hide what has happened since the restored backup was made, so it begins when the inventory has decided.
   if (!isVerified(state, volume)) return { ...volume, set: { ...volume.set, ...cleared, chosenIn: currentLineage(state) } };
   if (replacedBy === undefined && isGone === true) return volume;
