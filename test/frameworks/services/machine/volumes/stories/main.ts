@@ -1,5 +1,6 @@
 /** `npm run sim:volumes`: plays random stories about one volume and its copies. chaos/README.md describes them. */
 import { spawnSync } from "node:child_process";
+import { setImmediate } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { withPlanted } from "../../../../../../chaos/plant-bug.ts";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
@@ -31,14 +32,16 @@ const { values } = parseArgs({
 if (values.help === true) console.log(USAGE);
 else if (values.bugs === true) process.exitCode = await huntBugs();
 else if (values.seed !== undefined) process.exitCode = show(storyOf(Number(values.seed)));
-else process.exitCode = campaign(Number(values["seed-base"]), Number(values.stories), values["stop-at"]?.split(",") ?? []);
+else process.exitCode = await campaign(Number(values["seed-base"]), Number(values.stories), values["stop-at"]?.split(",") ?? []);
 
-function campaign(first: number, count: number, stopAt: readonly string[]): number {
+async function campaign(first: number, count: number, stopAt: readonly string[]): Promise<number> {
   const marks = new Map<string, number>();
   let [played, red, reportedAt] = [0, 0, performance.now()];
   while (played < count) {
     const seed = first + played++;
     const fault = play(storyOf(seed), marks);
+    // The SDK's pending promises keep the story's cluster in memory until they have settled.
+    await setImmediate();
     if (fault !== undefined) console.log(`seed ${seed} is red: ${fault.split("\n")[0]}`);
     red += Number(fault !== undefined);
     if (stopAt.some((invariant) => fault?.startsWith(`${invariant}:`))) break;
