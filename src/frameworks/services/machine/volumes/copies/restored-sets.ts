@@ -70,7 +70,10 @@ export function acceptInventory(state: State, service: Service, recorded: Writer
   const times = { startedAt: state.now, since: state.now, lost: snapshot === undefined ? undefined : lostSince(state, snapshot, recorded.set) };
   const places = { fromHost: recorded.host, toHost: hostOf(state, found?.agentId ?? recorded.agentId) };
   const recovery = { id: state.newId(), reason: "declared", stage: "starting", author, ...places, ...times } as const;
-  const changes = { ...(found !== undefined && raised(state, recorded, choice)), ...(snapshot !== undefined && { transfer: recovery }) };
+  // Without data in contact, the index waits for its recorded host. That volume must outrank the later ones when it returns.
+  const awaitsOwnHost = recorded.set.address !== undefined && choice.silent.includes(recorded.agentId) && isAgentAway(state, recorded.agentId);
+  const isRaised = found !== undefined || awaitsOwnHost;
+  const changes = { ...(isRaised && raised(state, recorded, choice)), ...(snapshot !== undefined && { transfer: recovery }) };
   const writer = verify(state, service, recorded, found, changes);
   const data = times.lost === undefined ? "the data" : `the snapshot of ${new Date(times.lost.from).toISOString()}`;
   recordTransferEvent(state, writer, `continues with ${data} on ${writer.host}, without any later writes on hosts that have not reported`);

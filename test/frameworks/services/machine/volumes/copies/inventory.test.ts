@@ -201,6 +201,26 @@ test("21.7: if the host with the newest data is declared gone, the index starts 
   t.true(cluster.view().transfer.lost.from < cluster.view().transfer.lost.until);
 });
 
+test("I69: data that was accepted while its host was silent outranks the later data at the next restore", (t) => {
+  const cluster = CopyCluster.running({}, 2);
+  const [first, second] = cluster.agents;
+  const restore = cluster.backUp();
+  recoverFrom(cluster, first);
+  cluster.powerOff(second);
+  restore();
+  cluster.run(2 * MINUTE);
+  t.regex(waitsFor(cluster), /to trust the backup, which names agent0/);
+  acceptAsOff(cluster);
+  powerOn(cluster, first);
+  cluster.run(MINUTE);
+  const newest = cluster.dataOf();
+  cluster.powerOff(first);
+  powerOn(cluster, first, second);
+  restore();
+  cluster.runUntil(() => cluster.dataOf() !== undefined);
+  t.deepEqual([cluster.liveTasks("/web")[0].agent.id, cluster.dataOf()], ["agent0", newest + 1]);
+});
+
 /** The backup names agent0. The instance has since been recovered on agent1, where it still runs, out of contact. */
 function acceptedWithoutStatement(t) {
   const cluster = CopyCluster.running({}, 2);
