@@ -24,9 +24,9 @@ export class FileDiskProbe implements DiskProbe {
   async write(directory: string): Promise<void> {
     const { dev: device } = await stat(directory);
     const isWorkDirectory = directory === this.workDirectory;
+    if (!this.#statistics.has(directory)) this.#statistics.set(directory, await statisticsFileOf(directory).catch(() => undefined));
     if (isWorkDirectory) this.#workDevice = device;
     else if (device === this.#workDevice) return;
-    if (!this.#statistics.has(directory)) this.#statistics.set(directory, await statisticsFileOf(directory).catch(() => undefined));
     // Overwriting needs no free space. The root of a MOUNT disk belongs to a task, so the file there has no name.
     const [name, flags] = isWorkDirectory ? [join(directory, "disk-check"), O_CREAT] : [directory, O_TMPFILE];
     await using file = await open(name, flags | O_WRONLY | O_DSYNC, 0o600);

@@ -4,21 +4,21 @@ import { isHealthy } from "../../core/agent/checks.ts";
 import type { AgentState } from "../../core/agent/state.ts";
 import type { ProbeResult } from "../../core/interfaces/checks.ts";
 import type { Clock } from "../../util/async/clock.ts";
-import { mountsOf } from "../runs/launch-volumes.ts";
+import { instructionIn } from "../runs/launch-volumes.ts";
 import type { HostHealth } from "./host-health.ts";
 
-/** A shortage has its own rules, and does not make a host count as lost. */
-const SHORTAGES: ReadonlySet<string> = new Set(["ENOSPC", "EDQUOT", "EFBIG", "EMFILE", "ENFILE", "ENOMEM"]);
+/** A shortage has its own rules, and does not make a host count as lost. Node may have no name for EDQUOT. */
+const SHORTAGES: ReadonlySet<string> = new Set(["ENOSPC", "EDQUOT", "Unknown system error -122", "EFBIG", "EMFILE", "ENFILE", "ENOMEM"]);
 
 /** The directories that may be on other disks than the work directory, and have volumes. */
 export function volumeRootsOf({ reservations }: Readonly<AgentState>, workDirectory: string): string[] {
   return reservations.readyVolumes.map(({ disk }) => resolve(workDirectory, disk.type === "ROOT" ? "volumes" : disk.root));
 }
 
-/** Returns the run and its guests if it writes to volumes. */
+/** Returns the run and its guests if it writes to volumes that can be recovered on another host. */
 export function writersOf({ tasks }: Readonly<AgentState>, runId: string): string[] {
   const task = tasks.get(runId);
-  if (task === undefined || mountsOf(task).length === 0) return [];
+  if (task === undefined || instructionIn(task)?.action !== "write") return [];
   return [task, ...(task.guests ?? [])].map(({ run }) => run.id);
 }
 

@@ -24,11 +24,12 @@ const SLOWEST_SECONDS = 120;
 export const ERRORS_IN_A_ROW = 2;
 
 /** Other errors, such as a lack of space or of descriptors, are no fault of the disk. */
-const DISK_ERRORS: ReadonlySet<string> = new Set(["EIO", "EROFS", "EUCLEAN", "EBADMSG", "ENXIO", "ENODEV", "ESTALE", "ENOTCONN", "EHOSTDOWN"]);
+const DISK_ERRORS: ReadonlySet<string> = new Set(["EIO", "EROFS", "ENXIO", "ENODEV", "ENOTCONN", "EHOSTDOWN"]);
+/** Node has no names for ESTALE, for EUCLEAN, which means a corrupt file system, and for EBADMSG, which means a wrong checksum. */
+const UNNAMED_DISK_ERRORS: ReadonlySet<string> = new Set([116, 117, 74].map((errno) => `Unknown system error -${errno}`));
 
 export function isDiskError(code: string): boolean {
-  // Node has no name for some codes, such as that of a corrupt file system.
-  return DISK_ERRORS.has(code) || code.startsWith("Unknown system error");
+  return DISK_ERRORS.has(code) || UNNAMED_DISK_ERRORS.has(code);
 }
 
 /** Completes "the disk …". Returns undefined while it counts as working. */

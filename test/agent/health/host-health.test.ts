@@ -70,7 +70,7 @@ test("8.17 a full disk, a single error and data that was always read-only are no
   const { states, causes, pass } = open(t, directories);
   states.set("/archive", "EROFS");
   directories.push("/archive");
-  for (const state of ["EIO", "ENOSPC", "ENOSPC", "EMFILE", "EMFILE", "EIO", undefined]) {
+  for (const state of ["EIO", "ENOSPC", "ENOSPC", "Unknown system error -122", "Unknown system error -122", "EMFILE", "EMFILE", "EIO", undefined]) {
     await pass(0);
     states.set("/work", state);
     await pass(3);

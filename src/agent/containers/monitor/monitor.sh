@@ -182,25 +182,28 @@ has_holder() {
 # Whether the task's lease and its holder, as far as it has them, allow it to run. Sets left as has_lease does.
 may_run() {
   left=1000
-  { [ -z "$is_guest" ] || has_holder; } && { [ -z "$lease" ] || has_lease; } && return
-  [ -z "$is_guest" ] || echo orphaned >> "$ledger"
+  { [ -z "$lease" ] || has_lease; } && { [ -z "$is_guest" ] || has_holder; } && return
+  [ -n "$is_guest" ] || return 1
+  # The entry must precede the exit, and its disk may hang.
+  ! is_watched_alive || signal_task STOP
+  echo orphaned >> "$ledger"
   return 1
+}
+
+is_watched_alive() {
+  [ -n "$watched" ] && read_stat "$child" || return 1
+  set -- ${stat##*) }
+  [ "${20}" = "${watched#* }" ]
 }
 
 # Whether the watched command has no exit yet. While its first process lives, that needs no ledger, whose disk may have failed.
 is_unfinished() {
-  if [ -z "$watched" ]; then
-    ! find_last child || [ "$found" = void ] || watched=$found
-  elif read_stat "${watched% *}"; then
-    set -- ${stat##*) }
-    [ "${20}" != "${watched#* }" ] || return 0
-  fi
-  ! find_last exit
+  [ -n "$watched" ] || ! find_last child || [ "$found" = void ] || watched=$found child=${found% *}
+  is_watched_alive || ! find_last exit
 }
 
 # Kills the task when its lease or its holder ends, also without the agent and the monitor. `sleep` does not count a suspension, so it is short.
 watch_lease() {
-  watched=
   # The link is on a disk that may fail, and leads to a file in memory.
   [ ! -L "$lease" ] || ! command eval 'target=$(readlink "$lease")' || lease=$target
   while may_run; do
@@ -209,7 +212,6 @@ watch_lease() {
     command eval 'sleep "$pause"'
   done
   is_unfinished && [ -n "$watched" ] || return
-  child=${watched% *}
   for cgroup in $cgroups; do echo 1 > "$cgroup/cgroup.kill"; done
   # The pid may be that of another process by now.
   if read_stat "$child"; then
@@ -330,7 +332,7 @@ finish() {
 main() {
   run=$1 cgroups=$2
   shift 2
-  ledger=$run/ledger child= grace= deadline= awaited= timers= lease= is_guest=
+  ledger=$run/ledger child= grace= deadline= awaited= timers= lease= is_guest= watched=
   exec 3>&2 2> /dev/null
   trap '' TERM HUP INT QUIT
   heed_signals
