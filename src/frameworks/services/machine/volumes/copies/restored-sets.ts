@@ -33,8 +33,9 @@ export function applyInventory(state: State, service: Service, volume: VolumeRec
   else if (!state.copies.inventory.awaits(volume.agentId)) keepUnknownLineages(state, service, volume);
 }
 
-function decide(state: State, service: Service, recorded: Writer): void {
-  const choice = chooseWriter(state, recorded);
+function decide(state: State, service: Service, stored: Writer): void {
+  const choice = chooseWriter(state, stored);
+  const recorded = raiseAcceptance(state, stored, choice);
   state.copies.inventory.waiting.add(recorded.serviceId);
   const changing = choice.sets.filter(({ isChanging }) => isChanging);
   for (const set of changing) askAgain(state, set);
@@ -54,6 +55,14 @@ function decide(state: State, service: Service, recorded: Writer): void {
   if (writer.token !== recorded.token) {
     recordTransferEvent(state, writer, `continues on ${writer.host}, where it had gone after the restored backup of etcd was made`);
   }
+}
+
+/** An acceptance can be given before the agents have answered. It covers no loss of the data that they list later. */
+function raiseAcceptance(state: State, writer: Writer, choice: WriterChoice): Writer {
+  const { acceptance } = writer.set;
+  if (acceptance === undefined) return writer;
+  const data = acceptedDataOf(state, writer, choice);
+  return compareSnapshots(data, acceptance.data) > 0 ? updateSet(state, writer, { acceptance: { ...acceptance, data } }) : writer;
 }
 
 function isAcceptanceDue(state: State, recorded: Writer, choice: WriterChoice): boolean {

@@ -279,6 +279,24 @@ test("I69: a waiting acceptance does not continue with less data than was in con
   t.deepEqual([cluster.act(accept, 0), readyOn(cluster)], [[0], ["agent1"]]);
 });
 
+test("I69: a waiting acceptance does not cover the loss of data that came into contact after it", (t) => {
+  const cluster = CopyCluster.running();
+  const [first, , third] = cluster.agents;
+  const restore = cluster.backUp();
+  cluster.powerOff(third);
+  cluster.powerOff(first);
+  restore();
+  cluster.run(2 * MINUTE);
+  t.deepEqual(cluster.act(accept, 0), [0]);
+  powerOn(cluster, first);
+  cluster.run(MINUTE);
+  for (const agent of [first, third]) cluster.markGone(agent);
+  cluster.takeOver();
+  cluster.run(2 * MINUTE);
+  t.deepEqual(readyOn(cluster), []);
+  t.deepEqual([cluster.act(accept, 0), readyOn(cluster)], [[0], ["agent1"]]);
+});
+
 test("21.7: agents of release 0.5.0 that are in contact need no --host-is-off, also if the acceptance precedes their timeout", (t) => {
   for (const waitMs of [0, 2 * MINUTE]) {
     const cluster = CopyCluster.running();
