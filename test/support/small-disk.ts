@@ -75,6 +75,23 @@ export class SmallDisk implements AsyncDisposable {
     }
   }
 
+  /** Makes every write wait, until the result is disposed of or this process ends. Only for ext4. */
+  async freeze(): Promise<AsyncDisposable> {
+    // fsfreeze acts on whichever file system has the path, so the script first makes sure that it is a mount point.
+    const script =
+      'exec 3<"$1" && [ "$(stat -Lc %d /dev/fd/3)" != "$(stat -c %d "$1/..")" ] && fsfreeze -f /dev/fd/3 && echo && { cat; fsfreeze -u /dev/fd/3; }';
+    const freezer = spawn("sh", ["-c", script, "sh", this.directory], { stdio: ["pipe", "pipe", "inherit"], detached: true });
+    const exited = once(freezer, "exit");
+    const isFrozen = await Promise.race([once(freezer.stdout, "data").then(() => true), exited.then(() => false)]);
+    if (!isFrozen) throw new Error(`${this.directory} cannot be frozen`);
+    return {
+      async [Symbol.asyncDispose]() {
+        freezer.stdin.end();
+        await exited;
+      },
+    };
+  }
+
   /** Gives it back. */
   async makeRoom(): Promise<void> {
     await rm(join(this.directory, BALLAST), { force: true });
