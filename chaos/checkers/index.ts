@@ -15,6 +15,7 @@ import { copyKeeping } from "./copies/keeping.ts";
 import { copySuccession } from "./copies/succession.ts";
 import { coverage } from "./coverage.ts";
 import { cron } from "./cron.ts";
+import { diskProblems } from "./disk-problems.ts";
 import { disturbance } from "./disturbance.ts";
 import { drains } from "./drains.ts";
 import { everyHost } from "./every-host.ts";
@@ -116,6 +117,7 @@ const CHECKERS: readonly Checker[] = [
   restores,
   core,
   bounds,
+  diskProblems,
   coverage,
 ];
 

@@ -207,6 +207,8 @@ interface Observations extends CopyObservations, FrameworkObservations, HostObse
   readonly claim: { readonly framework: string; readonly id: string; readonly priority: string; readonly isOpen: boolean };
   /** What is left over in the end: processes, control groups, keys. */
   readonly leftover: { readonly what: string };
+  /** Whenever this changes: the agents and etcd members that the list of problems names for a failed disk, or as down. */
+  readonly failedParts: { readonly parts: readonly string[] };
   /** How long a recovery took, from the fault to the next durable answer. */
   readonly recovery: { readonly fault: string; readonly ms: number };
   /** A rare branch was reached. */

@@ -75,6 +75,7 @@ const observations: Readonly<Record<ObservationName, true>> = {
   phase: true,
   wishes: true,
   leftover: true,
+  failedParts: true,
   recovery: true,
   mark: true,
   frameworkTerm: true,

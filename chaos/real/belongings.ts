@@ -18,6 +18,8 @@ export type Belonging =
   | { readonly kind: "tasks"; readonly workDirectory: string }
   | { readonly kind: "namespace"; readonly name: string }
   | { readonly kind: "mount"; readonly path: string }
+  /** A mount that may be frozen. */
+  | { readonly kind: "frozen"; readonly path: string }
   | { readonly kind: "loop"; readonly device: string }
   | { readonly kind: "controlGroup"; readonly path: string }
   | { readonly kind: "directory"; readonly path: string };
@@ -94,6 +96,8 @@ async function undoBook(book: string): Promise<string[]> {
   const all = [...new Set(lines.reverse())].map((line) => JSON.parse(line) as Belonging);
   // Control groups come last, because a process may have entered one that was made after it.
   all.sort((a, b) => Number(a.kind === "controlGroup") - Number(b.kind === "controlGroup"));
+  // Frozen disks come first, because a process that waits for one cannot be killed.
+  all.sort((a, b) => Number(b.kind === "frozen") - Number(a.kind === "frozen"));
   for (const belonging of all) {
     await undoOne(belonging).catch((error: unknown) => problems.push(`${describe(belonging)}: ${error instanceof Error ? error.message : String(error)}`));
   }
@@ -114,6 +118,10 @@ async function undoOne(belonging: Belonging): Promise<void> {
       return;
     case "mount":
       if (isMounted(belonging.path)) await patiently(() => run("umount", [belonging.path]));
+      return;
+    case "frozen":
+      // This fails if it has been thawed already.
+      if (isMounted(belonging.path)) await run("fsfreeze", ["--unfreeze", belonging.path]).catch(() => {});
       return;
     case "loop":
       if ((await run("losetup", ["--list", "--noheadings", "--output", "NAME"])).split("\n").includes(belonging.device)) {

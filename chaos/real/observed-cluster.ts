@@ -72,7 +72,8 @@ export class ObservedCluster {
     this.controls = controls;
     const masters = cluster.masters.map(({ node, address }) => ({ name: node, address }));
     const hosts = new Set(cluster.agents.map(({ node }) => node));
-    this.#poller = new OperatorPoller({ masters, hosts, everyMs: READ_EVERY_MS, inHistory: (revision) => this.watcher.inHistory(revision), recorder });
+    const members = new Map(cluster.etcd.members.map(({ endpoint, daemon }) => [endpoint, daemon.name]));
+    this.#poller = new OperatorPoller({ masters, hosts, members, everyMs: READ_EVERY_MS, inHistory: (revision) => this.watcher.inHistory(revision), recorder });
   }
 
   /** Resolves once all daemons run. */

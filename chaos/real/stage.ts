@@ -54,7 +54,9 @@ export async function onStage(order: RunOrder, args: readonly string[], tell: (l
 }
 
 async function set(order: RunOrder, report: string, belongings: Belongings): Promise<Stage> {
-  const names = order.loopback ? (["injection", "disk", "powerLoss", "ownBoot", "fakeTime", "descriptors", "memory", "cpu"] as const) : undefined;
+  const names = order.loopback
+    ? (["injection", "disk", "powerLoss", "freeze", "readOnly", "ownBoot", "fakeTime", "descriptors", "memory", "cpu"] as const)
+    : undefined;
   const abilities = await probe(belongings, names);
   for (const name of ["firewall", "loss", "rate"] as const) if (order.loopback) abilities.push({ name, what: name, problem: UNTRIED });
   const previous = order.kind === "chaos" ? order.previous : undefined;

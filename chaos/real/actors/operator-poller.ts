@@ -2,6 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { credentials, Metadata } from "@grpc/grpc-js";
 import { epochText } from "../../../src/util/base/epoch.ts";
+import { clusterProblems } from "../../../src/core/model/problems/cluster.ts";
 import { stateName } from "../../../src/core/model/task-state.ts";
 import { OperatorClient, type OperatorNews, type TaskStateName } from "../../../src/sdk/index.ts";
 import { OperatorServiceClient, type AgentView, type OperatorEvent, type OperatorRequest, type OperatorResponse, type TaskView } from "../../../src/wire/gen/mesarch/v1/operator.ts";
@@ -15,6 +16,8 @@ export interface PollerOptions {
   readonly masters: readonly { readonly name: string; readonly address: string }[];
   /** Names of the agents whose books are read. */
   readonly hosts: ReadonlySet<string>;
+  /** The names of etcd's members in the history, by endpoint. */
+  readonly members: ReadonlyMap<string, string>;
   readonly everyMs: number;
   /** What the history calls a revision of the store. */
   readonly inHistory: (revision: number) => number;
@@ -30,6 +33,7 @@ export class OperatorPoller {
   readonly #clients: readonly { readonly name: string; readonly client: OperatorServiceClient }[];
   readonly #stop = new AbortController();
   #running: Promise<unknown> | undefined;
+  #failedParts = "";
 
   constructor(options: PollerOptions) {
     this.#options = options;
@@ -75,11 +79,25 @@ export class OperatorPoller {
       this.#say(name, tasks, "read", { master: name, stale: tasks.stale, startedAt, tasks: shown(tasks.answer.value.tasks) });
     }
     if (tasks === undefined || tasks.stale) return;
+    await this.#readFailedParts(name, client);
     const agents = await ask(client, { $case: "listAgents", value: { after: undefined } });
     if (agents?.answer?.$case !== "agents" || agents.stale) return;
     const { hosts } = this.#options;
     const those = agents.answer.value.agents.filter(({ connected, record }) => connected && hosts.has(record?.info?.hostname ?? ""));
     for (const agent of those) this.#say(name, agents, "books", booksOf(agent));
+  }
+
+  async #readFailedParts(name: string, client: OperatorServiceClient): Promise<void> {
+    const response = await ask(client, { $case: "getStatus", value: {} });
+    if (response?.answer?.$case !== "status" || response.stale) return;
+    const { members, recorder } = this.#options;
+    const parts = clusterProblems(response.answer.value).flatMap(({ kind, subject, cause }) => {
+      if (kind === "host" && cause.includes("the disk of")) return `agent/${subject}`;
+      return (kind === "etcd" && members.get(subject)) || [];
+    });
+    if (parts.join() === this.#failedParts) return;
+    this.#failedParts = parts.join();
+    recorder.record({ actor: `operator/${name}`, kind: "observe", op: "failedParts", value: { parts } });
   }
 
   #say(name: string, { epoch, revision }: OperatorResponse, op: "read" | "books", value: object): void {

@@ -1,7 +1,7 @@
-/** A disk of its own for one host: a file behind a loop device, which can be full, or lose its power. */
+/** A disk of its own for one host: a file behind a loop device, which can be full, hang, turn read-only, or lose its power. */
 import { closeSync, ftruncateSync, mkdirSync, openSync, rmSync, writeSync } from "node:fs";
-import { statfs } from "node:fs/promises";
-import { join } from "node:path";
+import { statfs, writeFile } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { type Belongings, isMounted } from "../belongings.ts";
 import { run } from "../host/tools.ts";
@@ -45,12 +45,29 @@ export class LoopDisk {
   }
 
   async mount(): Promise<void> {
-    if (!isMounted(this.mountPoint)) await run("mount", [this.#device, this.mountPoint]);
+    if (!isMounted(this.mountPoint)) await run("mount", ["-o", "errors=remount-ro", this.#device, this.mountPoint]);
   }
 
   /** From now on everything fails with EIO, and what was not synced is lost. */
   async losePower(): Promise<void> {
     await run("xfs_io", ["-x", "-F", "-c", "shutdown", this.mountPoint]);
+  }
+
+  /** Every write waits until `thaw`. */
+  async freeze(): Promise<void> {
+    // Otherwise fsfreeze would stop the machine's own file system.
+    if (!isMounted(this.mountPoint)) throw new Error(`${this.mountPoint} is not mounted`);
+    this.#options.belongings.add({ kind: "frozen", path: this.mountPoint });
+    await run("fsfreeze", ["--freeze", this.mountPoint]);
+  }
+
+  async thaw(): Promise<void> {
+    await run("fsfreeze", ["--unfreeze", this.mountPoint]);
+  }
+
+  /** Reports an error to ext4, which then refuses writes until `remount`. */
+  async turnReadOnly(): Promise<void> {
+    await writeFile(`/sys/fs/ext4/${basename(this.#device)}/trigger_fs_error`, "chaos");
   }
 
   /** What used it must be dead. */

@@ -19,6 +19,8 @@ const attempts = {
   injection: { what: "system calls of running processes made slow, wrong or deadly", attempt: tryInjection },
   disk: { what: "disks of their own, on loop devices", attempt: tryDisk },
   powerLoss: { what: "disks that forget what was not synced", attempt: tryPowerLoss },
+  freeze: { what: "disks on which every write waits", attempt: tryFreeze },
+  readOnly: { what: "disks that turn read-only after an error", attempt: tryReadOnly },
   ownBoot: { what: "a boot of its own for one process", attempt: tryOwnBoot },
   fakeTime: { what: "a wall clock of its own for one process", attempt: tryFakeTime },
   descriptors: { what: "fewer descriptors for a running process", attempt: tryDescriptors },
@@ -138,17 +140,32 @@ async function tryDisk(belongings: Belongings): Promise<void> {
   disk.makeRoom();
 }
 
-async function tryPowerLoss(belongings: Belongings): Promise<void> {
+async function tryFreeze(belongings: Belongings): Promise<void> {
   const disk = diskOf(belongings, `disk-${(trials += 1)}`);
   await disk.make();
-  await disk.losePower();
+  await disk.freeze();
+  await disk.thaw();
+}
+
+async function tryPowerLoss(belongings: Belongings): Promise<void> {
+  await tryDamage(belongings, "without power", (disk) => disk.losePower());
+}
+
+async function tryReadOnly(belongings: Belongings): Promise<void> {
+  await tryDamage(belongings, "with an error", (disk) => disk.turnReadOnly());
+}
+
+async function tryDamage(belongings: Belongings, state: string, damage: (disk: LoopDisk) => Promise<void>): Promise<void> {
+  const disk = diskOf(belongings, `disk-${(trials += 1)}`);
+  await disk.make();
+  await damage(disk);
   let written = true;
   try {
     writeFileSync(join(disk.mountPoint, "late"), "");
   } catch {
     written = false;
   }
-  if (written) throw new Error("a disk without power takes a file");
+  if (written) throw new Error(`a disk ${state} takes a file`);
   await disk.remount();
   writeFileSync(join(disk.mountPoint, "later"), "");
 }

@@ -17,6 +17,7 @@ const packages = {
   losetup: "mount",
   prlimit: "util-linux",
   fallocate: "util-linux",
+  fsfreeze: "util-linux",
   "mkfs.ext4": "e2fsprogs",
   xfs_io: "xfsprogs",
   strace: "strace",

@@ -3,6 +3,7 @@ import type { Ability } from "../host/abilities.ts";
 import type { FaultKind } from "./fault.ts";
 import { diskFaults } from "./faults/disks.ts";
 import { executorFaults } from "./faults/executors.ts";
+import { failedDiskFaults } from "./faults/failed-disks.ts";
 import { imageFaults } from "./faults/images.ts";
 import { limitFaults } from "./faults/limits.ts";
 import { linkFaults } from "./faults/links.ts";
@@ -18,6 +19,7 @@ export function allFaults(agentPingTimeoutMs: number): readonly FaultKind[] {
     ...monitorFaults,
     ...linkFaults(agentPingTimeoutMs),
     ...diskFaults,
+    ...failedDiskFaults,
     ...storeFaults,
     ...limitFaults,
   ];

@@ -85,4 +85,5 @@ export const meanings: Readonly<Record<string, string>> = {
   I77: "Autoscaling follows the measured load, within its range",
   I60: "A claim has one set of victims",
   I61: "Claims are met, and holds end",
+  I85: "A failed disk is listed in time, and until it works",
 };

@@ -1,0 +1,23 @@
+/** I85: the list of problems names an agent or an etcd member whose disk has failed, and only for as long as that lasts. */
+import type { Evidence } from "./evidence.ts";
+import { Tally, type Verdict } from "./verdict.ts";
+
+export const LISTED_WITHIN_MS = 30_000;
+const UNLISTED_WITHIN_MS = 15_000;
+const DISK_FAULT = /^(hang|fail|read-only)-(agent|etcd|etcd-leader)-disk$/;
+
+/** Tested: disks of real processes that had failed for longer than the bound. */
+export function diskProblems(evidence: Evidence): readonly Verdict[] {
+  const tally = new Tally("I85");
+  const lists = evidence.of("failedParts");
+  for (const { name, target, from, to, event } of evidence.faults.all) {
+    if (!DISK_FAULT.test(name) || Math.min(to, evidence.horizon) - from < LISTED_WITHIN_MS) continue;
+    tally.tested();
+    const part = target.replace("host/", "agent/");
+    const isListedAt = (time: number): boolean => lists.findLast(({ t }) => t <= time)?.value.parts.includes(part) === true;
+    if (!isListedAt(from + LISTED_WITHIN_MS)) tally.violated(`${part} is not listed ${LISTED_WITHIN_MS / 1_000} s after ${name}`, event);
+    const clearedBy = evidence.faults.deadline(to, UNLISTED_WITHIN_MS);
+    if (clearedBy <= evidence.horizon && isListedAt(clearedBy)) tally.violated(`${part} is still listed after the end of ${name}`, event);
+  }
+  return [tally.verdict()];
+}
