@@ -12,6 +12,7 @@ const EXPECTED = [
   /^stalled: etcd is out of space/,
   /^launches are refused until etcd has free space/,
   /^the journal is (low|stalled)/,
+  /^this host takes no new tasks, because (the journal on )?the disk of /,
   /^the leader told this agent to stop/,
   /^the leader refuses this agent.*its machine is down/,
   /^cannot (create|resize) a volume/,
