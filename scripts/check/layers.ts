@@ -334,6 +334,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       // Processes that their parent controls, or streams data from, while they run.
       "agent/containers/monitor/spawner",
       "agent/containers/inner-processes",
+      "agent/util/host-paths",
       "agent/containers/channels/helper-process",
       "agent/containers/disk/disk-use",
       "agent/volumes/btrfs",

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { cruise, type ICruiseResult } from "dependency-cruiser";
+import { blockingFindings } from "./blocking-calls.ts";
 import { connectionFindings } from "./connections.ts";
 import { orderFindings } from "./core-order.ts";
 import { runtimeCycles } from "./cycles.ts";
@@ -28,6 +29,7 @@ const GENERATED = "src/wire/gen/";
 /** Each as `file: what is wrong`. */
 export async function sourceFindings(): Promise<string[]> {
   const sources = [...filesIn("src"), ...filesIn("src", ".tsx")].filter((file) => !file.startsWith(GENERATED));
+  const texts = new Map(sources.map((file) => [file, read(file)]));
   const pure = sources.filter((file) => pureLayers.includes(layerOf(file)?.path ?? ""));
   const { modules, summary } = await cruiseTree(root);
   if (summary.totalCruised < MODULES_MIN)
@@ -42,7 +44,8 @@ export async function sourceFindings(): Promise<string[]> {
     ...orderFindings(modules, servicesCoreOrder, upwardImports),
     ...sources.filter((file) => !reached.has(file)).map((file) => `${file}: imported by nothing in src`),
     ...[...ENTRY_POINTS, ...FOR_TESTS].filter((file) => !sources.includes(file)).map((file) => `scripts/check/source.ts: there is no ${file}`),
-    ...connectionFindings(new Map(sources.map((file) => [file, read(file)]))),
+    ...connectionFindings(texts),
+    ...blockingFindings(texts),
     ...findings(pure, impurities),
     ...findings(pure, (file, text) => codecImports(file, text, enumsOf)),
     ...findings(filesIn("test"), disabledTests),

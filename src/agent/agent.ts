@@ -32,6 +32,7 @@ import type { Containers, RunState, RunUsage } from "../core/interfaces/containe
 import type { CopySource } from "../core/interfaces/copy-transport.ts";
 import type { DiskProbe } from "../core/interfaces/disk-probe.ts";
 import type { Fetcher } from "../core/interfaces/fetcher.ts";
+import type { LeftoverRun, Leftovers } from "../core/interfaces/leftovers.ts";
 import type { KnownMasters, MasterDialer } from "../core/interfaces/master-links.ts";
 import type { Sandboxes } from "../core/interfaces/sandboxes.ts";
 import type { TaskVolumes } from "../core/interfaces/task-volumes.ts";
@@ -70,6 +71,8 @@ import type { NetworkMember } from "./network-member.ts";
 export interface AgentPorts {
   readonly checkpoint: Checkpoint;
   readonly containers: Containers;
+  /** Default: the host has no tasks of an earlier agent. */
+  readonly leftovers?: Leftovers | undefined;
   readonly checks: Checks;
   readonly fetcher: Fetcher;
   /** Default: tasks that need an image or a network are refused. */
@@ -103,6 +106,8 @@ export interface AgentPorts {
   readonly disks?: { readonly disks: readonly DiskSpace[]; measureNow(): readonly DiskSpace[] } | undefined;
   /** Default: the agent does not check its disks. */
   readonly diskProbe?: DiskProbe | undefined;
+  /** Returns why the host cannot start tasks now. It counts only with `diskProbe`. */
+  readonly launchObstacle?: (() => string | undefined) | undefined;
   /** The agent accepts JWTs without checking their issuer, which the leader reports in its status. */
   readonly acceptsAnyIssuer?: boolean | undefined;
   /** What operators are told of this process by Mesos' API. */
@@ -188,7 +193,7 @@ export class Agent implements Component {
       this.#runner.kill(runId, 0);
     };
     const directories = (): string[] => volumeRootsOf(this.state, ports.diskProbe!.workDirectory);
-    this.#health = ports.diskProbe && new HostHealth({ probe: ports.diskProbe, directories, clock, onChange: (fault) => this.#faultChanged(fault) });
+    this.#health = ports.diskProbe && new HostHealth({ probe: ports.diskProbe, directories, launchObstacle: ports.launchObstacle, clock, onChange: (fault) => this.#faultChanged(fault) });
     const hasFailedDisk = (): boolean => this.#health?.hasFailedDisk === true;
     const { signal } = this.#scope;
     const onImageProblem = (error: unknown): void => telemetry.log.warn("cannot release the images of a volume's copy", { error });
@@ -311,9 +316,10 @@ export class Agent implements Component {
     this.#scope.defer(() => this.#copies?.stop());
     await this.#findNetworks();
     if (this.#copies !== undefined) await this.#copies.recover(runs, (input) => this.#step(input));
+    await this.#findLeftovers();
     this.#step({ kind: "started", runs, evicted: this.#ports.evicted });
     const isLiving = (runId: string): boolean => livingIn(this.state.runs.get(runId)).length > 0;
-    const runIds = [...this.state.runs.keys(), ...standbyIdsOf(this.state)];
+    const runIds = [...this.state.runs.keys(), ...standbyIdsOf(this.state), ...this.state.leftovers.map(({ runId }) => runId)];
     let isTold = false;
     const onProblem = (error: unknown): void => {
       if (!isTold) telemetry.log.warn("cannot release the networks and file systems of containers that ended while the agent was down; retrying", { error });
@@ -340,6 +346,13 @@ export class Agent implements Component {
     });
     if (this.#settings.limits !== undefined) telemetry.log.info(`limits of tasks on this host: ${this.#settings.limits}`);
     for (const shortcoming of this.#settings.shortcomings ?? []) telemetry.log.warn(`this host: ${shortcoming}`);
+  }
+
+  /** Must precede the first report to a leader (8.20). */
+  async #findLeftovers(): Promise<void> {
+    const onChange = (runs: readonly LeftoverRun[]): void => void this.#mailbox.deliver({ kind: "leftovers", runs });
+    const runs = await this.#ports.leftovers?.find((runId) => this.state.runs.has(runId), onChange);
+    if (runs !== undefined) this.#step({ kind: "leftovers", runs });
   }
 
   /** Of runs that earlier processes started: before anything is told of them, or checked at their addresses. */
@@ -492,6 +505,8 @@ export class Agent implements Component {
         return this.#runner.cancel(output.runId);
       case "kill":
         return this.#runner.kill(output.runId, output.graceMs);
+      case "endLeftovers":
+        return this.#ports.leftovers?.end(output.runIds);
       case "check":
         return void this.#check(output);
       case "scan":

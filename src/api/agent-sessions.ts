@@ -3,6 +3,8 @@
  * leadership gives each stream a new session number, so that words of an older one are dropped (12.1, 12.2).
  */
 import { fillingDisks } from "../core/model/disk-space.ts";
+import { idError } from "../core/model/ids.ts";
+import { printable } from "../util/base/printable.ts";
 import { MAX_FAILURE_LENGTH } from "../core/model/problems/telemetry.ts";
 import { type Clock, systemClock } from "../util/async/clock.ts";
 import type { Input, SessionId } from "../core/master/step/input.ts";
@@ -12,7 +14,7 @@ import { type EdgeCaller, plainCaller } from "../core/model/caller.ts";
 import { isPublicKey } from "../core/model/cluster-network.ts";
 import { limits } from "../core/model/limits.ts";
 import { acceptOrigin } from "./call-traces.ts";
-import type { AgentMessage, Greeting, MasterBatch, MasterList, MasterMessage } from "../wire/gen/mesarch/v1/agents.ts";
+import type { AgentMessage, LeftoverTasks, Greeting, MasterBatch, MasterList, MasterMessage } from "../wire/gen/mesarch/v1/agents.ts";
 import type { ServiceDns, ServicesInstances } from "../wire/gen/mesarch/v1/service_dns.ts";
 import { HeldParts } from "./held-parts.ts";
 import { HostAccessFeed } from "./host-access-feed.ts";
@@ -337,6 +339,17 @@ function isListed(address: string, list: MasterList | undefined): boolean {
 /** It is kept, and shown to operators. */
 const LONGEST_DOUBT = 500;
 
+function boundedLeftovers({ agentId, count, taskIds, monitorPids, ports }: LeftoverTasks): LeftoverTasks {
+  const begins = ports.slice(0, 2 * limits.leftoverPortRanges).filter((_, at) => at % 2 === 0);
+  return {
+    agentId: idError(agentId) === undefined ? agentId : "",
+    count,
+    taskIds: taskIds.slice(0, limits.leftoverExamples).map((id) => printable(id.slice(0, LONGEST_DOUBT))),
+    monitorPids: monitorPids.slice(0, limits.leftoverExamples),
+    ports: begins.flatMap((begin, at) => [begin, Math.max(begin, ports[2 * at + 1] ?? 0)]),
+  };
+}
+
 function toInput({ session, parts }: Stream, body: NonNullable<AgentMessage["body"]>): Input | undefined {
   switch (body.$case) {
     case "report": {
@@ -362,6 +375,8 @@ function toInput({ session, parts }: Stream, body: NonNullable<AgentMessage["bod
       };
       return { kind: "agentNetworkClaim", session, claim: { subnet, endpoint, routesDigest, isEncrypted, ...texts } };
     }
+    case "leftovers":
+      return { kind: "agentLeftovers", session, groups: body.value.groups.slice(0, limits.leftoverAgents).map(boundedLeftovers) };
     case "preemption":
       return { kind: "agentPreemption", session, deadlineMs: body.value.deadlineMs };
     case "pong":

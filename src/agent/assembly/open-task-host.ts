@@ -8,9 +8,15 @@ import { ProcessChannels } from "../containers/channels/process-channels.ts";
 import type { ControlGroups } from "../containers/cgroups/control-groups.ts";
 import { openDiskLimits } from "../containers/disk/open-disk-limits.ts";
 import type { HostTools } from "../containers/host/host-tools.ts";
+import { findShortage } from "../containers/host/shortages.ts";
+import { LeftoverRuns } from "../containers/leftover-runs.ts";
 import { ContainerRuntime } from "../containers/oci/runtime.ts";
+import { RuntimeTrial } from "../containers/oci/runtime-trial.ts";
+import { LaunchHealth } from "../health/launch-health.ts";
 import { ProcessContainers } from "../containers/process-containers.ts";
+import { unpublishPorts } from "../networks/firewall-rules.ts";
 import { checkDiskRoots, volumeDirectories } from "../volumes/disk-roots.ts";
+import { originOf } from "../../core/agent/leftovers.ts";
 import type { Containers, InnerCommands } from "../../core/interfaces/containers.ts";
 import type { Fetcher } from "../../core/interfaces/fetcher.ts";
 import type { Assembly } from "./assembly.ts";
@@ -23,11 +29,15 @@ export interface TaskHost {
   /** Undefined if this host cannot run containers. */
   readonly runtime: ContainerRuntime | undefined;
   readonly controlGroups: ControlGroups | undefined;
+  readonly launchHealth: LaunchHealth;
   readonly diskLimits: Awaited<ReturnType<typeof openDiskLimits>>;
   readonly openRuns: (directory: string, tools?: HostTools) => Promise<ProcessContainers>;
 }
 
-export async function openTaskHost({ options, paths, scope, clock, log }: Assembly, given: TaskHost["containers"] | undefined): Promise<TaskHost> {
+export async function openTaskHost(
+  { options, paths, scope, clock, log, agent }: Assembly,
+  given: TaskHost["containers"] | undefined,
+): Promise<TaskHost> {
   const { processes: maxProcesses, swaps } = options.commonLimits;
   checkDiskRoots(paths.root, options.resources);
   const hidden = [paths.root, ...(await volumeDirectories(paths.root, options.resources))];
@@ -59,6 +69,13 @@ export async function openTaskHost({ options, paths, scope, clock, log }: Assemb
     onQuotaProblem: (error) => log.warn("project quotas for tasks cannot be set", { error }),
     onMountProblem: (error) => log.warn("the file system of a sandbox cannot be mounted", { error }),
   });
+  const trial = runtime && new RuntimeTrial(runtime, controlGroups!, paths.runtimeTrial);
+  const launchHealth = new LaunchHealth({
+    findShortage,
+    runtimeHangs: trial && ((signal) => trial.hangs(signal)),
+    clock,
+    onProblem: (error) => log.warn("cannot run an empty container as a test of the runtime", { error }),
+  });
   const openRuns = (directory: string, tools?: HostTools): Promise<ProcessContainers> =>
     scope.start(() =>
       ProcessContainers.open({
@@ -72,12 +89,23 @@ export async function openTaskHost({ options, paths, scope, clock, log }: Assemb
         gpus: options.gpus,
         runtime,
         tools,
+        onSlowRuntime: () => launchHealth.suspectRuntime(),
+        originOf: (runId) => agent.agent && originOf(agent.agent.state, runId),
         onProblem: (about, error) => log.warn(`${about}; trying again`, { error }),
       }),
     );
   const processes = given === undefined ? await openRuns(paths.runs) : undefined;
   const containers = given ?? processes!;
-  return { containers, processes, runtime, controlGroups, diskLimits, openRuns };
+  return { containers, processes, runtime, controlGroups, launchHealth, diskLimits, openRuns };
+}
+
+/** Returns undefined if a test has replaced the containers. */
+export function openLeftovers({ paths, scope, clock, log }: Assembly, { processes, controlGroups }: TaskHost): LeftoverRuns | undefined {
+  if (processes === undefined) return undefined;
+  const onProblem = (run: string, error: unknown): void => log.warn("cannot inspect or end a task of an earlier agent", { run, error });
+  const leftovers = new LeftoverRuns({ runs: paths.runs, launched: paths.launched, controlGroups, leaveNetworks: unpublishPorts, clock, onProblem });
+  scope.defer(() => leftovers[Symbol.dispose]());
+  return leftovers;
 }
 
 /** Opens the containers that are launched through the agent API. Their runs have a directory of their own. */

@@ -25,6 +25,7 @@ import type { Telemetry } from "../../telemetry/telemetry.ts";
 import type { AgentPorts } from "../agent.ts";
 import type { AgentProcessInfo } from "../reporting/mesos-report.ts";
 import { ServicesClient, withServicesInstances } from "../services-api/services-client.ts";
+import { killDaemonsOfDeleted } from "../util/own-daemon.ts";
 import { AgentReference } from "./agent-reference.ts";
 import { type AgentOptions, compileAgentOptions, type CompiledAgentOptions } from "./agent-start-options.ts";
 import type { Assembly } from "./assembly.ts";
@@ -37,7 +38,7 @@ import { openPortGuard } from "./open-port-guard.ts";
 import { openProvisioning } from "./open-provisioning.ts";
 import { openFetchers, openLogTimes, openSandboxes } from "./open-sandboxes.ts";
 import { executorAuthorities, openDialer, openGrpcServer, openHttpServers } from "./open-servers.ts";
-import { openNestedContainers, openTaskHost } from "./open-task-host.ts";
+import { openLeftovers, openNestedContainers, openTaskHost } from "./open-task-host.ts";
 import { openVolumes } from "./open-volumes.ts";
 import { startSpaceGuard } from "./start-space-guard.ts";
 import { startUsageReports } from "./start-usage-reports.ts";
@@ -104,6 +105,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const assembly: Assembly = { options, paths, scope, clock, random, log, agent: reference, services };
 
   const checkpoint = deps.checkpoint ?? (await scope.start(() => DirectoryCheckpoint.open(paths.root, random)));
+  if (checkpoint.starts === 1) await killDaemonsOfDeleted(paths.root);
   const host = await openTaskHost(assembly, deps.containers);
   const firewall = openFirewall(assembly);
   const portGuard = await openPortGuard(assembly, host, firewall);
@@ -166,6 +168,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const ports: AgentPorts = {
     checkpoint,
     containers: host.containers,
+    leftovers: openLeftovers(assembly, host),
     checks,
     fetcher: fetchers.forRuns(paths.runs),
     provisioner,
@@ -185,6 +188,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     evicted: portGuard?.evicted,
     disks: watchDisks(assembly),
     diskProbe: deps.checkpoint === undefined ? new FileDiskProbe(paths.root) : undefined,
+    launchObstacle: () => host.launchHealth.cause,
     acceptsAnyIssuer: options.acceptsAnyIssuer,
     introduceTo: (sandbox) => authorities.install(sandbox),
     onRun: (runId, state) => nested?.taskChanged(runId, state),
@@ -195,6 +199,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   reference.agent = agent;
   activity.recoverySeconds = process.uptime();
   scope.run((signal) => authorities.keepCurrent(signal));
+  scope.run((signal) => host.launchHealth.run(signal));
   network.isolation.start(agent.state);
   startUsageReports(assembly, agent.state, host.containers, volumes.taskVolumes);
   startSpaceGuard(assembly, agent.state, host, volumes.taskVolumes!, collector);

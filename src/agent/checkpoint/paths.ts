@@ -27,6 +27,7 @@
  *     ├── runs/<run id>       marks of the task's monitor; the adapter that runs things knows more
  *     ├── launched/<run id>   the same, of containers that operators launched
  *     ├── runs/spare-*        directories for future runs, also in launched
+ *     ├── runtime-trial       an empty container, while the agent tests a runtime that seems to hang
  *     ├── images              a containerd of its own, if the host has none
  *     ├── dns                 the state of the DNS forwarder, and its Unbound
  *     ├── networks/<run id>   the network namespace of a run that has one, and what it joined
@@ -60,6 +61,7 @@ export interface WorkPaths {
   readonly fetched: string;
   readonly runs: string;
   readonly launched: string;
+  readonly runtimeTrial: string;
   readonly networks: string;
   readonly networkPolicies: string;
   readonly networkRules: string;
@@ -95,6 +97,7 @@ export function workPaths(root: string): WorkPaths {
     fetched: join(root, "fetched"),
     runs: join(root, "runs"),
     launched: join(root, "launched"),
+    runtimeTrial: join(root, "runtime-trial"),
     networks: join(root, "networks"),
     networkPolicies: join(root, "network-policies"),
     networkRules: join(root, "network-rules"),

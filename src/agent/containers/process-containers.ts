@@ -18,6 +18,8 @@ import type {
   RunUsage,
   SharedLimits,
 } from "../../core/interfaces/containers.ts";
+import type { RunOrigin } from "../../core/interfaces/leftovers.ts";
+import { checkHostPaths } from "../util/host-paths.ts";
 import type { ControlGroups } from "./cgroups/control-groups.ts";
 import { readHostMemory } from "./cgroups/host-memory.ts";
 import { MemoryGuard } from "./cgroups/memory-guard.ts";
@@ -29,10 +31,12 @@ import { type DiskBounds, defaultDiskBounds, DiskUse } from "./disk/disk-use.ts"
 import type { Gpus } from "./host/gpus.ts";
 import { describeGpuEnforcement, type HostTools, describeLimitEnforcement, shortcomingsOf, probeTools } from "./host/host-tools.ts";
 import { InnerProcesses } from "./inner-processes.ts";
-import { inspectRun, isFinal, type Finding } from "./monitor/inspect-run.ts";
+import { inspectRun, isFinal, KILLED_STATUS, type Finding } from "./monitor/inspect-run.ts";
 import { KillEnforcer } from "./monitor/kill-enforcer.ts";
 import { type ContainerRuntime, isUnderRuntime, removeContainer } from "./oci/runtime.ts";
-import { findLaunchFailure, findMonitorFailure } from "./oci/launch-failure.ts";
+import { findLaunchFailure, findMonitorFailure, stalledLaunch } from "./oci/launch-failure.ts";
+import { hostPathsOf } from "./oci/host-paths-of.ts";
+import { lacksFirstProcess, ProgramStarts } from "./oci/program-starts.ts";
 import { Visitors } from "./oci/visitors.ts";
 import { effectiveLimits } from "./oci/resource-overrides.ts";
 import { OpenProcessRuns } from "./io/open-process-runs.ts";
@@ -70,6 +74,12 @@ export interface ProcessContainersOptions {
   readonly gpus?: Gpus | undefined;
   /** Makes containers of runs that ask for it. Without: they are refused. */
   readonly runtime?: ContainerRuntime | undefined;
+  /** How long the runtime may make no progress before a container's launch fails. Default: a minute. */
+  readonly runtimeStallMs?: number | undefined;
+  /** Called when a container's start has made no progress for a quarter of that time. */
+  readonly onSlowRuntime?: () => void;
+  /** Identifies a run for a later agent that finds it without this directory (8.20). */
+  readonly originOf?: (runId: string) => RunOrigin | undefined;
   /** Runs the monitors. Default: /bin/sh. */
   readonly shell?: string;
   /** Default: what the tools of this host turn out to do. */
@@ -94,6 +104,7 @@ export class ProcessContainers implements Containers, InnerCommands {
   readonly #boot = bootId();
   readonly #found: readonly string[];
   readonly #kills: KillEnforcer;
+  readonly #programs: ProgramStarts;
   readonly #inner: InnerProcesses;
   readonly #visitors = new Visitors((runDirectory, problem) => this.#report(`processes of ${runDirectory}`, problem));
   readonly #listeners = new Listeners();
@@ -134,6 +145,18 @@ export class ProcessContainers implements Containers, InnerCommands {
         claimOf: (runId) => this.#memoryClaimOf(runId),
         kill: (runId) => this.#killInShortage(runId).catch((problem: unknown) => this.#report(`kill of run ${runId}`, problem)),
       });
+    this.#programs = new ProgramStarts({
+      directoryOf: (runId) => this.#directoryOf(runId),
+      cpuSecondsOf: (runId) => {
+        const { cpusUserTimeSecs = 0, cpusSystemTimeSecs = 0 } = usageOfAll([...new Set(options.controlGroups?.processesIn(runId))]);
+        return cpusUserTimeSecs + cpusSystemTimeSecs;
+      },
+      onStarted: (runId) => this.#watch?.look(runId),
+      onSlow: () => options.onSlowRuntime?.(),
+      onStalled: (runId, seconds) => this.#abandonRuntime(runId, seconds),
+      onProblem: (runId, problem) => this.#report(`start of run ${runId}`, problem),
+      stallMs: options.runtimeStallMs,
+    });
     this.#kills = new KillEnforcer({
       clock: this.#clock,
       directoryOf: (runId) => this.#directoryOf(runId),
@@ -154,6 +177,11 @@ export class ProcessContainers implements Containers, InnerCommands {
       for (const runId of names.filter(isLaunchId)) await adoptEarlierRun(options, runId);
       return new ProcessContainers(options, options.tools ?? (await probeTools(SYSTEM_PATH)), names.filter(isLaunchId));
     });
+  }
+
+  checkHostPaths({ runId, container }: RunSpec, signal: AbortSignal): Promise<void> | undefined {
+    const paths = container === undefined ? [] : hostPathsOf(container);
+    return paths.length === 0 ? undefined : translateErrors(`start run ${runId}`, () => checkHostPaths(paths, signal));
   }
 
   async start(spec: RunSpec, signal?: AbortSignal): Promise<void> {
@@ -208,8 +236,9 @@ export class ProcessContainers implements Containers, InnerCommands {
       const onExit = (): void => void this.#watch?.lookAfterMonitor(runId);
       const shell = this.#options.shell ?? "/bin/sh";
       const ownGroups = groups?.unit?.monitorGroups;
+      const origin: string | undefined = JSON.stringify(this.#options.originOf?.(runId));
       await spawnMonitor(
-        { shell, ownGroups, runDirectory, sandbox, controlGroups, joined, account, noNewPrivileges, tools: this.tools, files },
+        { shell, ownGroups, runDirectory, sandbox, origin, controlGroups, joined, account, noNewPrivileges, tools: this.tools, files },
         this.#spawner,
         onExit,
       );
@@ -259,9 +288,9 @@ export class ProcessContainers implements Containers, InnerCommands {
     return translateErrors(`run a command beside ${command.runId}`, () => this.#inner.execute(command, signal));
   }
 
-  async resize(runId: string, limits: RunLimits): Promise<void> {
+  async resize(runId: string, limits: RunLimits, signal?: AbortSignal): Promise<void> {
     await translateErrors(`resize run ${runId}`, async () => {
-      const container = await this.#options.runtime?.waitUntilCreated(runId);
+      const container = await this.#options.runtime?.waitUntilCreated(runId, signal);
       // A container has the devices that it began with.
       const devices = container === undefined ? await this.#options.gpus?.assign(runId, this.#directoryOf(runId), limits.gpus ?? 0) : undefined;
       await this.#options.controlGroups?.resize(runId, { ...limits, devices });
@@ -368,6 +397,7 @@ export class ProcessContainers implements Containers, InnerCommands {
     await translateErrors(`remove run ${runId}`, async () => {
       await this.#removeGroup(runId);
       this.#watch?.forget(runId);
+      this.#programs.forget(runId);
       this.#options.gpus?.release(runId);
       this.streams.forget(runId);
       await this.#visitors.removed(runDirectory);
@@ -385,6 +415,7 @@ export class ProcessContainers implements Containers, InnerCommands {
     this.#oom?.[Symbol.dispose]();
     this.streams[Symbol.dispose]();
     this.#kills[Symbol.dispose]();
+    this.#programs[Symbol.dispose]();
     this.#visitors[Symbol.dispose]();
     this.#spawner[Symbol.dispose]();
     await Promise.all([this.#rotation?.[Symbol.asyncDispose](), this.#spares[Symbol.asyncDispose]()]);
@@ -412,9 +443,19 @@ export class ProcessContainers implements Containers, InnerCommands {
     if (finding.state.kind === "absent" && hasMonitorEnded) {
       return { ...finding, state: { kind: "absent", launchError: await findMonitorFailure(this.#directoryOf(runId)) } };
     }
+    if (finding.state.kind === "running" && (await this.#programs.isInRuntime(runId))) {
+      return { ...finding, state: { ...finding.state, inRuntime: true } };
+    }
     if (finding.state.kind !== "exited") return finding;
+    const { stalledSeconds, graceSeconds } = finding.ledger;
+    const wasAbandoned = stalledSeconds !== undefined && finding.state.killed && finding.state.status === KILLED_STATUS;
+    const inRuntime = wasAbandoned || (finding.state.status !== 0 && (await lacksFirstProcess(this.#directoryOf(runId))));
+    const { returned, ...state } = { ...finding.state, ...(inRuntime && { inRuntime }) };
+    if (inRuntime && stalledSeconds !== undefined && graceSeconds === undefined) {
+      const { status, cause } = stalledLaunch(stalledSeconds);
+      return { ...finding, state: { ...state, status, killed: false, launchError: cause, isHung: true } };
+    }
     const memoryLimit = exceededMemoryLimit(this.#options.controlGroups, runId, finding.ledger);
-    const { returned, ...state } = finding.state;
     // Of a container it is the runtime that returned: its command may have been ended by a signal.
     const isSure = returned === true && !isUnderRuntime(this.#directoryOf(runId));
     if (memoryLimit === undefined && wasKilledInShortage(this.#options.controlGroups, runId, finding.ledger)) {
@@ -423,6 +464,17 @@ export class ProcessContainers implements Containers, InnerCommands {
     const failure = state.killed || memoryLimit !== undefined ? undefined : await findLaunchFailure(this.#directoryOf(runId), state.status);
     if (failure !== undefined) return { ...finding, state: { ...state, status: failure.status, launchError: failure.cause } };
     return { ...finding, state: { ...state, ...(isSure && { returned }), ...(memoryLimit !== undefined && { memoryLimit }) } };
+  }
+
+  /** A process that is blocked in the kernel can outlast SIGKILL, but runs no more code. So the exit is recorded without waiting for it. */
+  async #abandonRuntime(runId: string, seconds: number): Promise<void> {
+    const runDirectory = this.#directoryOf(runId);
+    await append(runDirectory, `stalled ${seconds}`);
+    if (await this.#programs.isInRuntime(runId)) {
+      this.#options.controlGroups?.signal(runId, "SIGKILL");
+      await append(runDirectory, "exit 137 1");
+    }
+    await this.#watch?.look(runId);
   }
 
   async #keepDiskLimit(runId: string, bytes: number, grownBytes: number): Promise<void> {
@@ -473,7 +525,10 @@ export class ProcessContainers implements Containers, InnerCommands {
     void this.#recordGrace(runId, finding).catch((problem: unknown) => this.#report(`grace period of run ${runId}`, problem));
     try {
       if (finding.state.kind === "running") this.#visitors.running(this.#directoryOf(runId), finding.state.pid);
+      if (finding.state.kind === "running" && finding.state.inRuntime === true)
+        this.#programs.follow(runId, finding.ledger.graceSeconds !== undefined);
       if (isFinal(finding.state)) {
+        this.#programs.forget(runId);
         this.#visitors.ended(this.#directoryOf(runId), finding.ledger.graceSeconds !== undefined);
         this.#options.gpus?.release(runId);
         this.streams.ended(runId);

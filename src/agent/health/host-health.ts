@@ -14,6 +14,8 @@ export interface HostHealthOptions {
   readonly probe: DiskProbe;
   /** The directories of further disks that have volumes. */
   readonly directories: () => Iterable<string>;
+  /** Returns why the host cannot start tasks, although its disks work (8.21). */
+  readonly launchObstacle?: (() => string | undefined) | undefined;
   readonly clock: Clock;
   readonly onChange: (fault: HostFault | undefined) => void;
 }
@@ -99,6 +101,7 @@ export class HostHealth {
   /** An impaired host gets no new tasks, but keeps those that it has. */
   #impairment(): HostFault | undefined {
     if (this.#options.clock.now() < this.#probationEndsAt) return { cause: "its disk has only just begun to work again", isDiskFailed: false };
-    return undefined;
+    const cause = this.#options.launchObstacle?.();
+    return cause === undefined ? undefined : { cause, isDiskFailed: false };
   }
 }

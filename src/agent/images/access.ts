@@ -5,6 +5,7 @@
  * archive, or of the owner of its upload. A layer is stored under a key that names its *scope*, and only pulls of that scope find it.
  */
 import type { ImageRequest } from "../../core/interfaces/images.ts";
+import { onHostPath } from "../util/host-paths.ts";
 import { openArchiveFile } from "./archive-file.ts";
 import { chargeIn } from "./charges.ts";
 import { chainIds, type Descriptor, digestOf } from "./manifest.ts";
@@ -34,9 +35,11 @@ export async function accessProof(reference: Reference, { credentials = "", user
   if (isUpload(reference)) return digestOf(Buffer.from(uploadScope(owner)));
   if (reference.kind === "registry") return digestOf(Buffer.from(credentials));
   if (user === undefined) return undefined;
-  await using file = await openArchiveFile(reference, user);
-  const { dev, ino, size, ctimeNs } = await file.stat({ bigint: true });
-  return digestOf(Buffer.from(`${dev}:${ino}:${size}:${ctimeNs}`));
+  return onHostPath(reference.path, async () => {
+    await using file = await openArchiveFile(reference, user);
+    const { dev, ino, size, ctimeNs } = await file.stat({ bigint: true });
+    return digestOf(Buffer.from(`${dev}:${ino}:${size}:${ctimeNs}`));
+  });
 }
 
 /** The proof of a pull from a registry that other projects may be unable to reach. No credentials have a digest of this form. */
@@ -95,8 +98,8 @@ export function accessLabels(proof: string | undefined, earlier: Labels = {}): R
 }
 
 function isPublicArchive(reference: Extract<Reference, { kind: "archive" }>): Promise<boolean> {
-  return openArchiveFile(reference, ANY_USER).then(
-    (file) => file.close().then(() => true),
+  return onHostPath(reference.path, async () => (await openArchiveFile(reference, ANY_USER)).close()).then(
+    () => true,
     () => false,
   );
 }

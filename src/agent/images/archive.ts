@@ -3,8 +3,9 @@ import type { FileHandle } from "node:fs/promises";
 import { basename } from "node:path";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { UserIds } from "../../core/model/run-user.ts";
+import { onHostPath } from "../util/host-paths.ts";
 import { type Choice, chooseImage, type IndexEntry, listIndex } from "./archive-choice.ts";
-import { openArchive } from "./archive-file.ts";
+import { type OpenArchive, openArchive } from "./archive-file.ts";
 import { type Descriptor, digestOf, readConfigFile } from "./manifest.ts";
 import type { ArchiveReference } from "../../core/model/image-reference.ts";
 import { MAX_DOCUMENT_BYTES, type Source } from "./source.ts";
@@ -30,13 +31,13 @@ export class ArchiveSource implements Source {
 
   /** Rejects with `not_found` or `invalid`. */
   static async open(reference: ArchiveReference, user?: UserIds): Promise<ArchiveSource> {
-    const { file, path, chosen } = await openArchive(reference, user);
+    const { file, path, chosen } = await openInTime(reference, user);
     const choice = { path, name: chosen ?? reference.tag, mustMatch: reference.tag === undefined };
     try {
-      if (!(await file.stat()).isFile()) throw new MesarchError("invalid", "it is not a file");
-      return new ArchiveSource(file, await readIndex(file), choice);
+      if (!(await onHostPath(path, () => file.stat())).isFile()) throw new MesarchError("invalid", "it is not a file");
+      return new ArchiveSource(file, await readIndex((offset, length) => readAt(file, path, offset, length)), choice);
     } catch (error) {
-      await file.close();
+      await close(file, path);
       throw error instanceof MesarchError ? new MesarchError(error.code, `${path}: ${error.message}`, { remedy: error.remedy, cause: error }) : error;
     }
   }
@@ -58,20 +59,15 @@ export class ArchiveSource implements Source {
     const entry = this.#entry(this.#nameOf(digest));
     for (let at = offset; at < Math.min(size, entry.size);) {
       signal.throwIfAborted();
-      const { buffer, bytesRead } = await this.#file.read(
-        Buffer.allocUnsafe(CHUNK_BYTES),
-        0,
-        Math.min(CHUNK_BYTES, entry.size - at),
-        entry.offset + at,
-      );
-      if (bytesRead === 0) throw new MesarchError("invalid", `${this.name} is truncated`);
-      at += bytesRead;
-      yield buffer.subarray(0, bytesRead);
+      const chunk = await readAt(this.#file, this.name, entry.offset + at, Math.min(CHUNK_BYTES, entry.size - at));
+      if (chunk.length === 0) throw new MesarchError("invalid", `${this.name} is truncated`);
+      at += chunk.length;
+      yield chunk;
     }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#file.close();
+    await close(this.#file, this.name);
   }
 
   /** Restricts the index to the manifests of the chosen image. */
@@ -115,7 +111,27 @@ export class ArchiveSource implements Source {
   async #readFile(name: string): Promise<Uint8Array> {
     const { offset, size } = this.#entry(name);
     if (size > MAX_DOCUMENT_BYTES) throw new MesarchError("invalid", `${name} in ${this.name} is too large`);
-    const { buffer, bytesRead } = await this.#file.read(Buffer.alloc(size), 0, size, offset);
-    return buffer.subarray(0, bytesRead);
+    return readAt(this.#file, this.name, offset, size);
   }
+}
+
+/** A file that is opened after the timeout is closed again. */
+async function openInTime(reference: ArchiveReference, user: UserIds | undefined): Promise<OpenArchive> {
+  let opening: Promise<OpenArchive> | undefined;
+  try {
+    return await onHostPath(reference.path, () => (opening = openArchive(reference, user)));
+  } catch (error) {
+    opening?.then(({ file, path }) => close(file, path)).catch(() => {});
+    throw error;
+  }
+}
+
+async function readAt(file: FileHandle, path: string, offset: number, length: number): Promise<Buffer> {
+  const { buffer, bytesRead } = await onHostPath(path, () => file.read(Buffer.allocUnsafe(length), 0, length, offset));
+  return buffer.subarray(0, bytesRead);
+}
+
+/** If a read hangs, the file is closed after that read. */
+async function close(file: FileHandle, path: string): Promise<void> {
+  await onHostPath(path, () => file.close()).catch(() => void file.close().catch(() => {}));
 }

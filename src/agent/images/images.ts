@@ -27,6 +27,7 @@ import { configIn, hasRevision, imageLabels, type KnownImage, knownImage, pull, 
 import { DOCKER_HUB, nameOf, parseReference, type Reference } from "../../core/model/image-reference.ts";
 import { PullSlots } from "./pull-slots.ts";
 import { RecentUses } from "./recent-uses.ts";
+import { checkHostPaths } from "../util/host-paths.ts";
 import { readSandboxCredentials } from "./sandbox-credentials.ts";
 import { SharedWork } from "../util/shared-work.ts";
 import { Sources, type SourcesOptions } from "./sources.ts";
@@ -117,6 +118,7 @@ class ContainerdImages implements Images {
     const usesSandbox = sandbox !== undefined && reference.kind === "registry" && request.credentials === undefined;
     const { warning, ...fetched } = usesSandbox ? await readSandboxCredentials(sandbox, user) : {};
     try {
+      if (reference.kind === "archive") await checkHostPaths([reference.path], signal);
       return await this.#withContainerd((containerd) => this.#rootFor(containerd, runId, reference, { ...request, ...fetched }, signal), signal);
     } catch (error) {
       signal.throwIfAborted();

@@ -2,6 +2,7 @@
 import { Semaphore } from "../../util/async/semaphore.ts";
 import type { Checked } from "../../core/model/checked.ts";
 import type { UserIds } from "../../core/model/run-user.ts";
+import { onHostPath } from "../util/host-paths.ts";
 import { ArchiveSource } from "./archive.ts";
 import { archiveRevision } from "./archive-file.ts";
 import { runCredentialHelper } from "./credential-helper.ts";
@@ -96,7 +97,7 @@ export class Sources {
     tenant?: NetworkIdentity,
     onWait?: OnWait,
   ): Promise<string | undefined> {
-    if (reference.kind === "archive") return archiveRevision(reference);
+    if (reference.kind === "archive") return onHostPath(reference.path, () => archiveRevision(reference));
     if (isUpload(reference)) return uploadDigest(reference);
     return (await this.#openRegistry(reference, taskConfig, tenant, onWait)).currentDigest(signal);
   }

@@ -1,5 +1,4 @@
 /** Indexes the files in a tar archive. Supports the parts of the ustar, GNU and pax formats that image tools use. */
-import type { FileHandle } from "node:fs/promises";
 import { posix } from "node:path";
 import { MesarchError } from "../../util/base/errors.ts";
 
@@ -14,14 +13,14 @@ const MAX_ENTRIES = 100_000;
 const MAX_NAME_BYTES = 64 * 1024;
 
 /** Returns the entries by path, with links resolved to their targets. Rejects with `invalid` if the file is not a tar archive. */
-export async function readIndex(file: FileHandle): Promise<ReadonlyMap<string, Entry>> {
+export async function readIndex(readAt: (offset: number, length: number) => Promise<Buffer>): Promise<ReadonlyMap<string, Entry>> {
   const entries = new Map<string, Entry>();
   const links = new Map<string, string>();
   /** Attributes from pax and GNU extended headers, which apply to the next entry. */
   let extended: { path?: string; linkpath?: string; size?: string } = {};
   let count = 0;
   for (let at = 0; ;) {
-    const header = await readAt(file, at, BLOCK);
+    const header = await readAt(at, BLOCK);
     if (header.length < BLOCK && at === 0) throw invalidArchive(header);
     if (header.length < BLOCK || header.every((byte) => byte === 0)) break;
     if (!isHeader(header) || (count += 1) > MAX_ENTRIES) throw invalidArchive(header);
@@ -32,7 +31,7 @@ export async function readIndex(file: FileHandle): Promise<ReadonlyMap<string, E
     const type = String.fromCharCode(header[156]!);
     if ("xLK".includes(type)) {
       if (size > MAX_NAME_BYTES) throw invalidArchive(header);
-      const text = await readAt(file, offset, size);
+      const text = await readAt(offset, size);
       extended = type === "x" ? { ...extended, ...attributes(text) } : { ...extended, [type === "L" ? "path" : "linkpath"]: textIn(text, 0, size) };
       continue;
     }
@@ -49,11 +48,6 @@ export async function readIndex(file: FileHandle): Promise<ReadonlyMap<string, E
     if (entry !== undefined) entries.set(name, entry);
   }
   return entries;
-}
-
-async function readAt(file: FileHandle, offset: number, length: number): Promise<Buffer> {
-  const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, offset);
-  return buffer.subarray(0, bytesRead);
 }
 
 function isHeader(header: Buffer): boolean {

@@ -19,7 +19,8 @@ export function taskContainerOf({ runs, identity, settings }: Readonly<AgentStat
   const variables = { ...mesosVariables(task.accepted, settings, identity.agentId), ...address, ...noGpuVariables(task.accepted, settings) };
   return {
     ...runSpecOf(task.accepted, sandbox, identity.agentId, undefined, variables),
-    isRunning: run.phase === "running",
+    // An executor can subscribe before the agent has seen its program start.
+    isRunning: run.phase === "running" || (run.phase === "starting" && run.connection !== undefined),
     takenPorts: task.takenPorts,
     holdsPort: (port) => unallocatedPorts(run, [port]).length === 0,
   };

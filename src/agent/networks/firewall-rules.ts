@@ -9,6 +9,8 @@ import { searchPath } from "../../util/programs/environment.ts";
 import { failureReason, runProgram } from "../../util/programs/run-program.ts";
 import { publishesOnBridge } from "./bridge.ts";
 import type { PluginConfiguration } from "./configurations.ts";
+import { firewallObstacle, hostFamilies } from "./firewall/firewall.ts";
+import { runTool } from "./tools.ts";
 import { type Attachment, interfaceInfoOf } from "./plugins.ts";
 import { runExclusively, type ExclusiveRunOptions } from "../util/run-exclusively.ts";
 
@@ -48,6 +50,16 @@ export async function presentRules(keys: readonly string[]): Promise<Set<string>
     }
   }
   return present;
+}
+
+/** For a container whose network state is lost (8.20). Its rules would divert the traffic of the next task with its ports. Rejects with `unavailable`. */
+export async function unpublishPorts(runId: string): Promise<void> {
+  if ((await firewallObstacle()) !== undefined) return;
+  for (const family of hostFamilies()) {
+    // The plugin names the container in a comment of each rule.
+    const rules = (await listRules(`${family} nat`)).split("\n").filter((line) => line.startsWith("-A CNI-HOSTPORT-DNAT ") && line.includes(runId));
+    if (rules.length > 0) await runTool(`${family}-restore --wait --noflush`, ["*nat", ...rules.map((rule) => rule.replace("-A", "-D")), "COMMIT"]);
+  }
 }
 
 async function listRules(table: string): Promise<string> {

@@ -38,6 +38,8 @@ export class TaskRunner {
   readonly #queue = new KeyedQueue();
   /** By run id, from the order to start until the process is spawned. */
   readonly #preparations = new Map<string, AbortController>();
+  /** By run id, from its first resize until its end is ordered. A resize waits for the runtime, which must not delay a kill. */
+  readonly #resizes = new Map<string, AbortController>();
 
   constructor(options: TaskRunnerOptions) {
     this.#options = options;
@@ -126,6 +128,7 @@ export class TaskRunner {
   cancel(runId: string): void {
     const { containers, deliver } = this.#options;
     this.#preparations.get(runId)?.abort();
+    this.#abortResizes(runId);
     this.#enqueue(runId, async () => {
       const won = await this.#insist(runId, "cancel", () => containers.cancel(runId));
       deliver({ kind: "cancelled", runId, won });
@@ -134,6 +137,7 @@ export class TaskRunner {
 
   kill(runId: string, graceMs: number): void {
     const { containers } = this.#options;
+    this.#abortResizes(runId);
     this.#enqueue(runId, () => this.#insist(runId, "kill", () => containers.kill(runId, graceMs)));
   }
 
@@ -141,8 +145,13 @@ export class TaskRunner {
   resize(runId: string, limits: RunLimits): void {
     const { containers, limitDisk, onProblem } = this.#options;
     if (containers.resize === undefined && limitDisk === undefined) return;
+    const cancellation = this.#resizes.get(runId) ?? new AbortController();
+    this.#resizes.set(runId, cancellation);
     const resized = async (): Promise<void> => {
-      await containers.resize?.(runId, limits);
+      using either = anySignal([cancellation.signal, this.#options.signal]);
+      await containers.resize?.(runId, limits, either.signal).catch((error: unknown) => {
+        if (!either.signal.aborted) throw error;
+      });
       await limitDisk?.(runId);
     };
     this.#enqueue(runId, () => resized().catch((error: unknown) => onProblem(runId, "resize", error)));
@@ -157,6 +166,7 @@ export class TaskRunner {
   /** Removes the run; `then` is called when it is gone. */
   remove(runId: string, then: () => void): void {
     const { containers, provisioner } = this.#options;
+    this.#abortResizes(runId);
     this.#enqueue(runId, async () => {
       await this.#insist(runId, "remove", () => containers.remove(runId));
       // Its sandbox does not wait for a containerd that is away.
@@ -168,6 +178,11 @@ export class TaskRunner {
   /** Resolves when nothing is under way. */
   idle(): Promise<void> {
     return this.#queue.idle();
+  }
+
+  #abortResizes(runId: string): void {
+    this.#resizes.get(runId)?.abort();
+    this.#resizes.delete(runId);
   }
 
   #enqueue(runId: string, work: () => Promise<void>): void {

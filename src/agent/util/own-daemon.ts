@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from "node:fs";
+import { readdir, readFile, readlink, realpath } from "node:fs/promises";
 import { join } from "node:path";
 
 /** Returns the pid of the containerd or Unbound that an agent started in this directory, if it is running. */
@@ -20,5 +21,19 @@ export function killOwnDaemon(directory: string): boolean {
     return pid !== undefined && process.kill(pid, "SIGKILL");
   } catch {
     return false;
+  }
+}
+
+/** Kills the daemons whose directories below this work directory were deleted (8.20). Unbound would keep its address from its successor. */
+export async function killDaemonsOfDeleted(workDirectory: string): Promise<void> {
+  const prefix = join(await realpath(workDirectory), "/");
+  for (const pid of (await readdir("/proc").catch(() => [])).filter((name) => /^\d+$/.test(name))) {
+    try {
+      const directory = await readlink(`/proc/${pid}/cwd`);
+      if (!["images", "dns/unbound"].some((name) => directory === `${prefix}${name} (deleted)`)) continue;
+      if (["containerd\n", "unbound\n"].includes(await readFile(`/proc/${pid}/comm`, "latin1"))) process.kill(Number(pid), "SIGKILL");
+    } catch {
+      // The process has exited, or belongs to another user.
+    }
   }
 }

@@ -10,6 +10,7 @@ import { fromMilliseconds } from "../../core/model/duration.ts";
 import { mountContaining } from "../../core/model/volume-spec.ts";
 import type { FileInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { mountOf, O_PATH, realPathOf, descriptorPath } from "../../util/files/open-path.ts";
+import { crossesForeignMount } from "./foreign-mounts.ts";
 import type { FileEntries, FileEntry } from "../../wire/gen/mesarch/v1/agent_operator.ts";
 
 /** Maximum bytes in one response. Mesos returns 16 memory pages. */
@@ -191,6 +192,7 @@ export class AttachedFiles {
  */
 async function openWithin(root: string, parts: readonly string[]): Promise<FileHandle> {
   const path = join(root, ...parts);
+  if (await crossesForeignMount(root, parts)) throw new MesarchError("invalid", `'${path}' is inaccessible.\n`);
   await using found = await openAs(path, O_PATH);
   const stats = await found.stat();
   if (parts.length > 0 && !(await isWithin(root, path, found, stats))) throw new MesarchError("invalid", `'${path}' is inaccessible.\n`);

@@ -13,6 +13,7 @@ import { heldMessage } from "../model/address-holds.ts";
 import { heldPort } from "./address-holds.ts";
 import { instructionError } from "./copy-label.ts";
 import { guestRefusalOf } from "./guests.ts";
+import { hasLeftoverPort } from "./leftovers.ts";
 import type { AgentState } from "./state.ts";
 import { type Verdict, dropped, invalid } from "./statuses.ts";
 
@@ -31,6 +32,9 @@ export function refusalOf(state: AgentState, launch: Launch): Verdict | undefine
   const free = state.reservations.total.subtract(state.used);
   if (free === undefined || remainderAfter(free, wanted.value) === undefined) {
     return dropped(Reason.REASON_RESOURCES_UNKNOWN, "The agent does not have these resources free");
+  }
+  if (hasLeftoverPort(state, task)) {
+    return dropped(Reason.REASON_RESOURCES_UNKNOWN, "One of its ports belongs to a task that an earlier agent has left on this host");
   }
   const port = heldPort(state, launch);
   if (port !== undefined) return { ...dropped(Reason.REASON_RESOURCES_UNKNOWN, heldMessage(`Port ${port}`)), isPortHeld: true };

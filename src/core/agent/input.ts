@@ -3,6 +3,7 @@ import type { AssertAssignable, WithoutFunctions } from "../../util/base/plain-d
 import type { Storage } from "../interfaces/checkpoint.ts";
 import type { ListeningSocket, ProbeResult } from "../interfaces/checks.ts";
 import type { RunState } from "../interfaces/containers.ts";
+import type { LeftoverRun } from "../interfaces/leftovers.ts";
 import type { CopyReport } from "../model/copy-tasks.ts";
 import type { ImageFacts } from "../model/image-facts.ts";
 import type { Call } from "../../wire/gen/mesos/v1/executor/executor.ts";
@@ -38,7 +39,7 @@ export type Input =
   /** What its command names in `uris` could not be brought into the sandbox, so nothing was started. */
   | { readonly kind: "fetchFailed"; readonly runId: string; readonly reason: string }
   /** Its image or its networks could not be made ready, so nothing was started. */
-  | { readonly kind: "provisionFailed"; readonly runId: string; readonly reason: string }
+  | { readonly kind: "provisionFailed"; readonly runId: string; readonly reason: string; readonly isHung?: boolean }
   /** A task was not sent to its custom executor, because its volumes could not be put into the executor's sandbox. */
   | { readonly kind: "attachFailed"; readonly launchId: string; readonly reason: string }
   /** Answer to `cancel`: `won` if the run will never start. */
@@ -54,6 +55,8 @@ export type Input =
   | { readonly kind: "scanned"; readonly launchId: string; readonly sockets: readonly ListeningSocket[]; readonly otherPorts?: readonly number[] }
   /** Answers `changeVolumes`. `warning` describes a volume that could not be created or resized, or is empty. */
   | { readonly kind: "volumesChanged"; readonly uuid: string; readonly warning: string }
+  /** The runs of earlier agents that this host still has (8.20). */
+  | { readonly kind: "leftovers"; readonly runs: readonly LeftoverRun[] }
   | { readonly kind: "subnetLost"; readonly subnet: number }
   /** The time until the cloud stops this host, or undefined if there is no preemption notice. */
   | { readonly kind: "preemption"; readonly remainingMs: number | undefined }

@@ -17,6 +17,7 @@ import { fold, snapshot } from "./fold.ts";
 import { imageAwaited } from "./image-wait.ts";
 import type { Input } from "./input.ts";
 import { killer, resumeLaunches } from "./launches.ts";
+import { leftoversChanged } from "./leftovers.ts";
 import { startVolumeChanges, volumesChanged } from "./operations.ts";
 import { preemptionChanged } from "./preemption.ts";
 import { AgentReservations } from "./reservations.ts";
@@ -48,7 +49,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   spawned: (state, step, { runId }) => spawned(state, step, runId),
   startFailed: (state, step, { runId, reason, isInvalid }) => startFailed(state, step, runId, isInvalid ? invalid(reason) : notStarted(reason)),
   fetchFailed: (state, step, { runId, reason }) => startFailed(state, step, runId, notFetched(runId, reason)),
-  provisionFailed: (state, step, { runId, reason }) => startFailed(state, step, runId, notProvided(reason)),
+  provisionFailed: (state, step, { runId, reason, isHung }) => startFailed(state, step, runId, { ...notProvided(reason), isHung }),
   attachFailed: (state, step, { launchId, reason }) => attachFailed(state, step, launchId, reason),
   cancelled: (state, step, { runId, won }) => cancelAnswered(state, step, runId, won),
   executorSubscribed: subscribed,
@@ -57,6 +58,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   checked: (state, step, { launchId, which, finding }) => handleCheckResult(state, step, launchId, which, finding),
   scanned: (state, step, { launchId, sockets, otherPorts }) => handleScanResult(state, step, launchId, sockets, otherPorts),
   volumesChanged: (state, step, { uuid, warning }) => volumesChanged(state, step, { uuid, warning }),
+  leftovers: (state, step, { runs }) => leftoversChanged(state, step, runs),
   subnetLost: (state, step, { subnet }) => subnetLost(state, step, subnet),
   preemption: (state, step, { remainingMs }) => preemptionChanged(state, step, remainingMs),
   storage: (state, step, { storage }) => storageChanged(state, step, storage),
@@ -97,6 +99,7 @@ export class AgentMachine {
       confirmedOnce: false,
       storage: "good",
       messages: { valid: 0, invalid: 0 },
+      leftovers: [],
       leaving: undefined,
       preemption: undefined,
     };

@@ -18,6 +18,8 @@ export type Output =
   /** Take the start mark, so that the run never starts; answered by the input `cancelled`. */
   | { readonly kind: "cancel"; readonly runId: string }
   | { readonly kind: "kill"; readonly runId: string; readonly graceMs: number }
+  /** Ends runs of an earlier agent, which an operator has marked as gone (8.20). */
+  | { readonly kind: "endLeftovers"; readonly runIds: readonly string[] }
   | { readonly kind: "toExecutor"; readonly connection: ConnectionId; readonly event: Event }
   /** `code`: an HTTP status, if nothing was said on it yet. */
   | { readonly kind: "closeExecutor"; readonly connection: ConnectionId; readonly code?: number; readonly message?: string }

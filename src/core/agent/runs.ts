@@ -29,7 +29,7 @@ export function recover(state: AgentState, step: Step, seen: ReadonlyMap<string,
       // Its start mark may have been lost with the power: it may have run (6.3).
       for (const task of livingIn(run)) if (task.accepted.bootId !== state.settings.bootId) makeUpdate(state, step, task, HOST_RESTARTED);
     } else {
-      if (is.kind === "starting") run.phase = "starting";
+      if (is.kind === "starting" || (is.kind === "running" && is.inRuntime === true)) run.phase = "starting";
       observe(state, step, run, is);
     }
     // A kill ordered of the earlier process: its grace begins anew.
@@ -128,6 +128,8 @@ function observe(state: AgentState, step: Step, run: Run, is: RunState): void {
     run.end = is;
     return killGuests(state, step, living[0]!);
   }
+  // A task is RUNNING only when its program has started. The adapter ends a runtime that hangs (8.19).
+  if (is.kind === "running" && is.inRuntime === true) return;
   if (is.kind === "running") return running(state, step, run, deciding(run), is);
   const failure = run.phase === "starting" ? monitorFailureOf(is) : undefined;
   // A second monitor may be on its way, so the start mark decides.
@@ -135,7 +137,7 @@ function observe(state: AgentState, step: Step, run: Run, is: RunState): void {
   const ends = living.map((task) => ({ task, end: endOf(task, is, state.settings.bootId) }));
   for (const { task, end } of ends) {
     // Ended before anyone saw it run: frameworks still want to hear that it did.
-    if (is.kind === "exited" && !isMember(task) && isUnannounced(task)) makeUpdate(state, step, task, RUNNING(undefined));
+    if (is.kind === "exited" && is.inRuntime !== true && !isMember(task) && isUnannounced(task)) makeUpdate(state, step, task, RUNNING(undefined));
     if (end === undefined) continue;
     if (is.kind === "cancelled" && task.withdrawn) {
       forget(state, step, task);

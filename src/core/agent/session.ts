@@ -11,6 +11,7 @@ import { endHold, repeatStatuses } from "./checks.ts";
 import { deliverTasks, deliverFrameworkMessage } from "./executor/session.ts";
 import type { LinkId } from "./input.ts";
 import { kill, launch, settle } from "./launches.ts";
+import { endLeftovers, reportLeftovers } from "./leftovers.ts";
 import { receiveOperation } from "./operations.ts";
 import { reportPreemption } from "./preemption.ts";
 import { epochId, greetingOf, isOlder, reportOf } from "./report.ts";
@@ -38,10 +39,12 @@ const orders: { readonly [C in Order["$case"]]: Obey<C> } = {
   kill,
   acknowledge: acknowledgeAndReport,
   settle,
+  endLeftovers,
   operation: receiveOperation,
   network: (_state, step, update, { link, session }) => step.output({ kind: "network", link, session, update }),
-  ping: (state, step, { sequence }, { link, session }) => {
-    step.say(link, session, { $case: "pong", value: { sequence } });
+  ping: (state, step, { sequence }, leader) => {
+    step.say(leader.link, leader.session, { $case: "pong", value: { sequence } });
+    reportLeftovers(state, step, leader);
     reportPreemption(state, step);
   },
   resendUpdates: (state, step, { frameworkId }) => sayHeads(state, step, frameworkId),
@@ -155,6 +158,7 @@ function refuse(state: AgentState, step: Step, link: LinkId, batch: MasterBatch,
 function report(state: AgentState, step: Step, leader: Leader): void {
   // The report omits them, so the leader may end their rows.
   leader.waitingLaunches.clear();
+  reportLeftovers(state, step, leader);
   for (const body of reportOf(state, leader)) step.say(leader.link, leader.session, body);
 }
 

@@ -14,6 +14,7 @@ import {
 import type { Digest } from "../model/digest.ts";
 import type { Resources } from "../model/resources/resources.ts";
 import type { Storage } from "../interfaces/checkpoint.ts";
+import type { LeftoverRun } from "../interfaces/leftovers.ts";
 import type { RunState } from "../interfaces/containers.ts";
 import type { Launch } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { IdentityTaken, TaskAccepted, UpdateMade } from "../../wire/gen/mesarch/v1/checkpoint.ts";
@@ -199,6 +200,8 @@ export interface AgentState {
   storage: Storage;
   /** Since this process started: what frameworks and their executors said to each other, as far as it was passed on. */
   readonly messages: { valid: number; invalid: number };
+  /** The runs of earlier agents that this host still has (8.20). */
+  leftovers: readonly LeftoverRun[];
   /** The registry says that this agent is gone: it ends its tasks, then itself. */
   leaving: string | undefined;
   /** Undefined until the instance metadata has been read. `killAt` is undefined if it has no preemption notice (17.7). */

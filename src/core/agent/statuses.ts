@@ -3,7 +3,7 @@ import type { Random } from "../../util/base/random.ts";
 import { containerIdError, containerName } from "../model/container-ids.ts";
 import { exactMillisecondsOf } from "../model/duration.ts";
 import { PORT_HELD_LABEL } from "../model/address-holds.ts";
-import { EXIT_STATUS_LABEL, HELD_LABEL, IMAGE_LABEL, labelOf, MEMORY_SHORTAGE_LABEL } from "../model/labels.ts";
+import { EXIT_STATUS_LABEL, HELD_LABEL, IMAGE_LABEL, labelOf, LAUNCH_HUNG_LABEL, MEMORY_SHORTAGE_LABEL } from "../model/labels.ts";
 import { HOLDER_GONE_LABEL } from "../model/shared-volumes.ts";
 import { isTerminal } from "../model/task-state.ts";
 import type { RunState } from "../interfaces/containers.ts";
@@ -38,6 +38,8 @@ export interface Verdict {
   /** The launch has a port that is held for another service (28.1). */
   readonly isPortHeld?: boolean;
   readonly isMemoryShort?: boolean;
+  /** A host path or the container runtime did not respond. */
+  readonly isHung?: boolean | undefined;
 }
 
 /** The reason for the kill of a guest. Journals contain this text, and it decides about `HOLDER_GONE_LABEL`. */
@@ -67,6 +69,7 @@ export function statusOf(state: AgentState, task: AgentTask, verdict: Verdict, w
   if (verdict.isHolderGone === true || wasKilledForHolder) labels.push({ key: HOLDER_GONE_LABEL, value: "true" });
   if (verdict.isPortHeld === true) labels.push({ key: PORT_HELD_LABEL, value: "true" });
   if (verdict.isMemoryShort === true) labels.push({ key: MEMORY_SHORTAGE_LABEL, value: "true" });
+  if (verdict.isHung === true) labels.push({ key: LAUNCH_HUNG_LABEL, value: "true" });
   if (isUnannounced(task) && task.run.image !== undefined) labels.push({ key: IMAGE_LABEL, value: JSON.stringify(task.run.image) });
   if (verdict.state === TaskState.TASK_RUNNING && labelOf(accepted.task, HELD_LABEL) !== undefined) {
     labels.push({ key: HELD_LABEL, value: labelOf(last, HELD_LABEL) ?? "true" });
@@ -230,7 +233,7 @@ function exitOf(task: AgentTask, run: Exited): Verdict {
   if (run.orphaned === true && status !== 0) {
     return { state: TaskState.TASK_KILLED, message: `Killed, because ${HOLDER_ENDED}`, byCommand: true, exitStatus: status, isHolderGone: true };
   }
-  if (run.launchError !== undefined) return { ...notProvided(run.launchError), exitStatus: status };
+  if (run.launchError !== undefined) return { ...notProvided(run.launchError), exitStatus: status, isHung: run.isHung };
   const exceeded = exceededBy(run);
   const excess = exceeded === undefined ? "" : `${inWords(exceeded)}. `;
   const signal = status > 128 && status < 193 && returned !== true ? ` (signal ${status - 128})` : "";

@@ -117,8 +117,9 @@ export type RunState =
   /**
    * The command runs. `monitored` is false when the monitor died: the exit status will then stay unknown. `startedAt`: by
    * this process's monotonic clock, below zero for a command older than this process; absent where nobody knows.
+   * `inRuntime`: the command is a container runtime, which has not started the task's program yet (8.19).
    */
-  | { readonly kind: "running"; readonly pid: number; readonly monitored: boolean; readonly startedAt?: number }
+  | { readonly kind: "running"; readonly pid: number; readonly monitored: boolean; readonly startedAt?: number; readonly inRuntime?: true }
   /**
    * `status` as a shell reports it: 0-255, and 128 + n for signal n; `returned` if one above 128 is known to be the command's
    * own. `killed`: a kill was asked for before the end.
@@ -143,6 +144,10 @@ export type RunState =
       readonly orphaned?: true;
       /** Why the runtime could not start the command. `status` is then 127 (not found), 126 (not executable) or 125. */
       readonly launchError?: string;
+      /** The container runtime ended, or was killed, before it had started the task's program. */
+      readonly inRuntime?: true;
+      /** The adapter killed the runtime, because it made no progress. */
+      readonly isHung?: true;
     }
   /** The monitor died, or gave up, before its child; the adapter made sure that it stays so. Final. */
   | { readonly kind: "neverRan"; readonly launchError?: string }
@@ -212,6 +217,12 @@ export interface Containers extends AsyncDisposable {
    */
   start(spec: RunSpec, signal?: AbortSignal): Promise<void>;
 
+  /**
+   * Rejects with `refused` if a path on the host that the run names does not respond (8.18), or with the signal's reason. Call it
+   * before `start`. Returns undefined if the run names none.
+   */
+  checkHostPaths?(spec: RunSpec, signal: AbortSignal): Promise<void> | undefined;
+
   /** Takes the start mark so that the command never runs. True if this, or an earlier, call got it; false if a monitor did. */
   cancel(runId: string): Promise<boolean>;
 
@@ -231,7 +242,7 @@ export interface Containers extends AsyncDisposable {
   abort?(runId: string): void;
 
   /** Other limits for a run that is there. What cannot be taken from it now stays. Absent: there are none here. */
-  resize?(runId: string, limits: RunLimits): Promise<void>;
+  resize?(runId: string, limits: RunLimits, signal?: AbortSignal): Promise<void>;
 
   /** From now on ends runs whose sandboxes take more bytes than `limitOf` says, where that is enforced. Absent: it is not here. */
   limitDisk?(limitOf: (runId: string) => number | undefined): void;

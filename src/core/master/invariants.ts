@@ -168,7 +168,7 @@ function checkOffers(state: MasterState, report: Report): void {
 function checkAllocator(state: MasterState, report: Report): void {
   for (const { invariant, detail } of state.allocator.invariants()) report(`allocator: ${invariant}`, false, detail);
   for (const agentId of state.agents.confirmed.keys()) {
-    const strangers = Resources.sum(state.unaccounted.on(agentId));
+    const strangers = Resources.sum([...state.unaccounted.on(agentId), state.leftovers.get(agentId)?.ports ?? Resources.none]);
     const holdings = state.allocator.holdingsOn(agentId);
     const used = Resources.sum(holdings.map((holding) => holding.used));
     const booked = state.tables.agentIndex(agentId).used.add(strangers);

@@ -27,6 +27,7 @@ import { Instances } from "./state/instances.ts";
 import * as leadership from "./leadership.ts";
 import * as lineage from "./state/lineage.ts";
 import * as liveness from "./agents/liveness.ts";
+import { leftoversReported } from "./agents/leftovers.ts";
 import { preemptionReported } from "./maintenance/drain.ts";
 import * as maintenance from "./maintenance/review.ts";
 import { InverseOffers } from "./state/inverse-offers.ts";
@@ -74,6 +75,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   agentForgot: updates.forgotten,
   agentOperationFinished: operations.finished,
   agentPong: agents.pong,
+  agentLeftovers: leftoversReported,
   agentPreemption: preemptionReported,
   agentNetworkClaim: network.claimed,
   agentEpochRefused: agents.epochRefused,
@@ -168,6 +170,7 @@ export class MasterMachine {
       agentWatch: new AgentWatch(),
       network: new NetworkRounds(),
       losses: [],
+      leftovers: new Map(),
       unaccounted: new UnaccountedTasks(),
       endingsTold: new ReportedEndings(),
       toResend: new Map(),

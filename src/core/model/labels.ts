@@ -15,6 +15,9 @@ export const EXIT_STATUS_LABEL = "mesarch.exit_status";
 /** On a last status, with any value: the task was killed because its host ran short of memory, and not at a limit of its own. */
 export const MEMORY_SHORTAGE_LABEL = "mesarch.memory_shortage";
 
+/** On a last status, with any value: the launch failed because a host path or the container runtime hung. */
+export const LAUNCH_HUNG_LABEL = "mesarch.launch_hung";
+
 /** A task label with TCP ports in the task's own network, separated by commas. It asks the agent for `LOOPBACK_ONLY_LABEL`. */
 export const PUBLISHED_PORTS_LABEL = "mesarch.published_ports";
 

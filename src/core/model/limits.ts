@@ -101,6 +101,10 @@ export const limits = Object.freeze({
   /** Tasks in one part of such a list; of those with their TaskInfo and FrameworkInfo one fits `messageWords` for sure. */
   heldPerPart: 1_000,
   heldInfosPerPart: 1,
+  /** In an agent's report of leftover tasks (8.20): earlier agents, and for each the tasks that are named and the ranges of ports. */
+  leftoverAgents: 8,
+  leftoverExamples: 5,
+  leftoverPortRanges: 1_000,
   /** One offer operation, by `operationBytes`: room for a few hundred resources. */
   operationBytes: 64 * 1024,
   /** An agent's reservations and volumes. They are part of its row, which each operation rewrites. */

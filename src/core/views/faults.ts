@@ -1,5 +1,5 @@
 /** The faults of agents and their hosts, for the status. The work and the result are bounded. */
-import type { DiskUse, Faults, ImpairedHost, LostHost, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
+import type { DiskUse, Faults, ImpairedHost, LeftoverHost, LostHost, Warning } from "../../wire/gen/mesarch/v1/overview.ts";
 import { fullnessOf } from "../model/disk-space.ts";
 import { hostName, hostStateOf } from "../model/problems/hosts.ts";
 import { drainStateOf } from "../registry/agent-maintenance.ts";
@@ -17,8 +17,9 @@ export function faultsOf(tables: Tables, live: LiveFacts | undefined, warnings: 
     .take(MAX_EXAMINED)
     .flatMap(([id, each]) => each.map((disk) => ({ ...disk, host: nameOf(tables, id) })));
   const unlistedDisks = Math.max(0, reports.size - MAX_EXAMINED);
+  const leftovers = live === undefined ? [] : leftoverHosts(tables, live);
   return withDisks(
-    { warnings, ...lostHosts(tables, live), impairedHosts: impairedHosts(tables, live), disks: [], unlistedDisks, stoppedMembers: [] },
+    { warnings, ...lostHosts(tables, live), impairedHosts: impairedHosts(tables, live), leftovers, disks: [], unlistedDisks, stoppedMembers: [] },
     [...disks],
   );
 }
@@ -54,6 +55,21 @@ function impairedHosts(tables: Tables, live: LiveFacts | undefined): ImpairedHos
   const examined = [...(live?.hosts.faults.entries().take(MAX_EXAMINED) ?? [])];
   const impaired = examined.filter(([id]) => !live!.hosts.silences.has(id) && live!.agents.confirmed.has(id));
   return impaired.slice(0, MAX_LISTED).map(([id, { cause }]) => ({ name: nameOf(tables, id), cause }));
+}
+
+/** An agent that is still connected looks after its tasks itself. Several agents of one host can report the same tasks. */
+function leftoverHosts(tables: Tables, live: LiveFacts): LeftoverHost[] {
+  const found = new Map<string, LeftoverHost>();
+  for (const [reporter, { groups }] of live.leftovers.entries().take(MAX_EXAMINED)) {
+    for (const { agentId, count, taskIds, monitorPids } of groups.filter((group) => !live.agents.confirmed.has(group.agentId))) {
+      const record = tables.agents.get(agentId);
+      // The task of an earlier release can name any agent, and must not make an operator give up another host.
+      const isOfHost = record !== undefined && nameOf(tables, agentId) === nameOf(tables, reporter);
+      const agentState = record?.standing?.$case === "goneAt" ? "gone" : isOfHost ? "registered" : "unknown";
+      found.set(agentId || reporter, { host: nameOf(tables, reporter), agentId, agentState, count, taskIds, monitorPids });
+    }
+  }
+  return [...found.values().take(MAX_LISTED)];
 }
 
 function nameOf(tables: Tables, id: string): string {

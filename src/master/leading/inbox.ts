@@ -24,6 +24,7 @@ const shares: { readonly [K in Input["kind"]]?: "calls" | "words" | "questions" 
   agentUpdate: "words",
   agentForgot: "words",
   agentPong: "words",
+  agentLeftovers: "words",
   agentPreemption: "words",
   agentNetworkClaim: "words",
   agentEpochRefused: "words",

@@ -5,7 +5,7 @@ import { HostHealth } from "../../../src/agent/health/host-health.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 /** A directory's state is "hung", "slow" or an error code. A slow device completes the writes of others. */
-function open(t, directories = []) {
+function open(t, directories = [], launchObstacle?: () => string | undefined) {
   const [clock, states, waiting, causes, stop] = [new ManualClock(), new Map(), [], [], new AbortController()];
   const probe = {
     workDirectory: "/work",
@@ -16,7 +16,7 @@ function open(t, directories = []) {
     },
     completedWrites: (directory) => (states.get(directory) === "slow" ? clock.now() : 0),
   };
-  const health = new HostHealth({ probe, clock, directories: () => directories, onChange: (fault) => causes.push(fault?.cause) });
+  const health = new HostHealth({ probe, clock, launchObstacle, directories: () => directories, onChange: (fault) => causes.push(fault?.cause) });
   const running = health.run(stop.signal);
   t.teardown(() => (stop.abort(), running));
   async function pass(seconds) {
@@ -113,4 +113,14 @@ test("8.17 after a hang, a task's failed checks do not count for as long again",
   t.is(await check(), "undone");
   await pass(2);
   t.is(await check(), "failed");
+});
+
+test("8.21 a host that cannot start tasks is reported, but not as one with a failed disk", async (t) => {
+  let obstacle = "its container runtime hangs";
+  const { health, pass } = open(t, [], () => obstacle);
+  await pass(3);
+  t.deepEqual(health.fault, { cause: obstacle, isDiskFailed: false });
+  obstacle = undefined;
+  await pass(3);
+  t.is(health.fault, undefined);
 });

@@ -1,4 +1,4 @@
-import { type ProcessFields, processTable } from "./process-table.ts";
+import { exists, type ProcessFields, processTable } from "./process-table.ts";
 import { SuspendedTime } from "./suspended-time.ts";
 
 export { TICKS_PER_SECOND } from "./process-table.ts";
@@ -40,6 +40,13 @@ export function isExiting(pid: number): boolean {
   return identityOf(pid, fields) === undefined || ((Number(fields.flags) & PF_EXITING) !== 0 && Number(fields.threads) <= 1);
 }
 
+const PF_FORKNOEXEC = 0x40;
+
+/** False from a process's fork until it executes a program. Unlike its name, the program cannot change that. True if it has ended. */
+export function hasExecuted(pid: number): boolean {
+  return (Number(processTable.fieldsOf(pid).flags ?? 0) & PF_FORKNOEXEC) === 0;
+}
+
 const suspended = new SuspendedTime();
 let ownStartMs: number | undefined;
 
@@ -51,6 +58,12 @@ export function startedAt({ startTime }: ProcessIdentity): number {
 
 export function isRunning(identity: ProcessIdentity): boolean {
   return identify(identity.pid)?.startTime === identity.startTime;
+}
+
+/** Like `isRunning`, for a caller that would take false as a task's end. An agent without descriptors can check only the pid (8.21). */
+export function mayBeRunning({ pid, startTime }: ProcessIdentity): boolean {
+  const fields = processTable.fieldsOf(pid);
+  return fields.isUnknown === true ? exists(pid) : identityOf(pid, fields)?.startTime === startTime;
 }
 
 /** Signals this very process; false, and nothing sent, if it is gone. Throws EPERM for someone else's process. */

@@ -15,6 +15,8 @@ export interface ProcessFields {
   readonly threads?: string | undefined;
   /** A token without spaces that distinguishes the process from others that had the same pid. */
   readonly startTime?: string | undefined;
+  /** The agent had no descriptor or memory to read them with, so the process may exist. */
+  readonly isUnknown?: true;
 }
 
 interface ProcessTable {
@@ -55,8 +57,8 @@ const processFiles: ProcessTable = {
     try {
       // Node reads UTF-8 in one native call, without a buffer of 64 KiB. The fields after the name are ASCII.
       return parseFields(readFileSync(`/proc/${pid}/stat`, "utf8"));
-    } catch {
-      return {};
+    } catch (error) {
+      return ["EMFILE", "ENFILE", "ENOMEM"].includes((error as NodeJS.ErrnoException).code ?? "") ? { isUnknown: true } : {};
     }
   },
   childrenOf(pid) {

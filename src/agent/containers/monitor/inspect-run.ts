@@ -1,7 +1,7 @@
 import { stat } from "node:fs/promises";
 import type { RunState } from "../../../core/interfaces/containers.ts";
 import { append, ledgerPath, readLedger, type Ledger } from "./ledger.ts";
-import { isRunning, startedAt } from "../host/process-identity.ts";
+import { mayBeRunning, startedAt } from "../host/process-identity.ts";
 
 export const KILLED_STATUS = 137;
 
@@ -23,7 +23,7 @@ export async function inspectRun(runDirectory: string, boot: string): Promise<Fi
     const monitor = ledger.start;
     if (monitor === undefined || monitor === "cancelled") return { state: { kind: "absent" }, ledger };
     if (monitor.boot !== boot) return { state: { kind: "lost" }, ledger };
-    if (isRunning(monitor)) return { state: monitoredState(ledger), ledger };
+    if (mayBeRunning(monitor)) return { state: monitoredState(ledger), ledger };
     const finding = await withoutMonitor(runDirectory);
     if (finding) return finding;
   }
@@ -64,6 +64,6 @@ async function withoutMonitor(runDirectory: string): Promise<Finding | undefined
   if (ledger.child === undefined) ledger = await append(runDirectory, "child void");
   const { child } = ledger;
   if (child === undefined || child === "void") return undefined;
-  const state: RunState = isRunning(child) ? { kind: "running", pid: child.pid, monitored: false, startedAt: startedAt(child) } : { kind: "lost" };
+  const state: RunState = mayBeRunning(child) ? { kind: "running", pid: child.pid, monitored: false, startedAt: startedAt(child) } : { kind: "lost" };
   return { state, ledger };
 }

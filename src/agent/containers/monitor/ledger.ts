@@ -15,6 +15,7 @@ import { readText, withLocalFile, writeOnce } from "./local-file.ts";
  *     exceeded disk <bytes> full       the same, because it kept writing to a nearly full disk
  *     exceeded memory <bytes>          the same, after the kernel has killed one of its processes for that
  *     short of memory                  the kill that follows is because its host is short of memory
+ *     stalled <seconds>                the kill that follows is because the runtime has not started the program
  *     survived oom <count>             OOM kills from before an upgrade, which do not count
  *     grace <seconds>                  for the kill that a shutdown of the host makes
  *     shutdown                         its host shuts down; counts unless a kill or the exit came first
@@ -38,6 +39,8 @@ export interface Ledger {
   /** In bytes; the kernel killed one of its processes for using more. */
   readonly memoryLimit?: number;
   readonly memoryShortage?: true;
+  /** How long the runtime had been starting the program when the agent gave up. */
+  readonly stalledSeconds?: number;
   readonly survivedOomKills?: number;
   readonly shutdownGraceSeconds?: number;
   readonly shutdown?: true;
@@ -61,6 +64,8 @@ export type AgentEntry =
   | `exceeded ${"disk" | "memory"} ${number}`
   | `exceeded disk ${number} full`
   | "short of memory"
+  | `stalled ${number}`
+  | "exit 137 1"
   | `survived oom ${number}`
   | `${"kill" | "grace"} ${string}`;
 
@@ -86,6 +91,7 @@ export function parseLedger(text: string): Ledger {
     else if (kind === "exceeded" && words[0] === "disk" && Number.isSafeInteger(Number(words[1]))) ledger.diskLimit = Number(words[1]);
     else if (/^exceeded memory \d+$/.test(line)) ledger.memoryLimit = Number(words[1]);
     else if (line === "short of memory") ledger.memoryShortage = true;
+    else if (/^stalled \d+$/.test(line)) ledger.stalledSeconds ??= Number(words[0]);
     else if (/^survived oom \d+$/.test(line)) ledger.survivedOomKills ??= Number(words[1]);
     else if (kind === "grace" && Number.isFinite(Number(words[0]))) ledger.shutdownGraceSeconds = Number(words[0]);
     else if (kind === "shutdown" && ledger.graceSeconds === undefined && ledger.exit === undefined) ledger.shutdown = true;

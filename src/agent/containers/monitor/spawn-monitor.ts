@@ -10,6 +10,7 @@ import { LOG_COPIER_ENVIRONMENT } from "../io/log-copier.ts";
 import type { RunFiles } from "../io/run-files.ts";
 import { append } from "./ledger.ts";
 import { monitorScriptPath } from "./monitor-script.ts";
+import { ORIGIN_VARIABLE } from "./run-origin.ts";
 import type { Spawner } from "./spawner.ts";
 
 export const MONITOR_ENVIRONMENT: NodeJS.ProcessEnv = { PATH: SYSTEM_PATH, ...(hasProcfs ? LOG_COPIER_ENVIRONMENT : PS_ENVIRONMENT) };
@@ -19,6 +20,8 @@ export interface MonitorSpec {
   readonly shell: string;
   readonly runDirectory: string;
   readonly sandbox: string;
+  /** See run-origin.ts. */
+  readonly origin?: string | undefined;
   readonly controlGroups: readonly string[];
   readonly account: Account | undefined;
   readonly noNewPrivileges?: boolean;
@@ -42,7 +45,7 @@ export async function spawnMonitor(spec: MonitorSpec, spawner: Pick<Spawner, "sp
   ];
   const groupsOrBootId = hasProcfs ? spec.controlGroups.join(" ") : bootId();
   const argv = [spec.shell, monitorScriptPath(spec.runDirectory), spec.runDirectory, groupsOrBootId, ...args];
-  const request = { argv, cwd: spec.sandbox, groups: spec.ownGroups ?? [], stdout, stderr };
+  const request = { argv, cwd: spec.sandbox, groups: spec.ownGroups ?? [], origin: spec.origin, stdout, stderr };
   // A run with input has pipes, which the spawner cannot pass on.
   const result = hasProcfs && input === undefined ? await spawner.spawn(request, onExit) : "failed";
   if (result === "started") return;
@@ -67,7 +70,7 @@ async function spawnDirectly(spec: MonitorSpec, argv: readonly string[], onExit:
     argv0: "sh",
     cwd: spec.sandbox,
     detached: true,
-    env: MONITOR_ENVIRONMENT,
+    env: { ...MONITOR_ENVIRONMENT, [ORIGIN_VARIABLE]: spec.origin },
     // The monitor uses descriptor 3 itself: see INPUT.
     stdio: ["ignore", stdout, stderr, ...(input === undefined ? [] : (["ignore", input] as const))],
   });

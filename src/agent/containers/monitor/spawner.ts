@@ -12,6 +12,7 @@ import { createInterface } from "node:readline";
 import { type Clock, backgroundClock } from "../../../util/async/clock.ts";
 import { exists, processTable } from "../host/process-table.ts";
 import { quote } from "./launch-script.ts";
+import { ORIGIN_VARIABLE } from "./run-origin.ts";
 
 export interface SpawnRequest {
   readonly argv: readonly string[];
@@ -19,6 +20,8 @@ export interface SpawnRequest {
   readonly cwd: string;
   /** The control groups that the process joins. */
   readonly groups: readonly string[];
+  /** The value of `ORIGIN_VARIABLE`. */
+  readonly origin?: string | undefined;
   /** Descriptors of regular files, to which the process appends. They must stay open until `spawn` resolves. */
   readonly stdout: number;
   readonly stderr: number;
@@ -34,7 +37,8 @@ export type SpawnResult = "started" | "failed" | "unknown";
 const FUNCTIONS = `
 become() {
   for group in $2; do echo 0 > "$group/cgroup.procs" || exit; done
-  shift 4
+  [ -z "$5" ] || export ${ORIGIN_VARIABLE}="$5"
+  shift 5
   exec setsid "$@" < /dev/null 3<&-
 }
 start() {
@@ -75,8 +79,8 @@ export class Spawner implements Disposable {
   }
 
   /** Starts a process in a session of its own. Rejects with `invalid` for a NUL byte. */
-  async spawn({ argv, cwd, groups, stdout, stderr }: SpawnRequest, onExit: () => void): Promise<SpawnResult> {
-    const command = ["start", ...[cwd, groups.join(" ")].map(quote), stdout, stderr, ...argv.map(quote)].join(" ");
+  async spawn({ argv, cwd, groups, origin = "", stdout, stderr }: SpawnRequest, onExit: () => void): Promise<SpawnResult> {
+    const command = ["start", ...[cwd, groups.join(" ")].map(quote), stdout, stderr, ...[origin, ...argv].map(quote)].join(" ");
     const shell = this.#currentShell();
     if (shell === undefined) return "failed";
     const response = await shell.run(command);

@@ -10,12 +10,12 @@ import { ledgerPath } from "../monitor/ledger.ts";
 
 const POLL_MS = 10;
 
-/** Resolves when the runtime has written `stateFile`, or when the run has ended without it. Rejects with `timed_out` or a system error. */
-export async function waitForStateFile(runDirectory: string, stateFile: string, clock: Clock = systemClock): Promise<void> {
+/** Resolves when the runtime has written `stateFile`, or when the run has ended without it. Rejects with `timed_out`, the signal's reason or a system error. */
+export async function waitForStateFile(runDirectory: string, stateFile: string, clock: Clock = systemClock, signal?: AbortSignal): Promise<void> {
   using deadline = withDeadline(undefined, TOOL_TIMEOUT_MS, clock);
   while (!existsSync(stateFile) && (await mayStillRun(runDirectory))) {
     if (deadline.signal.aborted) throw new MesarchError("timed_out", `the container was not created within ${TOOL_TIMEOUT_MS / 1000} s`);
-    await delay(POLL_MS, undefined, clock);
+    await delay(POLL_MS, signal, clock);
   }
 }
 

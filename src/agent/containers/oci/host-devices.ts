@@ -7,6 +7,7 @@ import { fileTrouble } from "../../../util/base/file-errors.ts";
 import type { DeviceMapping } from "../../../core/model/docker-mounts.ts";
 import type { RunContainer } from "../../../core/interfaces/run-container.ts";
 import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
+import { onHostPath } from "../../util/host-paths.ts";
 import type { Device } from "../host/gpus.ts";
 import type { ContainerUser } from "./configuration.ts";
 import { openHostPath } from "./volume-sources.ts";
@@ -50,7 +51,7 @@ export async function findDeviceNodes(container: RunContainer, requester: Device
   const nodes = new Map(all.filter((node) => !isWithheld(node)).map((node) => [node.path, node]));
   const budget = { entries: MAX_ENTRIES };
   for (const mapping of devices) {
-    const found = await nodesAt(mapping, requester, budget);
+    const found = await onHostPath(mapping.source, () => nodesAt(mapping, requester, budget));
     if (found.length === 0) throw new MesarchError("invalid", `${JSON.stringify(mapping.source)} is not a device, and contains none`);
     if (found.some(isWithheld)) throw notAllocated(mapping.source);
     for (const node of found) nodes.set(node.path, node);

@@ -32,6 +32,12 @@ export async function findLaunchFailure(runDirectory: string, status: number): P
   return parseExecFailure(line, program, status);
 }
 
+/** For a runtime that the agent has killed, because it made no progress. */
+export function stalledLaunch(seconds: number): LaunchFailure {
+  const remedy = "Check the disks and network shares of its volumes, and whether runc works on this host";
+  return { status: 125, cause: `the container runtime hung, and had not started the program after ${seconds} s. ${remedy}` };
+}
+
 /** For a monitor that ended before it took the start mark. It shares the task's error log. Never rejects. */
 export async function findMonitorFailure(runDirectory: string): Promise<string> {
   const line = await lastLine(join(runDirectory, "sandbox"), "stderr").catch(() => "");

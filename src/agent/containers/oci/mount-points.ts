@@ -7,6 +7,7 @@ import { realpath } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
+import { onHostPath } from "../../util/host-paths.ts";
 import { walkPath } from "../../util/path-walk.ts";
 import { pathComponents } from "../../../core/model/privileges.ts";
 import type { RunVolume } from "../../../core/interfaces/run-container.ts";
@@ -32,7 +33,9 @@ export async function protectMountPoints(given: readonly RunVolume[], sandbox: s
   const inSandbox: string[] = [];
   for (const volume of given) {
     const isOnHost = volume.target.startsWith("/");
-    const target = isOnHost ? await hostMountPoint(volume.target, user) : join(home, ...pathComponents(volume.target));
+    const target = isOnHost
+      ? await onHostPath(volume.target, () => hostMountPoint(volume.target, user))
+      : join(home, ...pathComponents(volume.target));
     volumes.push({ ...volume, target });
     if (!isOnHost) inSandbox.push(target);
   }

@@ -5,6 +5,7 @@ import { MesarchError } from "../../../util/base/errors.ts";
 import { fileTrouble } from "../../../util/base/file-errors.ts";
 import { splitAssignment } from "../../../core/model/docker-values.ts";
 import { O_PATH, descriptorPath } from "../../../util/files/open-path.ts";
+import { onHostPath } from "../../util/host-paths.ts";
 import { ACCESS, requireAccess, walkPath } from "../../util/path-walk.ts";
 import { pathComponents } from "../../../core/model/privileges.ts";
 import type { RunSpec } from "../../../core/interfaces/containers.ts";
@@ -22,7 +23,7 @@ export async function withEnvironmentFiles(spec: RunSpec, user: ContainerUser): 
   const [variables, fixed] = [new Map(Object.entries(spec.environment)), new Set(taskVariables)];
   let bytesLeft = MAX_BYTES;
   for (const path of environmentFiles) {
-    const content = await readParameterFile("env-file", path, spec, user, bytesLeft);
+    const content = await onHostPath(path, () => readParameterFile("env-file", path, spec, user, bytesLeft));
     bytesLeft -= content.length;
     for (const [at, line] of new TextDecoder().decode(content).split(/\r?\n/).entries()) {
       const [name, value] = splitAssignment(line.trimStart());
@@ -40,7 +41,8 @@ export async function withEnvironmentFiles(spec: RunSpec, user: ContainerUser): 
 export async function readOwnSeccompProfile(spec: RunSpec, user: ContainerUser): Promise<SeccompProfile | undefined> {
   const path = spec.container!.seccompProfile;
   if (path === undefined) return undefined;
-  const profile = parseSeccompProfile((await readParameterFile("seccomp profile", path, spec, user, MAX_BYTES)).toString("utf8"));
+  const content = await onHostPath(path, () => readParameterFile("seccomp profile", path, spec, user, MAX_BYTES));
+  const profile = parseSeccompProfile(content.toString("utf8"));
   if (profile.ok) return profile.value;
   throw new MesarchError("invalid", `seccomp profile ${JSON.stringify(path)}: ${profile.error}`);
 }

@@ -1,9 +1,11 @@
 /** Makes the mounts below a read-only volume read-only too, on kernels that cannot do it in one step. */
-import { existsSync } from "node:fs";
-import { readFile, realpath } from "node:fs/promises";
+import { realpath } from "node:fs/promises";
 import { release } from "node:os";
 import { join, relative } from "node:path";
+import { readMountPoints } from "../../../util/files/mount-points.ts";
 import type { RunVolume } from "../../../core/interfaces/run-container.ts";
+import { checkHostPaths, onHostPath } from "../../util/host-paths.ts";
+import { isPresent } from "../../util/is-present.ts";
 
 /** Compares the running kernel with a version such as "5.12". */
 export function isKernelAtLeast(version: string, running: string = release()): boolean {
@@ -22,23 +24,20 @@ export function hasRecursiveReadOnly(): boolean {
 /** Adds a read-only volume for each mount of the host that is below the source of a read-only volume. */
 export async function withReadOnlySubmounts(volumes: readonly RunVolume[]): Promise<RunVolume[]> {
   const readOnly = volumes.filter(({ isReadOnly }) => isReadOnly);
-  const points = readOnly.length === 0 ? [] : await mountPoints();
+  const points = readOnly.length === 0 ? [] : await readMountPoints();
   const targets = new Set(volumes.map(({ target }) => join(target, "/")));
   const added: RunVolume[] = [];
   for (const volume of readOnly) {
-    const source = await realpath(volume.source).catch(() => volume.source);
-    for (const point of points.filter((each) => each !== source && each.startsWith(join(source, "/")))) {
+    const source = await onHostPath(volume.source, () => realpath(volume.source).catch(() => volume.source));
+    const below = points.filter((each) => each !== source && each.startsWith(join(source, "/")));
+    await checkHostPaths(below);
+    for (const point of below) {
       const steps = relative(source, point).split("/");
       const isCovered = steps.some((_, at) => targets.has(join(volume.target, ...steps.slice(0, at + 1), "/")));
       // A mount point that another mount hides is still listed.
-      if (!isCovered && existsSync(point)) added.push({ ...volume, source: point, target: join(volume.target, ...steps) });
+      if (isCovered || !(await onHostPath(point, () => isPresent(point)))) continue;
+      added.push({ ...volume, source: point, target: join(volume.target, ...steps) });
     }
   }
   return [...volumes, ...added];
-}
-
-async function mountPoints(): Promise<string[]> {
-  const lines = (await readFile("/proc/self/mountinfo", "utf8")).trimEnd().split("\n");
-  const unescape = (field: string): string => field.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
-  return [...new Set(lines.map((line) => unescape(line.split(" ")[4] ?? "")))];
 }

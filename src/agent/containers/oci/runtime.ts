@@ -11,7 +11,7 @@ import { makeDirectory } from "../../../util/files/make-directory.ts";
 import { replaceFile } from "../../../util/files/replace-file.ts";
 import { withInheritedTelemetry } from "../../../core/model/inherited-telemetry.ts";
 import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
-import { runProgram, TOOL_TIMEOUT_MS } from "../../../util/programs/run-program.ts";
+import { ProgramError, runProgram, TOOL_TIMEOUT_MS } from "../../../util/programs/run-program.ts";
 import type { RunCommand, RunSpec, WindowSize } from "../../../core/interfaces/containers.ts";
 import type { RunContainer } from "../../../core/interfaces/run-container.ts";
 import { CapabilityInfo_Capability as Capability } from "../../../wire/gen/mesos/v1/mesos.ts";
@@ -89,14 +89,16 @@ export interface ExecSpec extends Pick<RunSpec, "command" | "environment" | "ter
 /** The descriptor from which the runtime reads the process specification. */
 const PROCESS_FD = 9;
 
-/** Prints the path of runc, if it has the options used here. They exist since runc 1.1. */
-const PROBE = [
+/** Prints the path of runc. */
+const FIND = [
   "runc=$(PATH=$PATH:$1 && command -v runc) && case $runc in /*) ;; *) false ;; esac",
-  '"$runc" run --help | grep -q -e --keep',
-  '"$runc" exec --help | grep -q -e --cgroup',
   "unshare --mount --propagation slave true",
   'printf %s "$runc"',
 ].join(" && ");
+/** Succeeds if the runc in $1 has the options used here. They exist since runc 1.1. */
+const HAS_OPTIONS = '"$1" run --help | grep -q -e --keep && "$1" exec --help | grep -q -e --cgroup';
+/** A runc that hangs must not delay the agent's start for long. It counts as usable, so that containers work once it recovers. */
+const OPTIONS_TIMEOUT_MS = 5_000;
 
 /** The protocol's enum lists the kernel's capabilities in the kernel's order, starting at this value. */
 const FIRST_CAPABILITY = Capability.CHOWN;
@@ -132,7 +134,10 @@ export class ContainerRuntime {
   /** Searches the system directories for runc, then the agent's PATH. If runc does not work, calls `onProblem` and returns undefined. */
   static async open(options: ContainerRuntimeOptions, onProblem: (problem: unknown) => void = () => {}): Promise<ContainerRuntime | undefined> {
     try {
-      const { stdout } = await runProgram("/bin/sh", ["-c", PROBE, "sh", process.env["PATH"] ?? SYSTEM_PATH], { timeoutMs: TOOL_TIMEOUT_MS });
+      const { stdout } = await runProgram("/bin/sh", ["-c", FIND, "sh", process.env["PATH"] ?? SYSTEM_PATH], { timeoutMs: TOOL_TIMEOUT_MS });
+      await runProgram("/bin/sh", ["-c", HAS_OPTIONS, "sh", stdout], { timeoutMs: OPTIONS_TIMEOUT_MS }).catch((error: unknown) => {
+        if (!(error instanceof ProgramError) || error.failure !== "timeout") throw error;
+      });
       return new ContainerRuntime(options, stdout);
     } catch (cause) {
       onProblem(new Error("runc 1.1 or later is not installed, or unshare cannot create a mount namespace", { cause }));
@@ -232,10 +237,10 @@ export class ContainerRuntime {
    * Waits until the runtime has created the container and set its limits, which happens after the run becomes visible, or until the run
    * has ended. Returns the bundle directory, or undefined if the run is not a container. Rejects with `timed_out` or a system error.
    */
-  async waitUntilCreated(runId: string): Promise<string | undefined> {
+  async waitUntilCreated(runId: string, signal?: AbortSignal): Promise<string | undefined> {
     const bundle = this.#options.runs.map((directory) => join(directory, runId, BUNDLE)).find(existsSync);
     if (bundle === undefined) return undefined;
-    await waitForStateFile(dirname(bundle), join(bundle, STATE, runId, "state.json"));
+    await waitForStateFile(dirname(bundle), join(bundle, STATE, runId, "state.json"), undefined, signal);
     return bundle;
   }
 

@@ -4,6 +4,7 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { fileTrouble } from "../../../util/base/file-errors.ts";
 import { descriptorPath } from "../../../util/files/open-path.ts";
+import { onHostPath } from "../../util/host-paths.ts";
 import { ACCESS, mayAccess, walkPath } from "../../util/path-walk.ts";
 import { coveringHostPath, pathComponents } from "../../../core/model/privileges.ts";
 import type { RunVolume } from "../../../core/interfaces/run-container.ts";
@@ -33,14 +34,16 @@ export async function stageVolume(
   staging: string,
 ): Promise<string[]> {
   const { source, within = sandbox } = volume;
-  await using found = source.startsWith("/") ? await openHostPath(volume, user, grant!) : await openInSandbox(within, source, user);
-  const stats = await found.stat({ bigint: true });
+  const { stats, real } = await onHostPath(source, async () => {
+    await using found = source.startsWith("/") ? await openHostPath(volume, user, grant!) : await openInSandbox(within, source, user);
+    const stats = await found.stat({ bigint: true });
+    return { stats, real: await realpath(descriptorPath(found, source)).catch((error: unknown) => rejectVolume(source, error)) };
+  });
   await mkdir(stats.isDirectory() ? staging : dirname(staging), { recursive: true, mode: 0o700 });
   if (!stats.isDirectory()) await writeFile(staging, "");
   // Another guest may give a shared directory a new owner meanwhile.
   const [format, identity] =
     volume.isShared === true ? ["%d:%i", `${stats.dev}:${stats.ino}`] : ["%d:%i:%u", `${stats.dev}:${stats.ino}:${stats.uid}`];
-  const real = await realpath(descriptorPath(found, source)).catch((error: unknown) => rejectVolume(source, error));
   return [
     `mount --rbind ${quote(real)} ${quote(staging)}`,
     orFail(`[ "$(stat -c ${format} ${quote(staging)})" = ${identity} ]`, `volume ${source} was replaced while the task was starting`),
@@ -56,6 +59,10 @@ export async function checkPathInVolume(path: string, volumes: readonly RunVolum
   const volume = enclosing.toSorted((a, b) => a.target.length - b.target.length).at(-1);
   if (volume?.source.startsWith("/") !== true || path === volume.target) return;
   const source = join(volume.source, relative(volume.target, path));
+  await onHostPath(volume.source, () => checkHostPathInVolume(source, volume, user, grant));
+}
+
+async function checkHostPathInVolume(source: string, volume: RunVolume, user: ContainerUser, grant: RunGrant): Promise<void> {
   await using parent = await openHostPath({ ...volume, source: dirname(source), isMade: !volume.isReadOnly }, user, grant);
   try {
     await (await walkPath(descriptorPath(parent, source), [basename(source)], { as: user })).close();
@@ -70,7 +77,7 @@ export function orFail(test: string, message: string): string {
   return `{ ${test} || { printf '%s\\n' ${quote(message)} >&2; false; }; }`;
 }
 
-/** The operator vouches for the path up to the granted directory. Below it, the rights of the task's user apply. */
+/** The operator vouches for the path up to the granted directory. Below it, the rights of the task's user apply. Call it inside `onHostPath`. */
 export async function openHostPath({ source: path, isReadOnly, isMade }: RunVolume, user: ContainerUser, grant: RunGrant): Promise<FileHandle> {
   const granted = coveringHostPath(grant, { kind: "hostPath", path, isReadOnly })!.path;
   try {

@@ -1,11 +1,12 @@
 /** Prepares the volumes of a container. Otherwise the runtime would create any missing paths as root. */
-import { existsSync } from "node:fs";
 import { chmod, chown, lstat } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { fileTrouble } from "../../../util/base/file-errors.ts";
 import { makeDirectory } from "../../../util/files/make-directory.ts";
 import { replaceFile } from "../../../util/files/replace-file.ts";
+import { onHostPath } from "../../util/host-paths.ts";
+import { isPresent } from "../../util/is-present.ts";
 import { pathComponents } from "../../../core/model/privileges.ts";
 import type { RunContainer, RunVolume } from "../../../core/interfaces/run-container.ts";
 import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
@@ -25,7 +26,7 @@ export async function prepareVolumes(container: RunContainer, sandbox: string, u
       const { source, within = sandbox, isMade } = volume;
       if (volume.isShared === true) return volume;
       if (!source.startsWith("/")) return { ...volume, source: await makeWithin(within, source, user) };
-      if (isMade === true && !existsSync(source)) await makeDirectory(source, 0o755).catch((cause: unknown) => refuse(source, cause));
+      if (isMade === true) await onHostPath(source, () => makeOnHost(source));
       return volume;
     }),
   );
@@ -139,6 +140,10 @@ export async function prepareSecretVolumes(
   };
 }
 
+async function makeOnHost(source: string): Promise<void> {
+  if (!(await isPresent(source))) await makeDirectory(source, 0o755).catch((cause: unknown) => refuse(source, cause));
+}
+
 /** Throws `refused`, because a path that a task requests and that cannot be created does not indicate an unhealthy host. */
 function refuse(source: string, cause: unknown): never {
   throw new MesarchError("refused", `volume ${JSON.stringify(source)} cannot be created on the host: ${fileTrouble(cause)}`, { cause });
@@ -147,7 +152,7 @@ function refuse(source: string, cause: unknown): never {
 /** Checks a mount point of a container that uses the host's root. A path created there would persist and affect other processes. */
 async function checkTarget(target: string, sandbox: string, user: ContainerUser): Promise<void> {
   const isOnHost = target.startsWith("/");
-  if (isOnHost && existsSync(target)) return;
+  if (isOnHost && (await onHostPath(target, () => isPresent(target)))) return;
   if (isOnHost) {
     throw new MesarchError(
       "invalid",

@@ -1,6 +1,6 @@
 /** The steps that prepare a run. Whatever they create is released with the run, whether or not it starts. */
 import type { Input } from "../../../core/agent/input.ts";
-import type { RunSpec } from "../../../core/interfaces/containers.ts";
+import type { Containers, RunSpec } from "../../../core/interfaces/containers.ts";
 import type { Fetcher } from "../../../core/interfaces/fetcher.ts";
 import type { TaskVolumes } from "../../../core/interfaces/task-volumes.ts";
 import { FACT_LIMITS } from "../../../core/model/image-facts.ts";
@@ -13,6 +13,7 @@ import { imageOf } from "../run-container.ts";
 import type { Preparation, PreparationStep } from "./pipeline.ts";
 
 export interface StepDependencies {
+  readonly containers?: Pick<Containers, "checkHostPaths">;
   readonly fetcher: Fetcher;
   readonly provisioner: Provisioner;
   readonly deliver: (input: Input) => void;
@@ -29,7 +30,7 @@ export interface StepDependencies {
 }
 
 export function preparationSteps(dependencies: StepDependencies): readonly PreparationStep[] {
-  const { fetcher, provisioner, deliver, limitDisk, protectPorts, isolateUser, volumes, prepareCopies } = dependencies;
+  const { containers, fetcher, provisioner, deliver, limitDisk, protectPorts, isolateUser, volumes, prepareCopies } = dependencies;
   const forContainers = (run: PreparationStep["run"]): PreparationStep => ({
     run: (preparation, signal) => (provisioner.isNeededFor(preparation.containerRequest) ? run(preparation, signal) : preparation),
     failure: (runId, reason) => ({ kind: "provisionFailed", runId, reason }),
@@ -52,7 +53,16 @@ export function preparationSteps(dependencies: StepDependencies): readonly Prepa
     identifyUser(isolateUser, ({ networks }) => networks === undefined),
     ...(prepareCopies === undefined ? [] : [prepareSet(prepareCopies)]),
     ...(volumes === undefined ? [] : [provideVolumes(volumes, provisioner, deliver)]),
+    tryHostPaths(containers),
   ];
+}
+
+/** Comes last, so that a share has little time to fail before the agent uses it. */
+function tryHostPaths(containers: StepDependencies["containers"]): PreparationStep {
+  return {
+    run: (preparation, signal) => containers?.checkHostPaths?.(preparation.spec, signal)?.then(() => preparation) ?? preparation,
+    failure: (runId, reason, code) => ({ kind: "provisionFailed", runId, reason, isHung: code === "refused" }),
+  };
 }
 
 /** A task that requires volumes is refused before its program can write anything that would be lost. */

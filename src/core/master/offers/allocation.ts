@@ -6,7 +6,8 @@
 import { resourcesOf } from "../../registry/tables/tasks.ts";
 import { assert } from "../../../util/base/assert.ts";
 import { UNRESERVED } from "../../model/resources/resource-entries.ts";
-import type { Resources } from "../../model/resources/resources.ts";
+import { coalesce, differenceOf, rangesMeet } from "../../model/resources/ranges.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import type { FrameworkRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { isOfferable } from "../../registry/agent-maintenance.ts";
 import { totalOf } from "../../registry/agent-total.ts";
@@ -98,6 +99,14 @@ export function agentConfirmed(state: MasterState, tx: Tx, agentId: string): voi
   request(state, tx.now);
 }
 
+/** After its confirmation, an agent's leftover tasks only become fewer. So no offer has to be rescinded. */
+export function leftoversChanged(state: MasterState, agentId: string, now: number): void {
+  const withheld = state.leftovers.get(agentId)?.ports;
+  if (withheld?.isEmpty === false) state.allocator.release(STRANGER, UNRESERVED, agentId, withheld);
+  withholdLeftoverPorts(state, agentId);
+  request(state, now);
+}
+
 /** Counts everything anew, without offers: steps were undone (3.5), so what was charged may never have happened. */
 export function recount(state: MasterState, tx: Tx): void {
   offers.rescindAll(state, tx);
@@ -109,6 +118,7 @@ export function recount(state: MasterState, tx: Tx): void {
 /** An agent's stream broke, or it is away for good: nothing of it can be offered. Rescind its offers first. */
 export function agentAway(state: MasterState, agentId: string): void {
   state.allocator.removeAgent(agentId);
+  state.leftovers.delete(agentId);
 }
 
 /** An agent is to get offers, or none. A silent or faulty host gets none in either case (5.8, 5.9). */
@@ -148,5 +158,20 @@ function charge(state: MasterState, agentId: string): void {
   for (const resources of unaccounted.on(agentId)) {
     allocator.charge(STRANGER, UNRESERVED, agentId, resources);
   }
+  withholdLeftoverPorts(state, agentId);
   holds.apply(state, agentId);
+}
+
+/** The tasks that an earlier agent has left on the host still have their ports (8.20). */
+function withholdLeftoverPorts(state: MasterState, agentId: string): void {
+  const groups = confirmedStream(state, agentId)?.leftovers ?? [];
+  if (groups.length === 0) return void state.leftovers.delete(agentId);
+  const taken = coalesce(groups.flatMap((group) => group.ports));
+  const entries = state.allocator.available(agentId).entries.flatMap((entry) => {
+    if (entry.kind !== "ranges" || entry.name !== "ports" || !rangesMeet(entry.value, taken)) return [];
+    return { ...entry, value: differenceOf(entry.value, differenceOf(entry.value, taken)) };
+  });
+  const ports = Resources.of(entries);
+  if (!ports.isEmpty) state.allocator.charge(STRANGER, UNRESERVED, agentId, ports);
+  state.leftovers.set(agentId, { groups, ports });
 }

@@ -2,7 +2,7 @@
 import type { Caller } from "../../model/caller.ts";
 import type { DiskSpace } from "../../model/disk-space.ts";
 import type { RecentFrameworks } from "../../model/recent-frameworks.ts";
-import type { Greeting, HostFault, Report } from "../../../wire/gen/mesarch/v1/agents.ts";
+import type { Greeting, HostFault, LeftoverTasks, Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { SessionId } from "../step/input.ts";
 import type { NetworkSession } from "./network.ts";
 
@@ -54,6 +54,8 @@ export interface AgentStream {
   readonly backlog: Set<string>;
   /** Its tasks may be adopted: the registry is new to this agent, or of a younger generation (9.3). */
   adopting: boolean;
+  /** Its latest report of the tasks of earlier agents (8.20). */
+  leftovers?: readonly LeftoverTasks[];
   network?: NetworkSession | undefined;
   /** While another stream is asked whether it lives. */
   readonly contest: Contest | undefined;

@@ -28,6 +28,7 @@ import type { Newcomers } from "./newcomers.ts";
 import type { Pings } from "./pings.ts";
 import type { Subscriptions } from "./subscriptions.ts";
 import type { Tallies } from "./tallies.ts";
+import type { LeftoverTasks } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { UnaccountedTasks } from "./unaccounted-tasks.ts";
 import type { Compatibility, Leadership, MasterSettings } from "../step/settings.ts";
 import type { Hosts } from "./hosts.ts";
@@ -139,6 +140,8 @@ export interface MasterState {
   readonly network: NetworkRounds;
   /** Listening times at which agents were declared unreachable in the last minute, oldest first (5.5). */
   losses: readonly number[];
+  /** The confirmed agents whose hosts have tasks of earlier agents, with the ports that are not offered for that reason (8.20). */
+  readonly leftovers: Map<string, { readonly groups: readonly LeftoverTasks[]; readonly ports: Resources }>;
   readonly unaccounted: UnaccountedTasks;
   readonly endingsTold: ReportedEndings;
   /** Agents still to be asked for updates again, by framework. */

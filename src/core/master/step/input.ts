@@ -4,7 +4,7 @@
  */
 import type { DiskSpace } from "../../model/disk-space.ts";
 import type { AssertAssignable, WithoutFunctions } from "../../../util/base/plain-data.ts";
-import type { Greeting, HostFault, Report, TaskUpdate } from "../../../wire/gen/mesarch/v1/agents.ts";
+import type { Greeting, HostFault, LeftoverTasks, Report, TaskUpdate } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { PlainCaller } from "../../model/caller.ts";
 import type { OperatorRequest } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { BatchMark, CallSpan, LeaderRecord, TaskRecord, TraceBaggage } from "../../../wire/gen/mesarch/v1/registry.ts";
@@ -87,6 +87,7 @@ export type Input =
   | { readonly kind: "agentForgot"; readonly session: SessionId; readonly launchIds: readonly string[] }
   | { readonly kind: "agentOperationFinished"; readonly session: SessionId; readonly uuid: string; readonly warning: string }
   | { readonly kind: "agentNetworkClaim"; readonly session: SessionId; readonly claim: NetworkClaim }
+  | { readonly kind: "agentLeftovers"; readonly session: SessionId; readonly groups: readonly LeftoverTasks[] }
   /** `deadlineMs` is undefined if the agent's host has no preemption notice (17.7). */
   | { readonly kind: "agentPreemption"; readonly session: SessionId; readonly deadlineMs: number | undefined }
   | {

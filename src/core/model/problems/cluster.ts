@@ -5,6 +5,7 @@ import type { DiskUse, EtcdMember, FailedDisk, Warning } from "../../../wire/gen
 import { describeDisk, isFull } from "../disk-space.ts";
 import { hostOf } from "../host-port.ts";
 import { failedDiskProblem, hostProblem, impairedHostProblem, otherHostsProblem } from "./hosts.ts";
+import { leftoverProblem } from "./leftovers.ts";
 import { byImportance, command, type Problem } from "./problem.ts";
 import { telemetryProblem } from "./telemetry.ts";
 
@@ -72,6 +73,7 @@ export function measuredProblems(status: StatusFacts): Problem[] {
     ...members.map((member) => memberProblem(member, missing?.isComplete === true)),
     ...(faults.warnings.some(({ kind }) => kind === "storeFull") ? [] : quotaProblem(status)),
     ...(faults.masterDisks?.disks ?? []).map(masterDiskProblem),
+    ...(faults.leftovers ?? []).map(leftoverProblem),
     ...faults.disks.map(diskProblem),
     ...(faults.unlistedDisks > 0 ? [otherDisksProblem(faults.unlistedDisks)] : []),
   ];

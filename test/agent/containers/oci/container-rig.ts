@@ -7,7 +7,7 @@ import { copyFile, mkdir, rmdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ControlGroups } from "../../../../src/agent/containers/cgroups/control-groups.ts";
 import { ContainerRuntime } from "../../../../src/agent/containers/oci/runtime.ts";
-import type { ProcessContainers } from "../../../../src/agent/containers/process-containers.ts";
+import type { ProcessContainers, ProcessContainersOptions } from "../../../../src/agent/containers/process-containers.ts";
 import type { RunCommand, RunSpec, RunState } from "../../../../src/core/interfaces/containers.ts";
 import type { RunContainer } from "../../../../src/core/interfaces/run-container.ts";
 import { missingProgram, Runc } from "../../../support/host-programs.ts";
@@ -16,7 +16,7 @@ import { ProcessHost } from "../process-host.ts";
 import { missingUnless } from "../../../support/prerequisites.ts";
 
 const groupName = `mesarch-test-${randomBytes(4).toString("hex")}`;
-const controlGroups = await ControlGroups.open(groupName);
+export const controlGroups = await ControlGroups.open(groupName);
 
 export const Containers = {
   missing: Runc.missing ?? missingUnless(controlGroups !== undefined, "writable control groups") ?? missingProgram("busybox"),
@@ -44,9 +44,9 @@ export class ContainerRig {
     this.runs = new ObservedRuns(containers);
   }
 
-  static async open(t: ExecutionContext): Promise<ContainerRig> {
+  static async open(t: ExecutionContext, options: Partial<ProcessContainersOptions> = {}): Promise<ContainerRig> {
     const directories: string[] = [];
-    const host = await ProcessHost.make({ controlGroups, runtime: await ContainerRuntime.open({ runs: directories, hidden: [] }) });
+    const host = await ProcessHost.make({ ...options, controlGroups, runtime: await ContainerRuntime.open({ runs: directories, hidden: [] }) });
     directories.push(host.runs);
     const rig = new ContainerRig(host, await host.open());
     t.teardown(async () => {

@@ -1,5 +1,5 @@
 /** Suggests what to change in a definition whose instance has failed. */
-import { labelOf, MEMORY_SHORTAGE_LABEL } from "../../../../core/model/labels.ts";
+import { labelOf, LAUNCH_HUNG_LABEL, MEMORY_SHORTAGE_LABEL } from "../../../../core/model/labels.ts";
 import { exitStatus, MesarchError, TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../../../sdk/index.ts";
 import type { App } from "../../definitions/app.ts";
 
@@ -18,6 +18,7 @@ export function failureRemedy(app: App, status: TaskStatus | undefined, error: u
   if (status.state === TaskState.TASK_FINISHED) {
     return "A service must keep running: start the program in the foreground. For a command that ends, use mesarch cron or mesarch run.";
   }
+  if (labelOf(status, LAUNCH_HUNG_LABEL) !== undefined) return "Repair that on its host: see docs/recover/failed-disks.md. The instance is retried.";
   if (status.state === TaskState.TASK_FAILED && status.reason === Reason.REASON_CONTAINER_LAUNCH_FAILED) return launchRemedy(app, status);
   if (status.state === TaskState.TASK_ERROR && status.reason !== Reason.REASON_TASK_UNAUTHORIZED)
     return "Correct the definition or the host, and apply it again.";

@@ -54,6 +54,9 @@ export interface AgentMessage {
     | { $case: "operationFinished"; value: OperationFinished }
     | { $case: "preemption"; value: Preemption }
     | { $case: "networkClaim"; value: NetworkClaim }
+    | //
+    /** Older masters ignore it. */
+    { $case: "leftovers"; value: Leftovers }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -237,6 +240,30 @@ export interface Preemption {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** The tasks that earlier agents have left on this host (8.20). While there are some, it precedes each report and follows each pong. */
+export interface Leftovers {
+  groups: LeftoverTasks[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface LeftoverTasks {
+  /** The agent that started them. Empty if it is unknown. */
+  agentId: string;
+  count: number;
+  /** These two are of the first few. */
+  taskIds: string[];
+  monitorPids: number[];
+  /** The first and the last port of each range. */
+  ports: number[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** These agents are gone, so their tasks must end. */
+export interface EndLeftovers {
+  agentIds: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 /** Executor to framework, best effort. */
 export interface FrameworkMessage {
   frameworkId: string;
@@ -284,6 +311,9 @@ export interface MasterMessage {
     | //
     /** Sent like `service_dns`. Older agents ignore it. */
     { $case: "servicesInstances"; value: ServicesInstances }
+    | //
+    /** Only in response to Leftovers. */
+    { $case: "endLeftovers"; value: EndLeftovers }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -541,6 +571,9 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "networkClaim":
         NetworkClaim.encode(message.body.value, writer.uint32(106).fork()).join();
         break;
+      case "leftovers":
+        Leftovers.encode(message.body.value, writer.uint32(242).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -612,6 +645,11 @@ export const AgentMessage: MessageFns<AgentMessage> = {
           case 13: {
             if (tag !== 106) break;
             message.body = { $case: "networkClaim", value: NetworkClaim.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 30: {
+            if (tag !== 242) break;
+            message.body = { $case: "leftovers", value: Leftovers.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -694,6 +732,12 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "networkClaim": {
         if (object.body?.value !== undefined && object.body?.value !== null) {
           message.body = { $case: "networkClaim", value: NetworkClaim.fromPartial(object.body.value) };
+        }
+        break;
+      }
+      case "leftovers": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "leftovers", value: Leftovers.fromPartial(object.body.value) };
         }
         break;
       }
@@ -1754,6 +1798,214 @@ export const Preemption: MessageFns<Preemption> = {
   },
 };
 
+function createBaseLeftovers(): Leftovers {
+  return { groups: [] };
+}
+
+export const Leftovers: MessageFns<Leftovers> = {
+  encode(message: Leftovers, writer: Writer = new Writer()): Writer {
+    for (const v of message.groups) {
+      LeftoverTasks.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Leftovers {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseLeftovers();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.groups = appended(message.groups, LeftoverTasks.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Leftovers>): Leftovers {
+    return Leftovers.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Leftovers>): Leftovers {
+    const message = createBaseLeftovers();
+    message.groups = object.groups?.map((e) => LeftoverTasks.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseLeftoverTasks(): LeftoverTasks {
+  return { agentId: "", count: 0, taskIds: [], monitorPids: [], ports: [] };
+}
+
+export const LeftoverTasks: MessageFns<LeftoverTasks> = {
+  encode(message: LeftoverTasks, writer: Writer = new Writer()): Writer {
+    if (message.agentId !== "") {
+      writer.uint32(10).string(message.agentId);
+    }
+    if (message.count !== 0) {
+      writer.uint32(16).uint32(message.count);
+    }
+    for (const v of message.taskIds) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.monitorPids.length !== 0) {
+      writer.uint32(34).fork();
+      for (const v of message.monitorPids) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.ports.length !== 0) {
+      writer.uint32(42).fork();
+      for (const v of message.ports) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): LeftoverTasks {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseLeftoverTasks();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.agentId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.count = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.taskIds = appended(message.taskIds, reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag === 32) {
+              message.monitorPids = appended(message.monitorPids, reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 34) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.monitorPids = appended(message.monitorPids, reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 5: {
+            if (tag === 40) {
+              message.ports = appended(message.ports, reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 42) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.ports = appended(message.ports, reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<LeftoverTasks>): LeftoverTasks {
+    return LeftoverTasks.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LeftoverTasks>): LeftoverTasks {
+    const message = createBaseLeftoverTasks();
+    message.agentId = object.agentId ?? "";
+    message.count = object.count ?? 0;
+    message.taskIds = object.taskIds?.map((e) => e) || [];
+    message.monitorPids = object.monitorPids?.map((e) => e) || [];
+    message.ports = object.ports?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseEndLeftovers(): EndLeftovers {
+  return { agentIds: [] };
+}
+
+export const EndLeftovers: MessageFns<EndLeftovers> = {
+  encode(message: EndLeftovers, writer: Writer = new Writer()): Writer {
+    for (const v of message.agentIds) {
+      writer.uint32(10).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): EndLeftovers {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseEndLeftovers();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.agentIds = appended(message.agentIds, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<EndLeftovers>): EndLeftovers {
+    return EndLeftovers.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<EndLeftovers>): EndLeftovers {
+    const message = createBaseEndLeftovers();
+    message.agentIds = object.agentIds?.map((e) => e) || [];
+    return message;
+  },
+};
+
 function createBaseFrameworkMessage(): FrameworkMessage {
   return { frameworkId: "", executorId: "", data: NO_BYTES };
 }
@@ -1966,6 +2218,9 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "servicesInstances":
         ServicesInstances.encode(message.body.value, writer.uint32(178).fork()).join();
         break;
+      case "endLeftovers":
+        EndLeftovers.encode(message.body.value, writer.uint32(242).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2072,6 +2327,11 @@ export const MasterMessage: MessageFns<MasterMessage> = {
           case 22: {
             if (tag !== 178) break;
             message.body = { $case: "servicesInstances", value: ServicesInstances.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 30: {
+            if (tag !== 242) break;
+            message.body = { $case: "endLeftovers", value: EndLeftovers.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -2201,6 +2461,12 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "servicesInstances": {
         if (object.body?.value !== undefined && object.body?.value !== null) {
           message.body = { $case: "servicesInstances", value: ServicesInstances.fromPartial(object.body.value) };
+        }
+        break;
+      }
+      case "endLeftovers": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "endLeftovers", value: EndLeftovers.fromPartial(object.body.value) };
         }
         break;
       }

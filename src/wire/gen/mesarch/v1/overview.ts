@@ -93,6 +93,21 @@ export interface Faults {
     | undefined;
   /** The hosts that are not lost, but get no new tasks. */
   impairedHosts: ImpairedHost[];
+  /** The first few hosts with tasks of an earlier agent. */
+  leftovers: LeftoverHost[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The tasks that one earlier agent has left on a host (8.20). */
+export interface LeftoverHost {
+  host: string;
+  agentId: string;
+  /** Of the earlier agent: registered, gone or unknown. */
+  agentState: string;
+  count: number;
+  /** These two are of the first few tasks. */
+  taskIds: string[];
+  monitorPids: number[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -585,6 +600,7 @@ function createBaseFaults(): Faults {
     stoppedMembers: [],
     masterDisks: undefined,
     impairedHosts: [],
+    leftovers: [],
   };
 }
 
@@ -613,6 +629,9 @@ export const Faults: MessageFns<Faults> = {
     }
     for (const v of message.impairedHosts) {
       ImpairedHost.encode(v!, writer.uint32(162).fork()).join();
+    }
+    for (const v of message.leftovers) {
+      LeftoverHost.encode(v!, writer.uint32(242).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -666,6 +685,11 @@ export const Faults: MessageFns<Faults> = {
             message.impairedHosts = appended(message.impairedHosts, ImpairedHost.decode(reader, reader.uint32()));
             continue;
           }
+          case 30: {
+            if (tag !== 242) break;
+            message.leftovers = appended(message.leftovers, LeftoverHost.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -691,6 +715,115 @@ export const Faults: MessageFns<Faults> = {
       ? FailedDisks.fromPartial(object.masterDisks)
       : undefined;
     message.impairedHosts = object.impairedHosts?.map((e) => ImpairedHost.fromPartial(e)) || [];
+    message.leftovers = object.leftovers?.map((e) => LeftoverHost.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseLeftoverHost(): LeftoverHost {
+  return { host: "", agentId: "", agentState: "", count: 0, taskIds: [], monitorPids: [] };
+}
+
+export const LeftoverHost: MessageFns<LeftoverHost> = {
+  encode(message: LeftoverHost, writer: Writer = new Writer()): Writer {
+    if (message.host !== "") {
+      writer.uint32(10).string(message.host);
+    }
+    if (message.agentId !== "") {
+      writer.uint32(18).string(message.agentId);
+    }
+    if (message.agentState !== "") {
+      writer.uint32(26).string(message.agentState);
+    }
+    if (message.count !== 0) {
+      writer.uint32(32).uint32(message.count);
+    }
+    for (const v of message.taskIds) {
+      writer.uint32(42).string(v!);
+    }
+    if (message.monitorPids.length !== 0) {
+      writer.uint32(50).fork();
+      for (const v of message.monitorPids) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): LeftoverHost {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseLeftoverHost();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.host = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.agentId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.agentState = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) break;
+            message.count = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) break;
+            message.taskIds = appended(message.taskIds, reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag === 48) {
+              message.monitorPids = appended(message.monitorPids, reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 50) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.monitorPids = appended(message.monitorPids, reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<LeftoverHost>): LeftoverHost {
+    return LeftoverHost.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LeftoverHost>): LeftoverHost {
+    const message = createBaseLeftoverHost();
+    message.host = object.host ?? "";
+    message.agentId = object.agentId ?? "";
+    message.agentState = object.agentState ?? "";
+    message.count = object.count ?? 0;
+    message.taskIds = object.taskIds?.map((e) => e) || [];
+    message.monitorPids = object.monitorPids?.map((e) => e) || [];
     return message;
   },
 };

@@ -10,3 +10,10 @@ test("the remedy for an agent that cannot run images does not blame the image", 
   t.regex(remedy("Failed to launch container: this agent does not support container images"), /^Start the agent, or mesarch dev, as root/);
   t.regex(remedy("Failed to launch container: not found"), /the image's name/);
 });
+
+test("the remedy for a launch that hung does not blame the image", (t) => {
+  const [app] = definitions({ id: "web", container: { docker: { image: "a" } } }).apps;
+  const labels = { labels: [{ key: "mesarch.launch_hung", value: "true" }] };
+  const status = { state: TaskState.TASK_FAILED, reason: TaskStatus_Reason.REASON_CONTAINER_LAUNCH_FAILED, labels };
+  t.regex(failureRemedy(app, status, undefined), /^Repair that on its host/);
+});
