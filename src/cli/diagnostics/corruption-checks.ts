@@ -1,7 +1,8 @@
 /** Turns etcd's alarm about corrupt data into the steps that end it. */
 import { hostOfEndpoint } from "../../core/model/problems/cluster.ts";
 import { command } from "../../core/model/problems/problem.ts";
-import type { Corruption } from "../../master/etcd/corruption.ts";
+import type { CheckedMember, Corruption } from "../../master/etcd/corruption.ts";
+import { hostPaths } from "../host/layout.ts";
 import { memberName } from "../host/members.ts";
 import { failure, type Finding } from "./finding.ts";
 
@@ -36,12 +37,18 @@ function replacementFinding({ corrupt, sound }: Extract<Corruption, { kind: "min
   const names = corrupt.map(memberName);
   const described = corrupt.map((member) => `${memberName(member)} (${member.clientUrl})`).join(" and ");
   const place = setting.isManaged ? `on ${memberName(sound[0]!)}` : "on this host";
-  const remedy = `Replace only ${names.join(" and ")}: the other members have all data. ${GUIDE} The steps, in this order:`;
+  const ahead = corrupt.filter(({ revision }) => revision > sound[0]!.revision);
+  const caution = ahead.map((member) => ` ${memberName(member)} has a later revision, and may have writes that they lack, so save its data first.`);
+  const remedy = `Replace only ${names.join(" and ")}: the other members have the same data.${caution.join("")} ${GUIDE} The steps, in this order:`;
+  const withFile = { ...setting, configFile: setting.configFile ?? hostPaths("/").config("master") };
+  const save = (member: CheckedMember): string =>
+    etcdCommand(withFile, "snapshot save", `${memberName(member)}.db`, "--stale", "--etcd-endpoints", member.clientUrl);
   const rejoin = [
     `${command("token create master")}  # ${place}; it prints TOKEN`,
     `${command("join", hostOfEndpoint(sound[0]!.clientUrl))} --master --token TOKEN  # on ${names.join(", then on ")}`,
   ];
   const commands = [
+    ...ahead.map((member) => `${save(member)}  # ${place}`),
     ...names.map((name) => `${etcdCommand(setting, "host remove", name, "--yes")}  # ${place}`),
     setting.isManaged ? `${command("host restart master")}  # on each master's host` : "# restart each master",
     `${etcdCommand(setting, "host clear-etcd-alarm")}  # ${place}`,

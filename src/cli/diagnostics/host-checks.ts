@@ -30,7 +30,8 @@ export function checkHost({ disks, limits, controlGroups, certificates }: HostFa
   ];
 }
 
-function unmeasured({ directory, error, hasFailed = false }: UnmeasuredDisk): Finding {
+function unmeasured({ directory, error, hasFailed = false, isStalled = false }: UnmeasuredDisk): Finding {
+  if (isStalled) return warning("disk-sync", `the disk of ${directory} hangs, or is very slow: ${error}`, `Read the kernel's log. ${FASTER_DISK}`);
   if (hasFailed)
     return failure("disk-sync", `the disk of ${directory} has failed: ${error}`, "Read the kernel's log. See docs/recover/failed-disks.md.");
   return skipped("disk-sync", `${directory} cannot be written: ${error}`, "Run this command as root, after the daemon has created the directory.");

@@ -29,6 +29,8 @@ export interface UnmeasuredDisk {
   readonly error: string;
   /** The disk is the cause, and not a missing directory or permission. */
   readonly hasFailed?: boolean;
+  /** It hangs, or is very busy. */
+  readonly isStalled?: boolean;
 }
 
 export interface HostFacts {
@@ -56,7 +58,7 @@ export async function readHostFacts(daemons: LocalDaemons, directories: readonly
 }
 
 async function examineDisk(directory: string): Promise<Disk | UnmeasuredDisk> {
-  if (await hangs(directory)) return { directory, error: `a write did not finish within ${HUNG_MS / 1_000} s`, hasFailed: true };
+  if (await hangs(directory)) return { directory, error: `a write did not finish within ${HUNG_MS / 1_000} s`, isStalled: true };
   return measureDisk(directory).catch((error: NodeJS.ErrnoException) => {
     return { directory, error: fileTrouble(error), hasFailed: isDiskError(error.code ?? "") };
   });

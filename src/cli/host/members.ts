@@ -13,7 +13,7 @@ const RETRY_MS = 500;
 export interface MemberRow {
   readonly name: string;
   readonly id: string;
-  readonly state: "leader" | "follower" | "learner" | "no quorum" | "down";
+  readonly state: "leader" | "follower" | "learner" | "no quorum" | "stalled" | "down";
   readonly clientUrl: string;
   readonly peerUrl: string;
   readonly version: string | undefined;
@@ -42,14 +42,17 @@ export function memberName(member: EtcdMember): string {
 
 export async function listMembers(etcd: EtcdOptions): Promise<MemberRow[]> {
   using admin = await EtcdAdmin.connect(etcd).catch(() => EtcdAdmin.connect(etcd, true));
+  // A member whose disk hangs can remain in an earlier term, and even claim to lead.
+  const term = (await admin.status().catch(() => undefined))?.term ?? 0;
   const rowOf = async (member: EtcdMember): Promise<MemberRow> => {
     const { name, clientUrl, peerUrl, isLearner } = member;
     const status = clientUrl === "" ? undefined : await probeMember(clientUrl, etcd.tls);
     const voterState = status === undefined ? "down" : status.isLeader ? "leader" : status.serves ? "follower" : "no quorum";
+    const isStalled = status?.serves === true && status.term < term;
     return {
       name,
       id: hexId(member),
-      state: isLearner ? "learner" : voterState,
+      state: isLearner ? "learner" : isStalled ? "stalled" : voterState,
       clientUrl,
       peerUrl,
       version: status?.version,

@@ -137,12 +137,12 @@ export class EtcdAdmin implements Disposable {
   }
 
   /** Covers all revisions of all keys. It first waits until the member has applied all committed changes. */
-  async checksum(): Promise<{ readonly memberId: string; readonly checksum: string }> {
+  async checksum(): Promise<{ readonly memberId: string; readonly revision: number; readonly checksum: string }> {
     await this.#check(false);
     // etcd3's own method misspells the name of this call.
     const { client } = this.#etcd.maintenance as unknown as { readonly client: ICallable<unknown> };
     const { header, hash } = await client.exec<IHashKVResponse>("Maintenance", "HashKV", { revision: 0 }, callTimeout(CHECKSUM_TIMEOUT_MS));
-    return { memberId: header.member_id, checksum: `${header.revision}/${hash}` };
+    return { memberId: header.member_id, revision: Number(header.revision), checksum: `${header.revision}/${hash}` };
   }
 
   /** Returns the function that releases the lock, or undefined if the lock is held. It expires by itself after `seconds`. */

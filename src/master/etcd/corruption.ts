@@ -5,6 +5,8 @@ import type { EtcdOptions } from "./options.ts";
 export interface CheckedMember extends EtcdMember {
   /** Undefined if the member does not respond. */
   readonly checksum: string | undefined;
+  /** 0 if the member does not respond. */
+  readonly revision: number;
 }
 
 export type Corruption =
@@ -45,7 +47,10 @@ export async function checkMembers(admin: EtcdAdmin, { endpoints, tls }: EtcdOpt
   });
   const results = await Promise.all(reads);
   const sorted = voters.toSorted((a, b) => a.name.localeCompare(b.name));
-  return sorted.map((voter) => ({ ...voter, checksum: results.find((result) => result?.memberId === voter.id)?.checksum }));
+  return sorted.map((voter) => {
+    const { checksum, revision = 0 } = results.find((result) => result?.memberId === voter.id) ?? {};
+    return { ...voter, checksum, revision };
+  });
 }
 
 /** Returns undefined without the alarm. Rejects if etcd has no quorum. */

@@ -26,6 +26,8 @@ const host = { disks: [disk()], limits: { nofile: 65_536 }, controlGroups, certi
 for (const [name, change, ...patterns] of [
   ["a healthy host", {}],
   ["a slow disk", { disks: [disk({ syncMs: [1, 30, 40] })] }, /^warning disk-sync: \/data: .* 40.0 ms/],
+  ["a stalled disk", { disks: [{ directory: "/data", error: "late", isStalled: true }] }, /^warning disk-sync: .* hangs, or is very slow/],
+  ["a failed disk", { disks: [{ directory: "/data", error: "EIO", hasFailed: true }] }, /^failure disk-sync: the disk of \/data has failed/],
   ["a nearly full disk", { disks: [disk({ usedPercent: 99 })] }, /^warning disk-space/],
   ["a disk with few inodes left", { disks: [disk({ inodesPercent: 95 })] }, /^warning disk-space/],
   ["a directory that it cannot write", { disks: [{ directory: "/data", error: "denied" }] }, /^skipped disk-sync: .*denied/],

@@ -45,3 +45,13 @@ test("doctor lists the steps for a corrupt member in order, each with its host",
     ],
   });
 });
+
+test("a member that differs and has a later revision is saved before it is removed", (t) => {
+  const { corrupt, sound } = judge("aba", ["2"]);
+  const stepsAt = (revision: number) => {
+    const found = { kind: "minority", corrupt: [{ ...corrupt[0], revision }], sound: sound.map((member) => ({ ...member, revision: 7 })) };
+    return checkCorruption(found, { isManaged: true }).commands;
+  };
+  t.is(stepsAt(8)[0], "mesarch snapshot save h2.db --stale --etcd-endpoints https://10.0.0.2:2379 --config /etc/mesarch/master.yaml  # on h1");
+  t.deepEqual(stepsAt(8).slice(1), stepsAt(7));
+});
