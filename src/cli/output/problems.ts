@@ -15,7 +15,8 @@ export function problemLines(problem: Problem, colors: Colors, output: readonly 
 }
 
 /** The problems of workloads are indented below their summary. */
-function labelOf({ kind, workload, state }: Problem): string {
+function labelOf({ kind, workload, state, isImpaired }: Problem): string {
   if (workload !== undefined) return `  ${state ?? kind}`;
-  return kind === "host" ? "Lost host" : kind === "restore" ? "Restore" : "Warning";
+  if (kind === "host") return isImpaired ? "Host" : "Lost host";
+  return kind === "restore" ? "Restore" : "Warning";
 }

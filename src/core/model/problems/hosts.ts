@@ -53,6 +53,7 @@ export function failedDiskProblem(name: string, failure: string): Problem {
 export function impairedHostProblem(name: string, cause: string): Problem {
   return {
     ...hostProblem(name, false),
+    isImpaired: true,
     title: `Host ${name} takes no new tasks`,
     cause: `${name} gets no new tasks, because ${cause}`,
     remedy: `Its tasks keep running, and it gets new ones when the cause has ended. If that lasts, read the agent's log on ${name}.`,

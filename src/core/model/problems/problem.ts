@@ -54,6 +54,8 @@ export interface Problem {
   /** Alternative commands for that step, without placeholders. */
   readonly commands: readonly string[];
   readonly workload?: Workload | undefined;
+  /** For a host: it is not lost, but gets no new tasks. */
+  readonly isImpaired?: true | undefined;
   /** For the volumes of a service: their instance. */
   readonly index?: number | undefined;
   /** Set if the problem is the health of its workload. */
