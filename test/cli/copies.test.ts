@@ -106,6 +106,27 @@ test("recover shows the loss, and acts only with the statement and a confirmatio
   t.is(changes.length, 1);
 });
 
+test("recover does not report an automatic recovery, a return to a snapshot or an instance that is down as its own success", async (t) => {
+  const done = { ...RECOVERY, stage: "done", startedAt: Date.now() };
+  const after = (cause: string, isReady: boolean = true) => service({ host: "h2", transfer: { ...done, cause } }, isReady);
+  const { run, changes } = await start(t, [after("automatic"), after("automatic"), after("rewind"), after("declared", false)]);
+  t.regex((await run("recover", "db", "--yes")).out, /^nothing was changed: .*the recovery from h1 began automatically at/);
+  t.true(JSON.parse((await run("recover", "db", "--yes", "-o", "json")).out).isEarlier);
+  for (const expected of [/is on h2, which is up; nothing was changed/, /is not ready on h2, which is up; nothing was changed/]) {
+    const { code, out, err } = await run("recover", "db", "--yes");
+    t.deepEqual([code, out, changes], [1, "", []]);
+    t.regex(err, expected);
+  }
+});
+
+test("the statement that the host is off takes the place of an automatic recovery that still waits for room", async (t) => {
+  const waiting = service({ hostState: "silent", transfer: { ...RECOVERY, cause: "automatic", stage: "copying" } }, false);
+  const { run, changes } = await start(t, [waiting], () => RECOVERY);
+  t.regex((await run("recover", "db", "--detach")).err, /began automatically .*; this command only follows it/);
+  t.is((await run("recover", "db", "--host-is-off", "--yes", "--detach")).code, 0);
+  t.is(changes.length, 1);
+});
+
 test("recover leaves an instance alone whose host is up, unless it names a snapshot", async (t) => {
   const { run, changes } = await start(t, [service()]);
   const { code, err } = await run("recover", "db", "--yes");

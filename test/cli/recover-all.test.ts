@@ -96,7 +96,10 @@ test("a repeated command follows what has begun, starts what has not, and discar
     const { code, out, err } = await run(...flags, "--host-is-off", "-o", "json");
     t.is(code, 0, err);
     t.deepEqual([statesIn(out), recovered], [["/blog/db recovered", "/blog/files recovered"], ["/blog/files"]]);
+    t.true(JSON.parse(out).items[0].isEarlier);
   }
+  t.regex((await run("--host", "agent0")).err, /\/blog\/db, instance 0: nothing was started, because the recovery from agent0 began before/);
+  t.regex((await run("--host", "agent1")).err, /agent1 is up; nothing was changed/);
 });
 
 test("--project with --from returns every service to that time, and only once", async (t) => {

@@ -105,7 +105,7 @@ async function move(client: Client, name: string, given: string | undefined, to:
   const { index, host, transfer } = chooseVolumes(service, given);
   const { id } = service;
   if (transfer?.kind === "move" && isActive(transfer) && (to === undefined || to === transfer.toHost)) {
-    return followTransfer(client, { id, index, transfer }, options);
+    return followTransfer(client, { id, index, transfer, isEarlier: true }, options);
   }
   const isThere = to === host || service.instances.some((instance) => instance.index === index && instance.agentId === to);
   if (to !== undefined && isThere && !isActive(transfer))

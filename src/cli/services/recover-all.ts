@@ -11,7 +11,7 @@ import { age, type Column, counted, table } from "../output/render.ts";
 import { confirmLoss, isSnapshotIdText, type RecoverFlags, SILENCE_MS, snapshotFor, timeOf } from "./recover.ts";
 import { type Candidate, momentWarnings, planRecoveries, type Recovery, type RecoveryScope } from "./recovery-plan.ts";
 import { API, call } from "./requests.ts";
-import { awaitTransfer, POLL_MS, startTransfer, type TransferOptions } from "./transfers.ts";
+import { awaitTransfer, originText, POLL_MS, startTransfer, type TransferOptions } from "./transfers.ts";
 
 export interface ScopeFlags {
   readonly host?: readonly string[];
@@ -117,7 +117,7 @@ async function preview(client: Client, candidate: Candidate, scope: RecoveryScop
       if (!isEarlyEnough) throw error;
     });
     if (isEarlyEnough && (snapshot?.takenAt ?? 0) < moment + SAME_SNAPSHOT_MS) return candidate;
-    const planned = { ...candidate, host: volumes.host, snapshot: snapshot?.id };
+    const planned = { ...candidate, host: volumes.host, snapshot: snapshot?.id, isEarlier: undefined };
     const transfer = await startTransfer(client, "recover", id, { ...requestOf(planned, scope), dryRun: true });
     return { ...planned, state: "planned", moment: transfer.lost?.from, transfer };
   } catch (error) {
@@ -177,7 +177,16 @@ function imageWarnings(plan: readonly Planned[]): string[] {
 
 async function print(client: Client, recoveries: readonly Recovery[], scope: RecoveryScope, more: readonly string[] = []): Promise<void> {
   const warnings = [...momentWarnings(recoveries, scope), ...more];
-  const items = recoveries.map(({ id, index, host, state, moment, transfer, problem }) => ({ id, index, host, state, moment, transfer, problem }));
+  const items = recoveries.map(({ id, index, host, state, moment, transfer, isEarlier, problem }) => ({
+    id,
+    index,
+    host,
+    state,
+    moment,
+    transfer,
+    isEarlier,
+    problem,
+  }));
   const { output } = client.config;
   if (output === "json" || output === "yaml") return client.document({ kind: "ServiceRecoveryList", items, warnings });
   client.io.stdout.write(table(COLUMNS, items));
@@ -185,7 +194,9 @@ async function print(client: Client, recoveries: readonly Recovery[], scope: Rec
 }
 
 function noteProblems({ note }: Client, recoveries: readonly Recovery[], warnings: readonly string[]): void {
-  for (const { id, index, problem } of recoveries) {
+  for (const { id, index, transfer, isEarlier, problem } of recoveries) {
+    if (isEarlier === true && transfer !== undefined)
+      note(printable(`${id}, instance ${index}: nothing was started, because ${originText(transfer)}`));
     if (problem !== undefined) note(printable(`${id}, instance ${index}: ${problem.message}${problem.remedy ? `. ${problem.remedy}` : ""}`));
   }
   for (const warning of warnings) note(printable(`warning: ${warning}`));

@@ -13,9 +13,9 @@ import { stopSignal } from "../io.ts";
 import { age } from "../output/render.ts";
 import { call, details, pathOf } from "./requests.ts";
 import {
+  awaitsLease,
   chooseVolumes,
   copiesDetails,
-  type Followed,
   followTransfer,
   isActive,
   outcomeText,
@@ -47,10 +47,10 @@ export async function recover(client: Client, name: string, given: string | unde
   const { host, hostState, isDiskFailed, transfer, copies } = await awaitSilence(client, service, index, options);
   const isRecovering = transfer?.kind === "recovery" && isActive(transfer);
   // The statement ends the wait for a lease, and a host that was lost during a recovery needs a further one.
-  const supersedes = options.hostIsOff === true && (transfer?.stage === "fencing" || (hostState !== "up" && host === transfer?.toHost));
+  const supersedes = options.hostIsOff === true && (awaitsLease(transfer) || (hostState !== "up" && host === transfer?.toHost));
   if (isRecovering && !supersedes && options.from === undefined && options.dryRun !== true)
-    return followTransfer(client, { id, index, transfer }, options);
-  if (hostState === "up" && options.from === undefined && copies.length > 0) return explainHostIsUp(client, { id, index, transfer }, host);
+    return followTransfer(client, { id, index, transfer, isEarlier: true }, options);
+  if (hostState === "up" && options.from === undefined && copies.length > 0) return explainHostIsUp(client, service, { index, host, transfer });
 
   // The statement is not passed on for a host that is evidently up.
   const hostIsOff = options.hostIsOff === true && hostState !== "up";
@@ -78,7 +78,7 @@ async function recoverAs(client: Client, source: string, index: number, name: st
   });
   const running = target.id === source ? undefined : existing?.copies?.[0]?.transfer;
   if (running?.kind === "recovery" && isActive(running) && options.dryRun !== true)
-    return followTransfer(client, { ...target, transfer: running }, options);
+    return followTransfer(client, { ...target, transfer: running, isEarlier: true }, options);
   const from = (await snapshotFor(client, source, index, options.from))?.id;
   const transfer = await startTransfer(client, "recover", source, { index, from, as: target.id, dryRun: options.dryRun });
   if (options.dryRun !== true) return followTransfer(client, { ...target, transfer }, options);
@@ -103,11 +103,20 @@ async function awaitSilence(client: Client, service: ServiceDetails, index: numb
 /** A repeated command must not discard the writes since the recovery that it has made. */
 async function explainHostIsUp(
   client: Client,
-  { id, index, transfer }: Omit<Followed, "transfer"> & Pick<IndexCopiesView, "transfer">,
-  host: string,
+  { id, instances, desired }: ServiceDetails,
+  { index, host, transfer }: Pick<IndexCopiesView, "index" | "host" | "transfer">,
 ): Promise<void> {
-  if (transfer?.kind === "recovery" && transfer.stage === "done" && Date.now() - transfer.startedAt < REPEAT_MS) {
-    return printResult(client, { id, index, transfer }, `already recovered: ${outcomeText({ id, index, transfer })}`);
+  const isFromLoss = transfer?.kind === "recovery" && transfer.cause !== "rewind" && transfer.cause !== "seed";
+  const isRecent = isFromLoss && transfer.stage === "done" && Date.now() - transfer.startedAt < REPEAT_MS;
+  if (isRecent && (index >= desired || instances.some((each) => each.index === index && each.isReady))) {
+    const earlier = { id, index, transfer, isEarlier: true };
+    const lead = transfer.cause === "automatic" ? "nothing was changed" : "already recovered, so nothing was changed";
+    return printResult(client, earlier, `${lead}: ${outcomeText(earlier)}`);
+  }
+  if (isRecent) {
+    throw new MesarchError("conflict", printable(`instance ${index} of ${id} is not ready on ${host}, which is up; nothing was changed`), {
+      remedy: `See mesarch service status ${id}. If ${host} is broken, switch it off, and repeat the command with --host-is-off.`,
+    });
   }
   throw new MesarchError("conflict", printable(`instance ${index} of ${id} is on ${host}, which is up; nothing was changed`), {
     remedy: `To change its host without a loss, run mesarch data move ${id} ${index}. To return to earlier data, add --from; mesarch data copies ${id} lists the snapshots.`,

@@ -4,7 +4,7 @@ import { parentOf, ROOT } from "../../frameworks/services/definitions/ids.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import type { ErrorCode } from "../../util/base/errors.ts";
 import { age } from "../output/render.ts";
-import { isActive, REPEAT_MS } from "./transfers.ts";
+import { awaitsLease, isActive, REPEAT_MS } from "./transfers.ts";
 
 export interface RecoveryScope {
   /** Empty for every host. */
@@ -26,6 +26,8 @@ export interface Recovery {
   /** The time of the data with which it continues. */
   readonly moment?: number | undefined;
   readonly transfer?: TransferView | undefined;
+  /** This command has not started its recovery. */
+  readonly isEarlier?: true | undefined;
   readonly problem?: { readonly code: ErrorCode; readonly message: string; readonly remedy?: string | undefined } | undefined;
 }
 
@@ -48,9 +50,15 @@ function candidateOf(service: ServiceView, volumes: IndexCopiesView, scope: Reco
   const instance = { id: service.id, index, host, volumes };
   const isNamed = (name: string): boolean => scope.hosts.length === 0 || scope.hosts.includes(name);
   const isLost = hostState !== "up";
-  if (transfer !== undefined && isRepeated(volumes, transfer, scope, now) && (isNamed(transfer.fromHost) || isNamed(host))) {
+  // A finished recovery onto a host is no recovery from that host.
+  const isOnNamedHost = isNamed(host) && (scope.goesBack || isActive(transfer));
+  if (transfer !== undefined && isRepeated(volumes, transfer, scope, now) && (isNamed(transfer.fromHost) || isOnNamedHost)) {
     const moment = transfer.lost?.from ?? copies.find((copy) => copy.host === transfer.toHost)?.takenAt;
-    return { ...instance, host: transfer.fromHost, state: isActive(transfer) ? "recovering" : "recovered", moment, transfer };
+    const earlier = { ...instance, host: transfer.fromHost, moment, transfer, isEarlier: true } as const;
+    if (isActive(transfer)) return { ...earlier, state: "recovering" };
+    if (scope.goesBack || service.desired === 0 || service.counts.ready > 0) return { ...earlier, state: "recovered" };
+    const message = `an earlier recovery has brought it to ${host}, but it is not ready there`;
+    return { ...earlier, state: "failed", problem: { code: "conflict", message, remedy: `See mesarch service status ${service.id}` } };
   }
   if (!isNamed(host) || !(isLost || scope.goesBack)) return isLost ? undefined : { ...instance, state: "unaffected" };
   if (copies.some(({ takenAt }) => takenAt !== undefined)) return { ...instance, state: "planned" };
@@ -62,7 +70,7 @@ function isRepeated({ host, hostState }: IndexCopiesView, transfer: TransferView
   const { kind, cause, stage, toHost, startedAt } = transfer;
   if (kind !== "recovery" || cause === "seed" || stage === "failed" || (cause === "rewind" && !goesBack)) return false;
   // The host of the recovered instance is lost too, or the statement ends the wait for a lease.
-  if ((hostState !== "up" && host === toHost) || (hostIsOff && stage === "fencing")) return false;
+  if ((hostState !== "up" && host === toHost) || (hostIsOff && awaitsLease(transfer))) return false;
   return stage !== "done" || now - startedAt < REPEAT_MS;
 }
 

@@ -28,6 +28,8 @@ export interface Followed {
   readonly transfer: TransferView;
   /** The data is for a new service, so no write is lost. */
   readonly isNewService?: boolean;
+  /** This command has not started it. */
+  readonly isEarlier?: boolean | undefined;
 }
 
 export const POLL_MS = 200;
@@ -59,6 +61,16 @@ export function isActive(transfer: TransferView | undefined): boolean {
   return transfer !== undefined && transfer.stage !== "done" && transfer.stage !== "failed";
 }
 
+/** The statement that the host is off ends that wait. Releases up to 0.4.0 name no cause. */
+export function awaitsLease(transfer: TransferView | undefined): boolean {
+  return transfer?.stage === "fencing" || (transfer?.cause === "automatic" && transfer.stage === "copying");
+}
+
+/** For a transfer that this command has not started. */
+export function originText({ kind, cause, fromHost, startedAt }: TransferView): string {
+  return `the ${kind} from ${fromHost} began ${cause === "automatic" ? "automatically" : "before this command,"} at ${new Date(startedAt).toISOString()}`;
+}
+
 /** The request has an id, so it is sent again if its response is lost. */
 export async function startTransfer(
   client: Client,
@@ -72,8 +84,13 @@ export async function startTransfer(
 }
 
 export async function followTransfer(client: Client, followed: Followed, { waitMs, detach }: TransferOptions): Promise<void> {
+  if (followed.isEarlier === true) client.note(printable(`${followed.id}: ${originText(followed.transfer)}; this command only follows it`));
   if (detach === true)
-    return printResult(client, followed, `${subjectOf(followed)} has begun; mesarch service status ${followed.id} shows its progress`);
+    return printResult(
+      client,
+      followed,
+      `${subjectOf(followed)} ${followed.isEarlier === true ? "is in progress" : "has begun"}; mesarch service status ${followed.id} shows its progress`,
+    );
   using stop = stopSignal(client.io);
   const { transfer, downtimeMs } = await awaitTransfer(client, followed, { waitMs, pollMs: POLL_MS }, stop.signal);
   const result = { ...followed, transfer };
@@ -112,13 +129,17 @@ function subjectOf({ id, index, transfer }: Followed): string {
   return `the ${transfer.kind} of ${id}, instance ${index}`;
 }
 
-export async function printResult(client: Client, { id, index, transfer }: Followed, text: string, downtimeMs?: number): Promise<void> {
+export async function printResult(client: Client, { id, index, transfer, isEarlier }: Followed, text: string, downtimeMs?: number): Promise<void> {
   const { output } = client.config;
-  if (output === "json" || output === "yaml") await client.document({ kind: "ServiceTransfer", id, index, transfer, downtimeMs });
+  if (output === "json" || output === "yaml") await client.document({ kind: "ServiceTransfer", id, index, transfer, downtimeMs, isEarlier });
   else client.io.stdout.write(`${printable(text)}\n`);
 }
 
-export function outcomeText({ id, index, transfer: { kind, toHost, lost }, isNewService }: Followed, downtimeMs?: number): string {
+export function outcomeText(followed: Followed, downtimeMs?: number): string {
+  return `${stateText(followed, downtimeMs)}${followed.isEarlier === true ? ` (${originText(followed.transfer)})` : ""}`;
+}
+
+function stateText({ id, index, transfer: { kind, toHost, lost }, isNewService }: Followed, downtimeMs?: number): string {
   const place = `instance ${index} of ${id} is on ${toHost}`;
   if (kind === "move") return `${place}; no write was lost${downtimeMs === undefined ? "" : `, and it was down for at most ${age(downtimeMs)}`}`;
   if (lost === undefined) return place;
