@@ -60,13 +60,14 @@ const AGENT_ADAPTERS = [
 /** The features of the services framework, each with the others that it uses. The core imports none of them. */
 const SERVICE_FEATURES: Readonly<Record<string, readonly string[]>> = {
   backups: [],
+  capacity: [],
   isolation: ["backups"],
   routes: [],
   names: [],
   usage: ["routes"],
   autoscale: ["usage"],
   images: [],
-  notifications: ["routes"],
+  notifications: ["routes", "capacity"],
 };
 const featurePath = (name: string): string => `frameworks/services/features/${name}`;
 const SERVICES_CORE = [...FRAMEWORK, "util/net", "util/files", "frameworks/common", "frameworks/routing", "frameworks/cron/schedules"];
@@ -213,6 +214,7 @@ export const servicesCoreOrder: readonly string[] = [
   "volumes",
   "tasks",
   "rollout",
+  "room",
   "every-host",
   "views",
   "changes",

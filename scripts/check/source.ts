@@ -8,6 +8,7 @@ import { orderFindings } from "./core-order.ts";
 import { runtimeCycles } from "./cycles.ts";
 import { lintConfiguration } from "./layer-rules.ts";
 import { layerOf, layers, pureLayers, servicesCoreOrder, upwardImports } from "./layers.ts";
+import { commandsWithoutHost } from "./remedies.ts";
 import { codecImports, disabledTests, enumsIn, impurities, unseededProperties } from "./tidy.ts";
 import { root } from "../install/tools.ts";
 
@@ -47,6 +48,7 @@ export async function sourceFindings(): Promise<string[]> {
     ...connectionFindings(texts),
     ...blockingFindings(texts),
     ...findings(pure, impurities),
+    ...findings(sources, commandsWithoutHost),
     ...findings(pure, (file, text) => codecImports(file, text, enumsOf)),
     ...findings(filesIn("test"), disabledTests),
     ...findings(filesIn("test"), unseededProperties),

@@ -46,6 +46,7 @@ export function parseReleaseCheck(
     { name: "copy-seeds", command: npm("sim", "--seeds", String(Math.ceil(Number(values.seeds) / 4)), "--seed-base", String(seed), "--copies") },
     { name: "stories", command: npm("sim:volumes", "--stories", String(5 * Number(values.seeds)), "--seed-base", String(seed)) },
     { name: "story-bugs", command: npm("sim:volumes", "--bugs", "--stories", "6000", ...bugFilter) },
+    { name: "room-bugs", command: npm("sim:room-bugs") },
     { name: "sim-bugs", command: npm("sim:bugs", ...bugFilter) },
     { name: "chaos", command: npm("chaos", "--time", values["chaos-seconds"], "--seed", String(seed)) },
     { name: "chaos-bugs", command: npm("chaos:bugs", ...bugFilter) },

@@ -1,4 +1,5 @@
 /** `mesarch doctor`: checks this host, etcd and the cluster. */
+import { commandLines } from "../../core/model/problems/problem.ts";
 import { printable } from "../../util/base/printable.ts";
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
@@ -37,9 +38,11 @@ export const define: Define = (command, io) => {
 
 function report(sections: Examination["sections"], pc: Colors): string {
   const paint = { ok: pc.green, warning: pc.yellow, failure: pc.red, skipped: pc.dim };
-  const lines = ({ status, check, message, remedy, commands = [] }: Finding): string =>
+  const lines = ({ status, check, message, remedy, ...step }: Finding): string =>
     `  ${paint[status](status.padEnd(8))} ${check.padEnd(15)} ${printable(message)}\n${remedy === undefined ? "" : `${" ".repeat(27)}${printable(remedy)}\n`}` +
-    commands.map((command) => `${" ".repeat(29)}${printable(command)}\n`).join("");
+    commandLines(step)
+      .map((command) => `${" ".repeat(29)}${printable(command)}\n`)
+      .join("");
   const text = Object.entries(sections).map(([section, findings]) => `${pc.bold(TITLES[section])}\n${findings.map(lines).join("")}`);
   const { failure = [], warning = [], skipped = [] } = Object.groupBy(Object.values(sections).flat(), ({ status }) => status);
   return `${text.join("\n")}\n${counted(failure.length, "failure")}, ${counted(warning.length, "warning")}, ${skipped.length} skipped\n`;

@@ -9,7 +9,8 @@ import { clusterFinding } from "./problem-findings.ts";
 
 /** Elections use no wall clock, but tokens, cron schedules and the order of log lines do. */
 const MAX_SKEW_MS = 2_000;
-const MISSING_MASTER = "Start each missing master. If its host is lost for good, run mesarch host remove NAME: see docs/cluster/hosts.md.";
+const MISSING_MASTER =
+  "Start each missing master. If its host is lost for good, run mesarch host remove NAME on another master's host: see docs/cluster/hosts.md.";
 /** It does not suggest `agent gone`, which gives up the host's volumes. */
 const ABSENT_AGENTS = "Start them. Read docs/recover/losing-a-host.md before you give up a host.";
 

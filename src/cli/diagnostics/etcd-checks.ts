@@ -16,9 +16,11 @@ const MIN_SYNCS = 100;
 const PROMOTION_FIXED_PATCH = 20;
 const UPGRADABLE_PATCH = 32;
 const SYNCS = "etcd_disk_wal_fsync_duration_seconds";
-const REMOVE_HOST = "If its host is lost for good, find its name with mesarch host members, and run mesarch host remove NAME.";
-const RESTORE = "If most members have lost their data, run mesarch snapshot restore FILE --new-etcd: see docs/recover/cluster-state.md.";
-const FREE_SPACE = "Run mesarch host compact-etcd. See docs/recover/troubleshooting.md, etcd is full.";
+const REMOVE_HOST =
+  "If its host is lost for good, find its name with mesarch host members, and run mesarch host remove NAME, both on another master's host.";
+const RESTORE =
+  "If most members have lost their data, run mesarch snapshot restore FILE --new-etcd on one master's host: see docs/recover/cluster-state.md.";
+const FREE_SPACE = "Run mesarch host compact-etcd on a master's host. See docs/recover/troubleshooting.md, etcd is full.";
 
 export function checkEtcdMembers(members: readonly MemberReport[], hasClientCertificate: boolean): Finding[] {
   const reached = members.filter(({ status }) => status !== undefined);
@@ -99,7 +101,7 @@ function checkDefragmentation(members: readonly MemberReport[]): Finding[] {
   const unsafe = members.find(({ status, voters = 1 }) => voters > 1 && hasUnsafeDefragmentation(status!.version));
   if (unsafe === undefined) return [];
   const message = `etcd ${unsafe.status!.version} can corrupt a member that is defragmented during heavy writes`;
-  const remedy = `Run mesarch host compact-etcd only while the cluster is quiet, or upgrade etcd to one of ${SAFE_DEFRAGMENTATION_VERSIONS} or later.`;
+  const remedy = `Run mesarch host compact-etcd on a master's host only while the cluster is quiet, or upgrade etcd to one of ${SAFE_DEFRAGMENTATION_VERSIONS} or later.`;
   return [{ ...ok("etcd-upgrade", message), remedy }];
 }
 

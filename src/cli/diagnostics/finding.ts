@@ -46,6 +46,7 @@ export interface Finding {
   readonly remedy?: string;
   /** Shell commands that carry out the remedy. */
   readonly commands?: readonly string[];
+  readonly runOn?: Problem["runOn"];
   /** Set if it is an entry of the list of problems. */
   readonly problem?: Pick<Problem, "kind" | "subject">;
 }

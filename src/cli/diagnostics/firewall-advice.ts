@@ -32,7 +32,7 @@ export interface Advice {
   readonly commands: readonly string[];
 }
 
-const RUN_AS_ROOT = "Run as root:";
+const RUN_AS_ROOT = "Run as root on this host:";
 const BLOCKS_CONTAINERS = "blocks the traffic of containers";
 const SERVICE_PORTS: Readonly<Record<string, string>> = { http: "80/tcp", https: "443/tcp" };
 
@@ -109,7 +109,7 @@ function nftablesAdvice({ nftables, iptables, ports, uplink }: FirewallFacts): A
       if (missing.length === 0) return [];
       return {
         problem: `the nftables chain ${family} ${table} ${chain} ${hook === "forward" ? BLOCKS_CONTAINERS : "blocks ports that the cluster needs"}`,
-        remedy: "Add these rules to that chain in /etc/nftables.conf, too, so that they survive a reload. Run as root:",
+        remedy: "Add these rules to that chain in /etc/nftables.conf, too, so that they survive a reload. Run as root on this host:",
         commands: missing.map((rule) => `nft 'insert rule ${family} ${table} ${chain} ${rule}'`),
       };
     });
@@ -138,7 +138,7 @@ function iptablesAdvice({ iptables, firewalld, ufw, ports, uplink }: FirewallFac
   const accepted = matchLines(filter, "-j ACCEPT", /--dports? ([\d:,]+)/).map(({ 1: list, input }) => `${list}/${/-p (\w+)/.exec(input)?.[1]}`);
   const closed = closedPorts(ports, accepted);
   const commands = byProtocol(closed, ":", ",").map(([protocol, list]) => `iptables -I INPUT -p ${protocol} -m multiport --dports ${list} -j ACCEPT`);
-  const remedy = "Add these rules to the file that your firewall loads at boot, too. Run as root:";
+  const remedy = "Add these rules to the file that your firewall loads at boot, too. Run as root on this host:";
   return closed.length === 0 ? [] : [{ problem: `iptables ${blocksPorts(closed)}`, remedy, commands }];
 }
 

@@ -54,7 +54,7 @@ export async function checkConnectionTracking(): Promise<Finding[]> {
 export function judgeConnectionTracking(count: number, max: number): Finding {
   const message = `the kernel tracks ${count} of at most ${max} connections`;
   if (count < max * MAX_TRACKED_SHARE) return ok("connections", message);
-  const remedy = `Run: sysctl -w net.netfilter.nf_conntrack_max=${4 * max}, and put that setting into /etc/sysctl.d.`;
+  const remedy = `Run on this host: sysctl -w net.netfilter.nf_conntrack_max=${4 * max}, and put that setting into /etc/sysctl.d.`;
   return warning("connections", `${message}, and drops new ones when the table is full`, remedy);
 }
 

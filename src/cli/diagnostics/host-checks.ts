@@ -14,8 +14,8 @@ const LIMITS: Readonly<Record<string, { readonly least: number; readonly remedy:
     least: 16_384,
     remedy: "Raise the hard limit (ulimit -Hn) where daemons are started from such a shell. The systemd units set their own.",
   },
-  "kernel.pid_max": { least: 32_768, remedy: "Run: sysctl -w kernel.pid_max=4194304" },
-  "net.core.somaxconn": { least: 1_024, remedy: "Run: sysctl -w net.core.somaxconn=4096, so that all agents can reconnect at once." },
+  "kernel.pid_max": { least: 32_768, remedy: "Run on this host: sysctl -w kernel.pid_max=4194304" },
+  "net.core.somaxconn": { least: 1_024, remedy: "Run on this host: sysctl -w net.core.somaxconn=4096, so that all agents can reconnect at once." },
 };
 
 export function checkHost({ disks, limits, controlGroups, certificates }: HostFacts, now: number): Finding[] {

@@ -15,7 +15,7 @@ export function workloadFindings(check: "services" | "jobs", { problems, omitted
 }
 
 function findingOf(problem: Problem, check: Check): Finding {
-  const { kind, subject, severity, isExpected, remedy, commands } = problem;
+  const { kind, subject, severity, isExpected, remedy, commands, runOn } = problem;
   const status = isExpected === true ? "warning" : severity;
-  return { check, status, message: describeProblem(problem), remedy, ...(commands.length > 0 && { commands }), problem: { kind, subject } };
+  return { check, status, message: describeProblem(problem), remedy, ...(commands.length > 0 && { commands, runOn }), problem: { kind, subject } };
 }

@@ -1,5 +1,5 @@
 /** Shows problems in `mesarch status`. */
-import type { Problem } from "../../core/model/problems/problem.ts";
+import { commandLines, type Problem } from "../../core/model/problems/problem.ts";
 import { printable } from "../../util/base/printable.ts";
 import type { Colors } from "./color.ts";
 
@@ -7,10 +7,10 @@ export type Line = [label: string, text: string];
 
 /** @param output the last lines of its failed task. */
 export function problemLines(problem: Problem, colors: Colors, output: readonly string[] = []): Line[] {
-  const { workload, cause, remedy, commands, severity } = problem;
+  const { workload, cause, remedy, severity } = problem;
   const paint = severity === "failure" ? colors.red : colors.yellow;
   const text = workload === undefined ? paint(printable(cause)) : `${paint(printable(workload.name))}: ${printable(cause)}`;
-  const rest = [...output, printable(remedy), ...commands.map((each) => `  ${printable(each)}`)];
+  const rest = [...output, printable(remedy), ...commandLines(problem).map((each) => `  ${printable(each)}`)];
   return [[printable(labelOf(problem)), text], ...rest.map((line): Line => ["", line])];
 }
 

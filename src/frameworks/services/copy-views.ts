@@ -69,6 +69,8 @@ export interface IndexCopiesView {
   readonly transfer?: TransferView | undefined;
   /** Set while its host is silent, if a recovery will follow without a command. */
   readonly recoversAutomatically?: true | undefined;
+  /** Set in its place once a recovery has failed, until the host returns or another recovery has found room. */
+  readonly failedRecovery?: { readonly message: string; readonly isRetried: boolean } | undefined;
   /** Set after a restore of etcd, until its newest data is known: what it waits for, and what its owner can do. */
   readonly doubt?: string | undefined;
 }

@@ -34,7 +34,13 @@ const RECOVERY_LISTED_MS = 3_600_000;
  */
 export function serviceProblems(view: ServiceView, now: number): Problem[] {
   if (view.status === "removing") return [];
-  const found = [...rolloutProblem(view), ...routeProblems(view), ...certificateProblems(view, now), ...volumeProblems(view, now)];
+  const found = [
+    ...rolloutProblem(view),
+    ...routeProblems(view),
+    ...certificateProblems(view, now),
+    ...volumeProblems(view, now),
+    ...capacityProblem(view),
+  ];
   const specific = [...Map.groupBy(found, ({ kind }) => kind).values()].flatMap((ofKind) => ofKind.slice(0, MAX_OF_A_KIND));
   const { state, reason } = view.health;
   if (!isUnhealthy(state)) return specific.sort(byImportance);
@@ -133,7 +139,16 @@ function nextStepOf(view: ServiceView): NextStep | undefined {
   return remedy === undefined ? undefined : { remedy, commands: [command("service status", id)] };
 }
 
-function recoveryStep({ id }: ServiceView, { index, host, hostState, copies: [best], transfer, recoversAutomatically }: IndexCopiesView): NextStep {
+function recoveryStep({ id }: ServiceView, volumes: IndexCopiesView): NextStep {
+  const {
+    index,
+    host,
+    hostState,
+    copies: [best],
+    transfer,
+    recoversAutomatically,
+    failedRecovery,
+  } = volumes;
   const look = [command("service status", id)];
   const isRecovering = transfer?.kind === "recovery" && transfer.stage !== "done" && transfer.stage !== "failed";
   if (isRecovering && (transfer.cause !== "automatic" || transfer.stage === "starting"))
@@ -147,6 +162,12 @@ function recoveryStep({ id }: ServiceView, { index, host, hostState, copies: [be
   const source = `the copy of ${new Date(best.takenAt).toISOString()} on ${best.host}`;
   const flags = hostState === "gone" ? [] : ["--host-is-off"];
   const commands = [command("data restore copy", id, index, ...flags), command("data restore copy --host", host, ...flags)];
+  if (failedRecovery !== undefined) {
+    const first = hostState === "gone" ? "Remove" : `Bring ${host} back, which loses nothing. Or remove`;
+    const remedy = `${first} the obstacle on ${best.host}. To make room, stop or shrink other work there, or add a host for that work.`;
+    if (failedRecovery.isRetried) return { remedy: `${remedy} The recovery is tried again every minute.`, commands: look };
+    return { remedy: `${remedy} Then repeat the recovery.`, commands };
+  }
   if (recoversAutomatically === true) {
     const remedy = `Unless ${host} returns first, instance ${index} is recovered automatically from ${source}, which discards the later writes.`;
     return { remedy: `${remedy} To do that now, switch ${host} off first.`, commands };
@@ -212,7 +233,7 @@ function volumeProblems(view: ServiceView, now: number): Problem[] {
     ...filling,
     ...lacking,
     ...protection,
-    ...copies.flatMap((volumes) => [...imageProblem(view, volumes), ...recoveryNotice(view, volumes, now)]),
+    ...copies.flatMap((volumes) => [...imageProblem(view, volumes), ...failedRecoveryProblem(view, volumes), ...recoveryNotice(view, volumes, now)]),
   ];
 }
 
@@ -221,6 +242,23 @@ function imageProblem(view: ServiceView, { index, copies: [best] }: IndexCopiesV
   const [title, cause] = [`The copy of ${view.id} lacks its image`, `instance ${index}: ${best.image.message}`];
   const remedy = "A recovery would probably not start. Check that the copy's host can pull the image, and has room for it.";
   return [problemOf(view, { kind: "image", title, cause, remedy, commands: [command("data copies", view.id)], index })];
+}
+
+function failedRecoveryProblem(view: ServiceView, volumes: IndexCopiesView): Problem[] {
+  const { index, host, failedRecovery } = volumes;
+  if (failedRecovery === undefined) return [];
+  const [title, cause] = [`The recovery of ${view.id} has failed`, `instance ${index} was not recovered from ${host}: ${failedRecovery.message}`];
+  return [problemOf(view, { kind: "unrecovered", severity: "failure", title, cause, ...recoveryStep(view, volumes), index })];
+}
+
+function capacityProblem(view: ServiceView): Problem[] {
+  const { id, shortages = [] } = view;
+  if (shortages.length === 0) return [];
+  const title = `The loss of ${shortages.map(({ host }) => host).join(" or ")} would leave ${id} without room`;
+  const cause = shortages.map(({ host, message }) => `if ${host} is lost, ${message}`).join("; ");
+  const remedy =
+    "Add a host, or lower the resources of this service or of others. If a copy's host is full, move another instance with volumes off it.";
+  return [problemOf(view, { kind: "capacity", title, cause, remedy, commands: [command("agent list")] })];
 }
 
 function recoveryNotice(view: ServiceView, { index, host, transfer }: IndexCopiesView, now: number): Problem[] {

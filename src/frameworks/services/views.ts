@@ -45,6 +45,8 @@ export interface ServiceView {
   readonly volumeUsage?: readonly VolumeUsageView[];
   /** The local edits that its writable directories did not get. Absent unless a running instance of this version has reported them. */
   readonly leftOutEdits?: readonly LeftOutEdits[] | undefined;
+  /** Up to three hosts whose loss would leave it without room. Absent if there are none, and in the responses of releases up to 0.5.0. */
+  readonly shortages?: readonly { readonly host: string; readonly message: string }[];
   /** Only for a guest, and for a holder that has some. */
   readonly sharing?: SharingView | undefined;
   /** Undefined if it has none. */

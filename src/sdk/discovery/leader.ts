@@ -45,7 +45,7 @@ const LOOK_MS = 500;
 /** Addresses taken from what masters say, beyond those given. */
 const MAX_LEARNED = 16;
 const CHECK_CONNECTION = "Check that the addresses are correct, and that your login is for this cluster: mesarch login --masters HOST sets both.";
-const RUN_DOCTOR = "To check the masters and etcd, run mesarch doctor on a master's host. If etcd's data is lost on all hosts, use mesarch snapshot restore.";
+const RUN_DOCTOR = "To check the masters and etcd, run mesarch doctor on a master's host. If etcd's data is lost on all hosts, use mesarch snapshot restore there.";
 
 export class LeaderTracker implements Disposable {
   readonly #transport: Transport;

@@ -126,6 +126,7 @@ export function masterProblem(master: MissingMaster, isManaged: boolean, isMembe
     cause: `${describeMissingMaster(master, isManaged)}${member}`,
     remedy: `If its host is lost for good, see docs/cluster/hosts.md. Otherwise start it on ${name}.`,
     commands: isManaged ? [command("host start")] : [],
+    runOn: name,
   };
 }
 
@@ -142,6 +143,7 @@ function memberProblem({ endpoint, error, host, isStalled = false }: EtcdMember,
     cause: `the etcd member ${member} ${state}: ${error || "it is not part of a quorum"}`,
     remedy: `Nothing can start or change without a majority of the members. Check ${disk}${step}.`,
     commands: isManaged && !isStalled ? [command("host start etcd")] : [],
+    runOn: hostOfEndpoint(endpoint),
   };
 }
 
@@ -150,7 +152,9 @@ function quotaProblem({ storeUsedBytes, storeQuotaBytes, missingMasters }: Statu
   const cause = `etcd uses ${Math.floor((100 * storeUsedBytes) / storeQuotaBytes)} % of its quota, and launches are refused at 80 %`;
   const remedy = "Raise etcd's --quota-backend-bytes, or free its unused space on a master's host.";
   const commands = missingMasters?.isComplete === true ? [command("host compact-etcd")] : [];
-  return [{ kind: "etcd", subject: "quota", severity: "warning", title: "etcd is near its quota", cause, remedy, commands }];
+  return [
+    { kind: "etcd", subject: "quota", severity: "warning", title: "etcd is near its quota", cause, remedy, commands, runOn: "a master's host" },
+  ];
 }
 
 function diskProblem(disk: DiskUse): Problem {

@@ -19,6 +19,7 @@ export const PROBLEM_KINDS = [
   "channel",
   "restore",
   "service",
+  "unrecovered",
   "route",
   "ingress",
   "rollout",
@@ -30,6 +31,7 @@ export const PROBLEM_KINDS = [
   "image",
   "diverged",
   "recovery",
+  "capacity",
   "certificate",
   "telemetry",
 ] as const;
@@ -53,6 +55,8 @@ export interface Problem {
   readonly remedy: string;
   /** Alternative commands for that step, without placeholders. */
   readonly commands: readonly string[];
+  /** The host on which to run those of the commands that begin with `mesarch host`. The others work wherever the cluster can be reached. */
+  readonly runOn?: string | undefined;
   readonly workload?: Workload | undefined;
   /** For a host: it is not lost, but gets no new tasks. */
   readonly isImpaired?: true | undefined;
@@ -98,8 +102,19 @@ export function command(words: string, ...args: readonly (string | number)[]): s
 }
 
 /** The remedy with its commands, as one line. */
-export function nextStep({ remedy, commands }: Pick<Problem, "remedy" | "commands">): string {
-  return commands.length === 0 ? remedy : `${remedy} Run ${commands.map((each) => `\`${each}\``).join(" or ")}`;
+export function nextStep({ remedy, commands, runOn }: Pick<Problem, "remedy" | "commands" | "runOn">): string {
+  const steps = commands.map((each) => `\`${each}\`${runOn !== undefined && isLocal(each) ? ` on ${runOn}` : ""}`);
+  return steps.length === 0 ? remedy : `${remedy} Run ${steps.join(" or ")}`;
+}
+
+/** One line for each command. Its host is a comment, so the line can be pasted into a shell. */
+export function commandLines({ commands = [], runOn }: Partial<Pick<Problem, "commands" | "runOn">>): string[] {
+  return commands.map((each) => (runOn !== undefined && isLocal(each) ? `${each}  # on ${runOn}` : each));
+}
+
+/** Whether the command acts on the host on which it is typed. */
+export function isLocal(line: string): boolean {
+  return line.startsWith("mesarch host ");
 }
 
 /** Returns the attributes of the metric `mesarch.problems` for each problem that should raise an alert, without duplicates. */

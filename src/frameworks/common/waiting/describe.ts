@@ -134,7 +134,7 @@ function causeOf(group: readonly Obstacle[], largest: string, showsAmounts: bool
 }
 
 /** Needed amounts are rounded up and available ones down, so that the two never look equal. */
-function amountText(name: string, thousandths: number, round: (value: number) => number = Math.floor): string {
+export function amountText(name: string, thousandths: number, round: (value: number) => number = Math.floor): string {
   const amount = thousandths / THOUSANDTHS;
   if (name !== "mem" && name !== "disk") return String(amount);
   return amount < 1024 ? `${amount} MiB` : `${round((amount * 10) / 1024) / 10} GiB`;

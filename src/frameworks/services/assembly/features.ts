@@ -1,9 +1,10 @@
 /** The features that take part in the machine's decisions. The others only read its views and events, and host.ts starts them. */
 import { autoscale } from "../features/autoscale/feature.ts";
 import { backups } from "../features/backups/feature.ts";
+import { capacity } from "../features/capacity/feature.ts";
 import type { Feature } from "../machine/feature.ts";
 import { isolation } from "../features/isolation/feature.ts";
 import { routes } from "../features/routes/feature.ts";
 import { names } from "../features/names/feature.ts";
 
-export const features: readonly Feature[] = [backups, isolation, routes, names, autoscale];
+export const features: readonly Feature[] = [backups, isolation, routes, names, autoscale, capacity];

@@ -17,6 +17,7 @@ import { TagResolver } from "../features/images/tag-resolver.ts";
 import { handleRequest } from "./endpoints.ts";
 import { features } from "./features.ts";
 import { runAutoscaler } from "../features/autoscale/autoscaler.ts";
+import { Forecaster } from "../features/capacity/forecaster.ts";
 import { AllowedClients } from "../features/names/dns/allowed-clients.ts";
 import type { AnswerPage } from "../features/names/dns/answer-log.ts";
 import { resolve, type Zones } from "../features/names/dns/answers.ts";
@@ -151,6 +152,7 @@ export function servicesFramework(
       signal.addEventListener("abort", () => (discovery.names = undefined), { once: true });
       startIssuer(services.machine, log, signal);
       void runAutoscaler({ machine: services.machine, load: usage, cluster, log, signal });
+      void new Forecaster({ machine: services.machine, cluster, operator, log, signal }).run();
       void runHeartbeats(term, channels, systemClock);
       const context = {
         services,

@@ -31,6 +31,8 @@ import {
   reviewAgent,
 } from "./placement/draining.ts";
 import { rebalance, reviewDestination, scheduleSearch } from "./placement/rebalance.ts";
+import { keepRoomForRecoveries, noteLacks } from "./room/lacks.ts";
+import { reviewNeed } from "./room/needs.ts";
 import { converge } from "./rollout/converge.ts";
 import { beginHold, reviewHold, reviewHoldsOn, sweepHolds, withoutHeldEnds } from "./instances/address-holds.ts";
 import { isSettling, settleRestore } from "./tasks/restores.ts";
@@ -76,6 +78,7 @@ const deadlineHandlers: Readonly<Record<string, DeadlineHandler>> = {
   replacements: replaceBatch,
   selection: selectHosts,
   rebalance,
+  room: reviewNeed,
   oneOff: expireOneOff,
   seal: requestSeal,
   inventory: repeatQuestion,
@@ -138,6 +141,7 @@ export class ServicesMachine {
     if (event.type === "subscribed") awaitRenewals(state);
     if (event.type === "offers") for (const offer of event.offers) fillOfferedHost(state, offer);
     if (event.type === "offers") for (const offer of event.offers) beginRetentions(state, offer);
+    if (event.type === "offers") for (const offer of event.offers) noteLacks(state, offer);
     if (event.type === "agents") receiveAgents(state, event);
     if (event.type === "agents") for (const { agentId } of event.agents) reviewDestination(state, agentId);
     if (event.type === "agents") for (const { agentId } of event.agents) reviewHoldsOn(state, agentId);
@@ -185,6 +189,7 @@ export class ServicesMachine {
       scheduleReview(state, service);
       markDisplaced(state, service);
       converge(state, service);
+      keepRoomForRecoveries(state, service);
       scheduleSearch(state, service);
       budget -= 1 + service.instances.size;
     }

@@ -19,6 +19,7 @@ import { PlacementState } from "./placement/placement-state.ts";
 import type { Move, MoveBackoff } from "./placement/rebalance-state.ts";
 import { type EndedRecord, type GroupRecord, type InstanceRecord, keys, type ServiceRecord, type VersionRecord } from "./records.ts";
 import { type Progress, RolloutState } from "./rollout/rollout-state.ts";
+import { RoomState } from "./room/room-state.ts";
 import type { Settings } from "./settings.ts";
 import { Usage } from "./usage.ts";
 import type { PastInstances, PastPage } from "./history/past-instances.ts";
@@ -136,6 +137,7 @@ export class State {
   readonly copies: CopyState = new CopyState();
   readonly guests: GuestState = new GuestState();
   readonly placement: PlacementState = new PlacementState();
+  readonly room: RoomState = new RoomState();
   readonly roster: Roster = new Roster();
   readonly holds: HoldState = new HoldState();
   readonly #parts = new Map<object, object>();

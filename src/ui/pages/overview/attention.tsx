@@ -2,7 +2,11 @@
 import type { JSX } from "preact";
 import type { StatusFacts } from "../../../core/model/problems/cluster.ts";
 import { listProblems } from "../../../core/model/problems/list.ts";
-import { describeProblem, type Problem } from "../../../core/model/problems/problem.ts";
+import {
+  commandLines,
+  describeProblem,
+  type Problem,
+} from "../../../core/model/problems/problem.ts";
 import type { HealthReading } from "../../../core/model/problems/workloads.ts";
 import { type HealthReport, unhealthyCount } from "../../../core/model/workload-health.ts";
 import { Badge, Notice } from "../../components/badge.tsx";
@@ -82,7 +86,7 @@ function NoProblems({ sources }: { readonly sources: readonly Source[] }): JSX.E
 }
 
 function Entry({ problem }: { readonly problem: Problem }): JSX.Element {
-  const { kind, subject, state, severity, workload, cause, remedy, commands } = problem;
+  const { kind, subject, state, severity, workload, cause, remedy } = problem;
   const href = hrefOf(problem);
   return (
     <li>
@@ -96,7 +100,7 @@ function Entry({ problem }: { readonly problem: Problem }): JSX.Element {
       <div>
         <p>{workload === undefined ? describeProblem(problem) : cause}</p>
         <p class="muted">{remedy}</p>
-        {commands.map((command) => (
+        {commandLines(problem).map((command) => (
           <p>
             <code>{command}</code>
           </p>

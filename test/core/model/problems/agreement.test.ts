@@ -6,13 +6,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import test from "ava";
+import { commandsWithoutHost } from "../../../../scripts/check/remedies.ts";
 import { screen } from "../../../../src/cli/commands/status.ts";
 import { checkCluster } from "../../../../src/cli/diagnostics/cluster-checks.ts";
 import { workloadFindings } from "../../../../src/cli/diagnostics/problem-findings.ts";
 import { defineProgram } from "../../../../src/cli/program.ts";
 import { readWords } from "../../../../src/cli/words.ts";
 import { listProblems } from "../../../../src/core/model/problems/list.ts";
-import { nextStep, PROBLEM_KINDS, problemSeries } from "../../../../src/core/model/problems/problem.ts";
+import { isLocal, nextStep, PROBLEM_KINDS, problemSeries } from "../../../../src/core/model/problems/problem.ts";
 import { channelProblem, restoreProblem, workloadProblems } from "../../../../src/core/model/problems/workloads.ts";
 import { agentView } from "../../../../src/core/views/records.ts";
 import { surveyHealth } from "../../../../src/frameworks/common/health-survey.ts";
@@ -28,7 +29,17 @@ import { CopyCluster } from "../../../frameworks/services/machine/volumes/copies
 import { SimulatedCluster } from "../../../frameworks/services/driver.ts";
 import { memoryIo } from "../../../support/memory-io.ts";
 import { missingUnless } from "../../../support/prerequisites.ts";
-import { disk, endedServer, leaderReport, member, recoveredDatabase, routedCluster, runWithIngresses, strandedDatabase } from "./scenes.ts";
+import {
+  disk,
+  endedServer,
+  failedRecovery,
+  leaderReport,
+  member,
+  recoveredDatabase,
+  routedCluster,
+  runWithIngresses,
+  strandedDatabase,
+} from "./scenes.ts";
 
 const root = join(import.meta.dirname, "../../../..");
 const promtool = [join(root, ".tools/usr/bin/promtool"), "/usr/bin/promtool"].find(existsSync);
@@ -59,6 +70,12 @@ const SCENES = {
   },
   "a database on a lost host": { kinds: ["service", "host", "copy"], cluster: strandedDatabase },
   "a recovered database": { kinds: ["host", "recovery"], cluster: () => after(recoveredDatabase(), (cluster) => cluster.run(20_000)) },
+  "a recovery that has failed": { kinds: ["service", "unrecovered", "host", "copy"], cluster: failedRecovery },
+  "a service without spare room": {
+    kinds: ["capacity"],
+    cluster: () => routedCluster(),
+    change: () => ({ shortages: [{ host: "h2", message: "it needs 1 CPUs more" }] }),
+  },
   "a server that has ended": { kinds: ["service"], cluster: () => endedServer() },
   "one of two servers that has ended": { kinds: ["degraded"], cluster: () => endedServer({ instances: 2 }) },
   "one of two ingresses that has stopped": {
@@ -199,6 +216,24 @@ async function parse(args: readonly string[]): Promise<void> {
   disarm(program);
   await program.parseAsync(readWords(program, args), { from: "user" });
 }
+
+test("status, doctor and notifications name the host of each command that acts on the local host", (t) => {
+  const local = Object.values(observed).flatMap(({ listed, status, readings }) =>
+    listed.flatMap((problem) => problem.commands.filter(isLocal).map((line) => ({ problem, line, text: screen(status(false), PLAIN, readings) }))),
+  );
+  t.true(local.length > 3);
+  for (const { problem, line, text } of local) {
+    t.truthy(problem.runOn, line);
+    t.true(text.includes(`${line}  # on ${problem.runOn}`), line);
+    t.true(nextStep(problem).includes(`\`${line}\` on ${problem.runOn}`), line);
+    t.like(workloadFindings("services", { problems: [problem], omitted: 0 }), [{ runOn: problem.runOn }]);
+  }
+});
+
+test("the source check finds advice that names no host for such a command", (t) => {
+  const findings = (line: string) => commandsWithoutHost("src/cli/diagnostics/etcd-checks.ts", line).length;
+  t.deepEqual(['"Run mesarch host compact-etcd."', '"Run mesarch host compact-etcd on a master\'s host."'].map(findings), [1, 0]);
+});
 
 test("every command of a problem is accepted as printed, and has no placeholder", async (t) => {
   const suspended = await observe({ cluster: () => routedCluster({ instances: 0 }) });

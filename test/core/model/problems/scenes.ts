@@ -68,6 +68,14 @@ export function strandedDatabase(): CopyCluster {
   return cluster;
 }
 
+export function failedRecovery(): CopyCluster {
+  const cluster = CopyCluster.running({}, [{}, { resources: "cpus:0.5;mem:1024;disk:8192;ports:[31000-31999]" }]);
+  cluster.powerOff(cluster.writerHost);
+  cluster.recover({ isHostOff: true });
+  cluster.run(40_000);
+  return cluster;
+}
+
 export function recoveredDatabase(): CopyCluster {
   const cluster = strandedDatabase();
   cluster.recover({ isHostOff: true });

@@ -49,6 +49,7 @@ function outageProblems(state: State): Problem[] {
     cause: `the ingress on ${host} ${cause}`,
     remedy: `Its clients get no answer, or outdated routes. Read its log, and start it on ${host}. On a host that setup or join prepared, one command does that.${absent.has(host) ? " If you have removed it and its HAProxy has stopped, forget it instead." : ""}`,
     commands: [command("host start ingress"), ...(absent.has(host) ? [command("service forget-ingress", host)] : [])],
+    runOn: host,
   }));
 }
 

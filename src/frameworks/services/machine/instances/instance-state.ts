@@ -57,6 +57,8 @@ export interface Instance {
   returnedAt: number;
   /** Set if it has taken the place of another instance for a better spread, in this term. */
   completedMove?: { readonly earlierBackoff: MoveBackoff | undefined };
+  /** It leaves its agent to make room; see room/needs.ts. */
+  isGivingWay?: boolean;
   /** It has been unreachable or silent for so long that it is replaced. */
   isLost: boolean;
   /** When it is killed, if it is being stopped and has not been killed yet. */

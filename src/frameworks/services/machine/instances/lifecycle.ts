@@ -8,7 +8,7 @@ import type { Instance } from "./instance-state.ts";
  * - `outOfContact`: its host is silent, or its agent unreachable. No other instance takes its place yet.
  * - `lost`: it has been out of contact for so long that its index gets another instance.
  * - `returned`: its host is back after it was replaced. surplus.ts decides which of the two instances stays.
- * - `leaving`: its agent is being drained, or it is moving for a better spread.
+ * - `leaving`: its agent is being drained, or it is moving for a better spread or to make room.
  * - `stopping`: it is out of discovery, and is killed when clients have had time to notice.
  */
 export type LifecycleState = "waiting" | "starting" | "serving" | "outOfContact" | "lost" | "returned" | "leaving" | "stopping";
@@ -40,7 +40,7 @@ export function lifecycleOf(instance: Instance): LifecycleState {
   if (instance.isLost) return "lost";
   if (isReplaced === true) return "returned";
   if (stopReason !== undefined) return "stopping";
-  if (isDisplaced === true || instance.service.move?.from === instance) return "leaving";
+  if (isDisplaced === true || instance.isGivingWay === true || instance.service.move?.from === instance) return "leaving";
   if (isOutOfContact(instance)) return "outOfContact";
   return instance.isReady ? "serving" : "starting";
 }

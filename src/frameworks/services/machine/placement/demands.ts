@@ -96,13 +96,17 @@ export function* tryReplacements(state: State, trial: Trial, id: string, drained
   const moving = new Set(leaving.map(({ record }) => record.index));
   const count = needed - staying.filter(({ record, isReady }) => !isReady && moving.has(record.index)).length;
   if (count <= 0) return "fits";
-  const { app, runVersion } = currentVersion(service);
-  const demand = demandOf(state, { ...subjectOf(service, app, runVersion), drained });
+  const demand = replacementDemand(state, service, drained);
   // The first replacement needs quota beside the old instances. The others can use the quota of instances that have moved.
   const first = yield* trial.place(demand, 1);
   if (first !== "fits") return first;
   yield* release(trial, leaving.slice(0, count));
   return count === 1 ? "fits" : yield* trial.place(demand, count - 1);
+}
+
+export function replacementDemand(state: State, service: Service, drained: ReadonlySet<string>): Demand {
+  const { app, runVersion } = currentVersion(service);
+  return demandOf(state, { ...subjectOf(service, app, runVersion), drained });
 }
 
 /** Places `count` further instances of a run version, for a service that would then have `wanted`. */
@@ -143,7 +147,7 @@ function* release(trial: Trial, instances: readonly Instance[]): Steps<undefined
 }
 
 /** An instance with a volume needs only what exceeds its reservation. */
-function needsOf(app: App, volume: VolumeRecord | undefined): Needs {
+export function needsOf(app: App, volume: VolumeRecord | undefined): Needs {
   const role = roleOf(app);
   if (volume === undefined) {
     const disks = persistentVolumes(app).flatMap(({ persistent: { type, size } }) => (type === "root" ? [scalarResource("disk", size)] : []));

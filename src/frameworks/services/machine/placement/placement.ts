@@ -83,8 +83,8 @@ export function countSpreads(
   if (service === undefined || spreads.size === 0) return spreads;
   if (isStateful(app)) for (const volume of service.volumes.values()) addLocation(spreads, volume);
   else {
-    for (const { record, isLost } of service.instances.values()) {
-      if (record.launch === undefined || record.runVersion !== runVersion || isLost || record.isDisplaced === true) continue;
+    for (const { record, isLost, isGivingWay } of service.instances.values()) {
+      if (record.launch === undefined || record.runVersion !== runVersion || isLost || record.isDisplaced === true || isGivingWay === true) continue;
       if (drained?.has(record.launch.agentId) !== true) addLocation(spreads, record.launch);
     }
   }

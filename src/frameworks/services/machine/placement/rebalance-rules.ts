@@ -19,18 +19,26 @@ export function tieOfService(service: Service): ServiceTie | undefined {
   if (app.rebalance === false) return "field";
   if (app.primaryCheck !== undefined) return "primary";
   if (writesToHost(app)) return "hostPath";
-  // Such a command does a piece of work, which a move would start again.
-  if (app.restartPolicy !== undefined && app.ports.length + app.healthChecks.length + (app.routes?.length ?? 0) === 0) return "ends";
+  if (doesOnePieceOfWork(app)) return "ends";
   if ((maxSurge ?? maximumOverCapacity) === 0) return "capacity";
   return exclusivityOf(service) === undefined ? undefined : "exclusive";
 }
 
-export function tieOfInstance({ service, record }: Instance): InstanceTie | undefined {
-  if (record.isMovable !== true) return "release";
-  return (record.image?.volumes.length ?? 0) > 0 && currentVersion(service).app.imageVolumes !== false ? "imageVolume" : undefined;
+export function tieOfInstance(instance: Instance): InstanceTie | undefined {
+  if (instance.record.isMovable !== true) return "release";
+  return hasImageVolume(instance) ? "imageVolume" : undefined;
 }
 
-function writesToHost({ container }: App): boolean {
+export function hasImageVolume({ service, record }: Instance): boolean {
+  return (record.image?.volumes.length ?? 0) > 0 && currentVersion(service).app.imageVolumes !== false;
+}
+
+/** A move would start that work again. */
+export function doesOnePieceOfWork(app: App): boolean {
+  return app.restartPolicy !== undefined && app.ports.length + app.healthChecks.length + (app.routes?.length ?? 0) === 0;
+}
+
+export function writesToHost({ container }: App): boolean {
   return container?.volumes.some((volume) => "hostPath" in volume && volume.mode === "RW" && volume.hostPath.startsWith("/")) === true;
 }
 

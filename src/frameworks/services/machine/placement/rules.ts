@@ -11,6 +11,7 @@ import { chooseDisks } from "../volumes/disks.ts";
 import { isNeededOn } from "./drain-capacity.ts";
 import { heldPortRule } from "./held-port-rule.ts";
 import { loopbackPortRule } from "./loopback-port-rule.ts";
+import { roomRule } from "./room-rule.ts";
 
 export interface Task {
   readonly app: App;
@@ -36,6 +37,7 @@ export function rulesOf(state: State, { app, principal, siblings, isPinned, purp
     ...(isStateful(app) ? [diskRule(app), guestConstraintRule(state, app.id, principal)] : []),
     ...(isStateful(app) && purpose !== "copy" ? [guestRoomRule(state, app, principal)] : []),
     storeRule(state, principal),
+    ...(isPinned === true || isGuest || purpose === "copy" ? [] : [roomRule(state, app, principal)]),
     ...(purpose === "copy" ? [] : [heldPortRule(state, { app, principal, isTrial: purpose === "trial" })]),
     ...(purpose === "copy" || app.loopbackPorts === undefined ? [] : [loopbackPortRule(state, app, principal)]),
   ];

@@ -166,6 +166,8 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   const wasIntended = !hasFailed || EVICTIONS.has(status?.reason);
   if (!wasIntended) fail(state, instance, status, record.stopReason === undefined ? failureRemedy(instance.app, status, error) : undefined);
   else if (record.stopReason === "requested") recordInstanceEvent(state, instance, "restart", "stopped at a user's request");
+  else if (instance.isGivingWay === true)
+    recordInstanceEvent(state, instance, "move", `left ${record.launch?.host} to make room for an instance that can run only there`);
   else if (hasFailed || record.stopReason === "drained")
     recordInstanceEvent(state, instance, "move", `left ${record.launch?.host} for a drain or maintenance`);
   forgetInstance(state, instance);

@@ -31,6 +31,7 @@ const NAMES: Readonly<Partial<Record<ProblemKind, string>>> = {
   cluster: "the masters' warning of the kind",
   restore: "the loss of definitions of",
   service: "the outage of service",
+  unrecovered: "the failure to recover",
   route: "the problem with the routes of",
   ingress: "the outage of the ingress on",
   rollout: "the failure of the rollout of",
@@ -41,6 +42,7 @@ const NAMES: Readonly<Partial<Record<ProblemKind, string>>> = {
   copy: "the problem with the copy of",
   image: "the problem with the image for the copy of",
   diverged: "the retention of replaced data of",
+  capacity: "the lack of spare room for",
   certificate: "the problem with the certificate of",
   telemetry: "the failure to export the telemetry of",
 };

@@ -5,6 +5,7 @@ import { type AgentView, type Clock, MesarchError, type OperatorClient, type Sta
 import { scaled } from "../../../../../util/async/timeout.ts";
 import type { FailingJob } from "../../../../common/failing-jobs.ts";
 import { pacer } from "../../../../common/machine-runner.ts";
+import { Forecast } from "../../capacity/feature.ts";
 import { liveIngresses } from "../../routes/machine/ingresses.ts";
 import type { State } from "../../../machine/state.ts";
 import { absentIngresses, routingProblems } from "../../routes/problems.ts";
@@ -132,6 +133,7 @@ export function factsOf(state: State, queries: Services["queries"], id: string):
       .get(id)!
       .instances.values()
       .some(({ phase }) => phase === "unconfirmed"),
+    lacksForecast: !state.of(Forecast).isComplete,
     ownHosts: () => [...hostsOf(state, id), ...(view.sharing?.host === undefined ? [] : [hostName(view.sharing.host)])],
     absentIngresses: () => absentIngresses(state).map(({ host }) => host),
     dependencyHosts: () =>

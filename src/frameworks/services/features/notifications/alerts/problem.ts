@@ -46,6 +46,7 @@ const DEFAULTS: Readonly<Record<ProblemKind, readonly [Source, graceMs: number] 
   channel: undefined,
   restore: ["routes", 300_000],
   service: ["services", 30_000],
+  unrecovered: ["volumes", 0],
   route: ["routes", 60_000],
   ingress: ["routes", 30_000],
   rollout: ["services", 0],
@@ -57,6 +58,7 @@ const DEFAULTS: Readonly<Record<ProblemKind, readonly [Source, graceMs: number] 
   image: ["volumes", 300_000],
   diverged: ["volumes", 0],
   recovery: ["volumes", 0],
+  capacity: ["volumes", 300_000],
   certificate: ["services", 300_000],
   telemetry: ["masters", 300_000],
 };

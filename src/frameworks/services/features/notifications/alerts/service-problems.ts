@@ -10,6 +10,8 @@ export interface ServiceFacts {
   readonly view: ServiceView;
   /** The states of some instances are not known yet, as after a takeover. */
   readonly isUnconfirmed: boolean;
+  /** This term has not examined the loss of every host yet. */
+  readonly lacksForecast: boolean;
   /** Returns the hosts of its instances and volumes. */
   readonly ownHosts: () => readonly string[];
   /** Returns the same for those of its dependencies that have no ready instance. */
@@ -25,7 +27,7 @@ const CRASH_LOOP_MS = 120_000;
 const INSTANCE_KINDS: readonly ProblemKind[] = ["service", "rollout", "degraded", "route", "backup", "copy", "image"];
 
 /** The kinds whose subject is the id of a service. */
-export const SERVICE_KINDS: readonly ProblemKind[] = [...INSTANCE_KINDS, "volume", "diverged", "recovery"];
+export const SERVICE_KINDS: readonly ProblemKind[] = [...INSTANCE_KINDS, "volume", "diverged", "recovery", "unrecovered", "capacity"];
 
 /** @param now milliseconds since 1970. */
 export function findServiceProblems(findings: Findings, facts: ServiceFacts, incidents: Incidents, now: number): void {
@@ -65,9 +67,11 @@ function trackingOfOutage({ view: { counts, unstable }, ownHosts, dependencyHost
 }
 
 /** If these problems are not listed, that does not prove that they have ended. */
-function* undecidedKeys({ view, isUnconfirmed }: ServiceFacts, wasCrashLoop: boolean, now: number): Generator<string> {
+function* undecidedKeys({ view, isUnconfirmed, lacksForecast }: ServiceFacts, wasCrashLoop: boolean, now: number): Generator<string> {
   const { id, desired, counts, unstable, lastFailure, rollout, health, routes = [], copies = [], volumeUsage = [] } = view;
   if (isUnconfirmed) yield* INSTANCE_KINDS.map((kind) => keyOf(kind, id));
+  if (lacksForecast) yield keyOf("capacity", id);
+  if (isUnconfirmed) yield keyOf("unrecovered", id);
   const mayCrashAgain = wasCrashLoop && desired > 0 && (unstable.restarting.length > 0 || now - (lastFailure?.at ?? 0) < CRASH_LOOP_MS);
   if ((desired > 0 && counts.ready === 0) || mayCrashAgain) yield keyOf("service", id);
   if (rollout !== undefined) yield keyOf("rollout", id);

@@ -109,7 +109,10 @@ function outdatedIngress(ingresses: readonly Ingress[]): RouteProblem | undefine
 
 function noIngress(state: State, protocol: string): RouteProblem | undefined {
   if (!areIngressesKnown(state)) return undefined;
-  return { code: "no_ingress", message: `no ingress serves ${protocol}. Install HAProxy and run mesarch host add-ingress, or see the ingress's log` };
+  return {
+    code: "no_ingress",
+    message: `no ingress serves ${protocol}. On a host that should serve it, install HAProxy and run mesarch host add-ingress, or see the ingress's log`,
+  };
 }
 
 function secretStatus(state: State, principal: string, secret: string, host: string): CertificateStatus {

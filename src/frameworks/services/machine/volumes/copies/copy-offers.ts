@@ -7,7 +7,7 @@ import { currentVersion, type Service, type State } from "../../state.ts";
 import { portKey } from "../peers.ts";
 import { needsGrowth, planReservation } from "../reservation-plan.ts";
 import { offeredFor, offeredVolumes, releaseOperations, reservedPorts, reservedScalar } from "../volume-resources.ts";
-import { constraintProblem } from "./copy-placement.ts";
+import { constraintProblem, guestProblem } from "./copy-placement.ts";
 import type { CopyRecord, Writer } from "./set-records.ts";
 import { dropCopy, updateCopy } from "./set-updates.ts";
 import { COPY_AMOUNTS, copyOf, isTransferring, isVerified, sizedFor, targetOf, volumeOf, wakeSet } from "./sets.ts";
@@ -65,7 +65,7 @@ function prepare(state: State, service: Service, writer: Writer, copy: CopyRecor
   const isSettled = isTarget || (operations.length === 0 && !plan.lacksHeadroom && !needsGrowth(plan.record, app));
   watch.unsettledSince = isSettled ? undefined : (watch.unsettledSince ?? state.now);
   if (!isTarget) return operations;
-  const reason = constraintProblem(state, service, writer, offer) ?? missingRoom(plan.record, offer);
+  const reason = constraintProblem(state, service, writer, offer) ?? guestProblem(state, service, writer, offer) ?? missingRoom(plan.record, offer);
   watch.noRoom = reason === undefined ? undefined : { since: watch.noRoom?.since ?? state.now, reason };
   wakeSet(state, writer);
   if (reason !== undefined) return operations;

@@ -57,7 +57,12 @@ export function constraintProblem(state: State, service: Service, writer: Writer
   const { app } = currentVersion(service);
   const rules = [...agentRules(state.placement, app, siblingsOf(service, writer.index, app)), guestConstraintRule(state, app.id, writer.owner)];
   const result = forOffers(rules)(offer, [], () => {});
-  return result === true ? lackForGuests(state, app, writer.owner, offer, { isReserved: true }) : String(result);
+  return result === true ? undefined : String(result);
+}
+
+/** The same for the room of its guests. */
+export function guestProblem(state: State, service: Service, writer: Writer, offer: Offer): string | undefined {
+  return isMove(writer.set.transfer!) ? lackForGuests(state, currentVersion(service).app, writer.owner, offer, { isReserved: true }) : undefined;
 }
 
 function obstacleOf(state: State, app: App, writer: Writer, offer: Offer, strictness: number): string | undefined {

@@ -65,15 +65,24 @@ export function indexViews(state: State, service: Service, withSnapshots: boolea
   }));
 }
 
-function inventoryAndLease(state: State, service: Service, writer: Writer): Pick<IndexCopiesView, "doubt" | "recoversAutomatically"> {
+function inventoryAndLease(
+  state: State,
+  service: Service,
+  writer: Writer,
+): Pick<IndexCopiesView, "doubt" | "recoversAutomatically" | "failedRecovery"> {
   if (!isVerified(state, writer)) return { doubt: inventoryAdvice(state, writer) };
-  return isWriterAway(state, writer) && whyNotAutomatic(service, writer) === undefined ? { recoversAutomatically: true } : {};
+  if (!isWriterAway(state, writer)) return {};
+  const [message, isAutomatic] = [writer.set.failedRecovery, whyNotAutomatic(service, writer) === undefined];
+  if (message !== undefined) return { failedRecovery: { message, isRetried: isAutomatic } };
+  return isAutomatic ? { recoversAutomatically: true } : {};
 }
 
-/** Why the stage of the transfer takes longer than usual: a slot, the target's images, or what the agent of the new writer has reported. */
+/** Why the stage of the transfer takes longer than usual: room, a slot, the target's images, or what the agent of the new writer has reported. */
 function delayOf(state: State, service: Service, writer: Writer): string | undefined {
   const [{ stage, fromHost }, target] = [writer.set.transfer!, targetOf(writer)];
   if (stage === "starting") return writer.set.problem?.message ?? slotWaitOf(fromHost, { host: writer.host, wait: writer.set.wait });
+  const isMakingRoom = stage === "reserving" && state.room.needs.get(target?.token ?? "")?.busyAt !== undefined;
+  if (isMakingRoom) return `other instances are leaving ${target!.host} to make room`;
   if (stage === "syncing" && target?.wait !== undefined) return slotWaitOf(writer.host, target);
   const hasSnapshot = stage === "syncing" && target?.task !== undefined && target.task.rounds > 0;
   const image = hasSnapshot ? imageViewOf(state, service, writer, target) : undefined;
@@ -122,6 +131,11 @@ export function recoveryAdvice(state: State, service: Service, volume: VolumeRec
   }
   const source = `its copy of ${new Date(timeOf(newestOf(copy)!, volume.set, copy)).toISOString()} on ${copy.host}`;
   const obstacle = whyNotAutomatic(service, volume);
+  const { failedRecovery } = volume.set;
+  if (failedRecovery !== undefined) {
+    const retry = obstacle === undefined ? "It is tried again every minute" : `When that is corrected, ${recoveryStep(volume)}`;
+    return `Its recovery from ${source} has failed: ${failedRecovery}. ${retry}`;
+  }
   if (obstacle === undefined)
     return `Otherwise it is recovered automatically from ${source} when its lease has ended, which discards the later writes`;
   const note = leaseSecondsOf(currentVersion(service).app) === undefined ? "" : `It is not recovered automatically, because ${obstacle}. `;

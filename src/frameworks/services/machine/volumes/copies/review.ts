@@ -10,7 +10,7 @@ import type { Writer } from "./set-records.ts";
 import { isCopyAway, isDue, isTransferring, isVerified, isWriterAway, wakeSet, wakeSetsOn } from "./sets.ts";
 import { noteOldCopies } from "./snapshot-times.ts";
 import { dropWaiting } from "./task-slots.ts";
-import { advanceTransfer, forgetWaiting } from "./transfers.ts";
+import { advanceTransfer, forgetFailedRecovery, forgetWaiting } from "./transfers.ts";
 import { stopRivals } from "./unrecorded-writers.ts";
 import { keepUpCopies } from "./upkeep.ts";
 
@@ -32,6 +32,7 @@ export function reviewSets(state: State, service: Service): void {
     }
     step((writer) => stopRivals(state, writer));
     step((writer) => noteOldCopies(state, writer));
+    step((writer) => forgetFailedRecovery(state, service, writer));
     step((writer) => isTransferring(writer) || recoverIfLost(state, service, writer));
     step((writer) => advanceTransfer(state, service, writer));
     step((writer) => isTransferring(writer) || keepUpCopies(state, service, writer));

@@ -51,6 +51,8 @@ export interface SetRecord extends Reported {
   readonly replacedBy?: number | undefined;
   readonly isSealed?: true | undefined;
   readonly transfer?: Transfer | undefined;
+  /** Why the last recovery from the current loss of its host has failed, until another has reserved its room. */
+  readonly failedRecovery?: string | undefined;
   /** Newest first. A repeated request may belong to one of them. */
   readonly earlierTransfers?: readonly Transfer[] | undefined;
 }

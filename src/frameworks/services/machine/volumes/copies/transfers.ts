@@ -1,10 +1,12 @@
 /** Takes a move or a recovery through its stages (21.4, 21.5). Each step depends only on what is stored, so any term can continue it. */
+import { claimLimits } from "../../../../../core/model/claims.ts";
 import type { CopyProblem } from "../../../../../core/model/copy-tasks.ts";
 import { TaskState } from "../../../../../sdk/index.ts";
 import { briefReason } from "../../../../common/waiting/brief-reason.ts";
 import { staysEnded } from "../../instances/ended.ts";
 import { forgetInstance, stopInstance } from "../../instances/instances.ts";
 import { stopOrphan } from "../../instances/orphans.ts";
+import { describeAmounts, isNothing } from "../../placement/amounts.ts";
 import { countReady, DrainCapacity } from "../../placement/drain-capacity.ts";
 import { currentVersion, type Service, type State } from "../../state.ts";
 import { imageViewOf, launchObstacle } from "./copy-images.ts";
@@ -14,7 +16,8 @@ import { isDrainCancelled, isDrainPatient } from "./drains.ts";
 import { isFenced, whyNotAutomatic } from "./leases.ts";
 import { handOver, replaceWriter, rewindInPlace } from "./promotion.ts";
 import type { CopyRecord, CopyTask, Transfer, TransferStage, Writer } from "./set-records.ts";
-import { isCopyAvailable, isCopyAway, isDue, isTransferring, isVerified, isWriterAway, launchedAt, orphansOn, targetOf } from "./sets.ts";
+import { updateSet } from "./set-updates.ts";
+import { isCopyAvailable, isCopyAway, isDue, isTransferring, isVerified, isWriterAway, isWriterUp, launchedAt, orphansOn, targetOf } from "./sets.ts";
 import { slotWaitOf } from "./slot-waits.ts";
 import { dropWaiting } from "./task-slots.ts";
 import { endTransfer, isMove, setStage } from "./transfer-log.ts";
@@ -46,9 +49,14 @@ const STEPS: Readonly<Record<Exclude<TransferStage, "done" | "failed">, Step>> =
   },
 
   reserving(state, _service, writer, { toHost, since }) {
-    const { noRoom } = state.copies.watch(targetOf(writer)!.token);
-    if (noRoom !== undefined && isDue(state, writer, noRoom.since + ROOM_TIMEOUT_MS)) return `${toHost} cannot take the instance: ${noRoom.reason}`;
-    return isOverdue(state, writer, since + OFFER_TIMEOUT_MS) ? `${toHost} has not offered the copy` : undefined;
+    const { token, agentId } = targetOf(writer)!;
+    const { noRoom } = state.copies.watch(token);
+    if (noRoom === undefined) return isOverdue(state, writer, since + OFFER_TIMEOUT_MS) ? `${toHost} has not offered the copy` : undefined;
+    const { busyAt = 0, lack = {} } = state.room.needs.get(token) ?? {};
+    const preemptionMs = !isNothing(lack) && state.room.preemptibleAgents.has(agentId) ? claimLimits.graceMs : 0;
+    if (!isDue(state, writer, Math.max(noRoom.since + preemptionMs, busyAt) + ROOM_TIMEOUT_MS)) return;
+    const amount = isNothing(lack) ? "" : `; no other instance can give up the missing ${describeAmounts(lack)}`;
+    return `${toHost} cannot take the instance: ${noRoom.reason}${amount}`;
   },
 
   syncing(state, service, writer, transfer) {
@@ -123,13 +131,22 @@ export function advanceTransfer(state: State, service: Service, writer: Writer):
   if (transfer.stage !== "copying" && transfer.stage !== "starting") dropWaiting(state, writer.token);
   const failure =
     (isTransferring(writer) ? obstacleOf(state, writer, transfer) : undefined) ?? STEPS[transfer.stage](state, service, writer, transfer);
-  if (typeof failure === "string") endTransfer(state, state.copies.writers.get(writer.token)!, "failed", failure);
+  if (typeof failure !== "string") return;
+  const ended = endTransfer(state, state.copies.writers.get(writer.token)!, "failed", failure);
+  const isRecovery = transfer.reason === "automatic" || transfer.reason === "declared";
+  if (isRecovery && isWriterAway(state, ended)) updateSet(state, ended, { failedRecovery: failure });
+}
+
+/** The failure of a recovery is of no interest once the host has returned, and must not be shown at its next loss. */
+export function forgetFailedRecovery(state: State, service: Service, writer: Writer): void {
+  if (writer.set.failedRecovery !== undefined && isWriterUp(state, service, writer)) updateSet(state, writer, { failedRecovery: undefined });
 }
 
 /** Call it in the stage `reserving`, when an offer has shown the room for the instance. */
 export function noteRoom(state: State, writer: Writer): void {
   const transfer = writer.set.transfer!;
-  setStage(state, writer, isMove(transfer) ? "syncing" : transfer.reason === "automatic" ? "fencing" : "stopping");
+  const hopeful = writer.set.failedRecovery === undefined ? writer : updateSet(state, writer, { failedRecovery: undefined });
+  setStage(state, hopeful, isMove(transfer) ? "syncing" : transfer.reason === "automatic" ? "fencing" : "stopping");
 }
 
 /** Call it when a task with `handover` has ended. There is no problem if it has finished. */

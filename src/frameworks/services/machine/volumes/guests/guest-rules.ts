@@ -78,19 +78,31 @@ export function lackForGuests(
   const agentId = offer.agentId?.value ?? "";
   const all = [...guests, ...arrivingGuests(state, agentId)];
   spend?.(GUEST_COST * all.length);
-  const amounts: Amounts = { cpus: 0, mem: 0, disk: 0, gpus: 0 };
-  const ports = new Set<number>();
-  const add = (app: App, count: number): void => {
-    for (const name of SCALARS) amounts[name] += app[name] * count;
-    if (count > 0) for (const port of wantedHostPorts(app)) if (port !== 0) ports.add(port);
-  };
-  if (!isReserved) add(holder, 1);
-  for (const guest of all) add(currentVersion(guest).app, missingOn(guest, agentId));
-  const missing = new OfferPool(offer).match(new ResourceRequest(scalarsOf(amounts), [...ports]));
+  const { amounts, ports } = totalOf([...(isReserved ? [] : [[holder, 1] as const]), ...countsOn(all, agentId)]);
+  const missing = new OfferPool(offer).match(new ResourceRequest(scalarsOf(amounts), ports));
   if (typeof missing !== "string") return undefined;
   const ids = guests.map(({ record }) => record.id).sort();
   const names = ids.length > 5 ? `${ids.slice(0, 5).join(", ")} and ${ids.length - 5} more` : ids.join(", ");
   return `it lacks ${missing} for the services that share the volumes (${names}), or the role's quota does`;
+}
+
+/** Returns the room that the guests of a holder need on the agent, without their instances that run there. */
+export function guestNeeds(state: State, id: string, principal: string, agentId: string): { amounts: Amounts; ports: number[] } {
+  return totalOf(countsOn(guestsOf(state, id, principal), agentId));
+}
+
+function countsOn(guests: readonly Service[], agentId: string): [App, number][] {
+  return guests.map((guest) => [currentVersion(guest).app, missingOn(guest, agentId)]);
+}
+
+function totalOf(counts: readonly (readonly [App, number])[]): { amounts: Amounts; ports: number[] } {
+  const amounts: Amounts = { cpus: 0, mem: 0, disk: 0, gpus: 0 };
+  const ports = new Set<number>();
+  for (const [app, count] of counts) {
+    for (const name of SCALARS) amounts[name] += app[name] * count;
+    if (count > 0) for (const port of wantedHostPorts(app)) if (port !== 0) ports.add(port);
+  }
+  return { amounts, ports: [...ports] };
 }
 
 function arrivingGuests(state: State, agentId: string): Service[] {
