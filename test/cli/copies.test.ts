@@ -112,11 +112,10 @@ test("recover does not report an automatic recovery, a return to a snapshot or a
   const { run, changes } = await start(t, [after("automatic"), after("automatic"), after("rewind"), after("declared", false)]);
   t.regex((await run("recover", "db", "--yes")).out, /^nothing was changed: .*the recovery from h1 began automatically at/);
   t.true(JSON.parse((await run("recover", "db", "--yes", "-o", "json")).out).isEarlier);
-  for (const expected of [/is on h2, which is up; nothing was changed/, /is not ready on h2, which is up; nothing was changed/]) {
-    const { code, out, err } = await run("recover", "db", "--yes");
-    t.deepEqual([code, out, changes], [1, "", []]);
-    t.regex(err, expected);
-  }
+  t.regex((await run("recover", "db", "--yes")).err, /is on h2, which is up; nothing was changed/);
+  const { code, err } = await run("recover", "db", "--yes");
+  t.deepEqual([code, changes], [0, []]);
+  t.regex(err, /warning: instance 0 of \/db is not ready on h2/);
 });
 
 test("the statement that the host is off takes the place of an automatic recovery that still waits for room", async (t) => {

@@ -108,15 +108,12 @@ async function explainHostIsUp(
 ): Promise<void> {
   const isFromLoss = transfer?.kind === "recovery" && transfer.cause !== "rewind" && transfer.cause !== "seed";
   const isRecent = isFromLoss && transfer.stage === "done" && Date.now() - transfer.startedAt < REPEAT_MS;
-  if (isRecent && (index >= desired || instances.some((each) => each.index === index && each.isReady))) {
+  if (isRecent) {
     const earlier = { id, index, transfer, isEarlier: true };
+    const isDown = index < desired && !instances.some((each) => each.index === index && each.isReady);
+    if (isDown) client.note(printable(`warning: instance ${index} of ${id} is not ready on ${host}; see mesarch service status ${id}`));
     const lead = transfer.cause === "automatic" ? "nothing was changed" : "already recovered, so nothing was changed";
     return printResult(client, earlier, `${lead}: ${outcomeText(earlier)}`);
-  }
-  if (isRecent) {
-    throw new MesarchError("conflict", printable(`instance ${index} of ${id} is not ready on ${host}, which is up; nothing was changed`), {
-      remedy: `See mesarch service status ${id}. If ${host} is broken, switch it off, and repeat the command with --host-is-off.`,
-    });
   }
   throw new MesarchError("conflict", printable(`instance ${index} of ${id} is on ${host}, which is up; nothing was changed`), {
     remedy: `To change its host without a loss, run mesarch data move ${id} ${index}. To return to earlier data, add --from; mesarch data copies ${id} lists the snapshots.`,

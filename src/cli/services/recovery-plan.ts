@@ -54,11 +54,7 @@ function candidateOf(service: ServiceView, volumes: IndexCopiesView, scope: Reco
   const isOnNamedHost = isNamed(host) && (scope.goesBack || isActive(transfer));
   if (transfer !== undefined && isRepeated(volumes, transfer, scope, now) && (isNamed(transfer.fromHost) || isOnNamedHost)) {
     const moment = transfer.lost?.from ?? copies.find((copy) => copy.host === transfer.toHost)?.takenAt;
-    const earlier = { ...instance, host: transfer.fromHost, moment, transfer, isEarlier: true } as const;
-    if (isActive(transfer)) return { ...earlier, state: "recovering" };
-    if (scope.goesBack || service.desired === 0 || service.counts.ready > 0) return { ...earlier, state: "recovered" };
-    const message = `an earlier recovery has brought it to ${host}, but it is not ready there`;
-    return { ...earlier, state: "failed", problem: { code: "conflict", message, remedy: `See mesarch service status ${service.id}` } };
+    return { ...instance, host: transfer.fromHost, state: isActive(transfer) ? "recovering" : "recovered", moment, transfer, isEarlier: true };
   }
   if (!isNamed(host) || !(isLost || scope.goesBack)) return isLost ? undefined : { ...instance, state: "unaffected" };
   if (copies.some(({ takenAt }) => takenAt !== undefined)) return { ...instance, state: "planned" };

@@ -1,11 +1,11 @@
 /** Renews the forecast during one term. It takes at most a twentieth of the time, so a pass over a large cluster has several rounds. */
-import type { OperatorClient } from "../../../../sdk/index.ts";
+import { MesarchError, type OperatorClient } from "../../../../sdk/index.ts";
 import { repeat } from "../../../../util/async/abort.ts";
 import { scaled } from "../../../../util/async/timeout.ts";
 import { hostName } from "../../../../core/model/problems/hosts.ts";
 import type { Log } from "../../../common/framework.ts";
 import { pacer } from "../../../common/machine-runner.ts";
-import type { ClusterSnapshot, SnapshotCache } from "../../../common/waiting/snapshot.ts";
+import type { SnapshotCache } from "../../../common/waiting/snapshot.ts";
 import type { MachineAccess } from "../../machine-access.ts";
 import type { State } from "../../machine/state.ts";
 import { Forecast } from "./feature.ts";
@@ -39,6 +39,7 @@ export class Forecaster {
 
   async run(): Promise<void> {
     const { machine, log, signal } = this.#options;
+    machine.read(({ room }) => (room.awaitsPriorities = true));
     await repeat(signal, machine.clock, async () => {
       const startedAt = machine.clock.now();
       await this.round().catch((error: unknown) => signal.aborted || log.warn("the forecast of room has failed, and is tried again", { error }));
@@ -53,9 +54,10 @@ export class Forecaster {
     const beginsPass = this.#pending.length === 0;
     if (!read(isInformed) || (beginsPass && !forecast.isOutdated && clock.now() < this.#refreshAt)) return;
     if (beginsPass) [forecast.isOutdated, this.#refreshAt] = [false, clock.now() + REFRESH_MS];
+    if (read(({ volumes }) => !volumes.byAgent.isEmpty) || read(isWorthwhile)) await this.#readPriorities();
     const snapshot = read(isWorthwhile) ? await cluster?.read() : { agents: [], isPartial: false, quotas: [] };
     if (snapshot === undefined) return void (forecast.isOutdated = true);
-    await this.#noteBatchWork(snapshot);
+    read(({ room }) => (room.preemptibleAgents = new Set(snapshot.agents.flatMap(({ id, preemptible }) => (preemptible.size > 0 ? [id] : [])))));
     const present = snapshot.agents.filter(({ outage }) => outage !== "disconnected");
     const byHost = Map.groupBy(present, ({ offer }) => hostName(offer.hostname ?? ""));
     forecast.keepOnly(new Set(byHost.keys()));
@@ -72,13 +74,17 @@ export class Forecaster {
     forecast.isComplete ||= this.#pending.length === 0;
   }
 
-  /** The machine needs these facts to make room, and cannot ask for them. If an ACL hides the roles, all count as `normal`. */
-  async #noteBatchWork({ agents }: ClusterSnapshot): Promise<void> {
+  /** The machine needs them to make room, and cannot ask for them. If an ACL hides the roles, all count as `normal`. */
+  async #readPriorities(): Promise<void> {
     const { machine, operator, signal } = this.#options;
-    if (agents.length === 0) return;
-    const roles = await operator.roles({ signal, timeoutMs: scaled(TIMEOUT_MS) }).catch(() => undefined);
+    let isRefused = false;
+    const roles = await operator.roles({ signal, timeoutMs: scaled(TIMEOUT_MS) }).catch((error: unknown) => {
+      isRefused = error instanceof MesarchError && error.code === "refused";
+      if (!isRefused) machine.read((state) => (state.of(Forecast).isOutdated = true));
+      return undefined;
+    });
     machine.read(({ room }) => {
-      room.preemptibleAgents = new Set(agents.flatMap(({ id, preemptible }) => (preemptible.size > 0 ? [id] : [])));
+      if (roles !== undefined || isRefused) room.awaitsPriorities = false;
       if (roles !== undefined) room.rolePriorities = new Map(roles.map(({ role, priority }) => [role, priority]));
     });
   }

@@ -55,7 +55,8 @@ function isBusy({ now }: State, { busyAt = -Infinity }: Need): boolean {
 /** Nothing is kept for a recovery that does not fit anyway, because the room might then stay unused for ever. */
 function takesKeptRoom(state: State, needs: readonly Need[], app: App, offer: Offer): boolean {
   const fits = (wanted: Amounts): boolean => isNothing(lackOf(wanted, offeredOf(wanted, unclaimedIn(offer))));
-  const kept = needs.reduce<Amounts>((sum, need) => (fits(sumOf([sum, need.kept ?? {}])) ? sumOf([sum, need.kept ?? {}]) : sum), {});
+  const parts = needs.map((need) => need.kept?.() ?? {});
+  const kept = parts.reduce<Amounts>((sum, part) => (fits(sumOf([sum, part])) ? sumOf([sum, part]) : sum), {});
   const own = amountsOf(app, wantedHostPorts(app));
   if (!overlaps(kept, own)) return false;
   const here = [...state.instances.byAgent.get(offer.agentId?.value ?? "")];

@@ -11,10 +11,19 @@ import { isWriter } from "../volumes/copies/copy-state.ts";
 import { shownCopies } from "../volumes/copies/index-views.ts";
 import { whyNotAutomatic } from "../volumes/copies/leases.ts";
 import type { CopyRecord, Transfer, Writer } from "../volumes/copies/set-records.ts";
-import { isAgentAway, isCopyAvailable, isLaunchHeld, isTransferring, isWriterAway, targetOf, volumeOf } from "../volumes/copies/sets.ts";
+import {
+  COPY_AMOUNTS,
+  isAgentAway,
+  isCopyAvailable,
+  isLaunchHeld,
+  isTransferring,
+  isWriterAway,
+  targetOf,
+  volumeOf,
+} from "../volumes/copies/sets.ts";
 import { isMove } from "../volumes/copies/transfer-log.ts";
 import { guestNeeds } from "../volumes/guests/guest-rules.ts";
-import { guestsOf } from "../volumes/guests/holders.ts";
+import { guestsOf, sharedVolumeOf } from "../volumes/guests/holders.ts";
 import { waitingOn } from "../volumes/volume-agents.ts";
 import { offeredFor, offeredVolumes } from "../volumes/volume-resources.ts";
 import { claimRoom, openNeed, withdrawClaim } from "./needs.ts";
@@ -22,6 +31,8 @@ import type { Claimant, Need, NeedTerms } from "./room-state.ts";
 
 /** For this long after a transfer, the guests have the rights that their holder had for it. */
 const GUESTS_FOLLOW_MS = 600_000;
+/** Their room is kept for this long after the start of a recovered holder. */
+const GUESTS_START_MS = 60_000;
 
 /** Call it for each offer, before anything uses it. */
 export function noteLacks(state: State, offer: Offer): void {
@@ -42,17 +53,41 @@ export function keepRoomForRecoveries(state: State, service: Service): void {
     const target = awaitedTarget(state, service, token);
     if (target === undefined) continue;
     const { app } = currentVersion(service);
-    const guests = guestNeeds(state, app.id, service.record.owner.principal, target.agentId);
     openNeed(state, {
       ...claimantOf(state, service, state.copies.writers.get(token)!),
       key: `kept ${target.token}`,
       agentId: target.agentId,
       host: target.host,
       isWanted: () => awaitedTarget(state, service, token)?.token === target.token,
-      kept: sumOf([amountsOf(app, wantedHostPorts(app)), amountsOf(guests.amounts, guests.ports)]),
+      kept: () => lackOf(amountsOf(app, wantedHostPorts(app)), amountsOf(COPY_AMOUNTS)),
       hasFailed: () => state.copies.writers.get(token)?.set.failedRecovery !== undefined,
     });
   }
+  keepRoomForGuests(state, service);
+}
+
+/** The room of guests is never reserved, so it is kept until they have been launched. */
+function keepRoomForGuests(state: State, service: Service): void {
+  const { id, owner } = service.record;
+  const target = state.guests.services.get(id).size === 0 ? undefined : guestsTarget(state, service);
+  if (target === undefined) return;
+  const kept = (): Amounts => {
+    const { amounts, ports } = guestNeeds(state, id, owner.principal, target.agentId);
+    return amountsOf(amounts, ports);
+  };
+  const { agentId, host } = target;
+  const isWanted = (): boolean => guestsTarget(state, service)?.agentId === agentId;
+  openNeed(state, { service, cause: "loss", key: `guests ${id} ${agentId}`, agentId, host, isWanted, kept });
+}
+
+function guestsTarget(state: State, service: Service): Pick<CopyRecord, "agentId" | "host"> | undefined {
+  const writer = sharedVolumeOf(service);
+  if (!isWriter(writer)) return undefined;
+  const { transfer } = writer.set;
+  const awaited = awaitedTarget(state, service, writer.token);
+  if (awaited !== undefined || transfer === undefined || transfer.stage === "failed" || causeOf(state, transfer) !== "loss") return awaited;
+  if (isTransferring(writer)) return targetOf(writer);
+  return state.now < transfer.since + GUESTS_START_MS ? writer : undefined;
 }
 
 /** The copy on which the writer with this token is about to be recovered automatically, until the room there is reserved. */
@@ -61,7 +96,9 @@ function awaitedTarget(state: State, service: Service, token: string): CopyRecor
   if (writer?.token !== token || state.copies.watches.get(token)?.outSince === undefined || !isWriterAway(state, writer)) return undefined;
   if (service.volumes.get(writer.index) !== writer || whyNotAutomatic(service, writer) !== undefined) return undefined;
   if (isTransferring(writer) && writer.set.transfer!.stage !== "reserving") return undefined;
-  return shownCopies(state, writer).find((copy) => copy.snapshots.length > 0 && isCopyAvailable(state, copy));
+  const target = shownCopies(state, writer).find((copy) => copy.snapshots.length > 0 && isCopyAvailable(state, copy));
+  // Room does not help a recovery that has failed for another reason.
+  return writer.set.failedRecovery === undefined || state.copies.watches.get(target?.token ?? "")?.noRoom !== undefined ? target : undefined;
 }
 
 function reservingTarget(state: State, token: string): CopyRecord | undefined {
@@ -112,9 +149,11 @@ function noteGuest(state: State, service: Service, offer: Offer): void {
   if (roleOf(instance.app) !== offer.allocationInfo?.role) return;
   const volume = holder.service.volumes.get(holder.record.index);
   const transfer = isWriter(volume) && state.now < (volume.set.transfer?.since ?? 0) + GUESTS_FOLLOW_MS ? volume.set.transfer : undefined;
-  const cause = transfer !== undefined && transfer.toAgentId === offer.agentId?.value ? causeOf(state, transfer) : "request";
+  // A guest that was created, enlarged or scaled since then acts on its owner's request.
+  const isFollowing = transfer !== undefined && Date.parse(service.record.version) <= transfer.startedAt;
+  const cause = isFollowing && transfer.toAgentId === offer.agentId?.value ? causeOf(state, transfer) : "request";
   const lack = without(amountsOf(instance.app, wantedHostPorts(instance.app)), unclaimedIn(offer));
-  noteLack(state, offer, lack, { service, cause, lostAt: cause === "loss" ? transfer!.lost?.from : undefined, ...whileWaiting(instance) });
+  noteLack(state, offer, lack, { service, cause, lostAt: cause === "loss" ? transfer!.startedAt : undefined, ...whileWaiting(instance) });
 }
 
 /** Any owner can declare a host to be off, so that statement alone gives no rights. */
@@ -133,6 +172,7 @@ function noteLack(state: State, offer: Offer, lack: Amounts, terms: Omit<NeedTer
   if (isNothing(lack) && !state.room.needs.has(terms.key)) return undefined;
   const need = openNeed(state, { ...terms, agentId: offer.agentId?.value ?? "", host: offer.hostname ?? "" });
   need.lack = lack;
+  need.offeredAt = state.now;
   if (!isNothing(lack)) return need;
   // Once the room is taken, the masters would preempt for the claim again.
   withdrawClaim(state, need);

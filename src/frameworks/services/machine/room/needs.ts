@@ -27,6 +27,8 @@ const REVIEW_MS = 1_000;
 const REPLAN_MS = 10_000;
 /** How long a successor waits for an offer. */
 const OFFER_TIMEOUT_MS = 10_000;
+/** How long an instance waits for the rollout to create its successor. */
+const TURN_TIMEOUT_MS = 60_000;
 const ATTEMPT_MS = 300_000;
 /** A lack that outlasts this many plans or claims has another cause, such as a quota. */
 const MAX_PLANS = 4;
@@ -38,7 +40,7 @@ const DISTURBANCE_WINDOW_MS = 3_600_000;
 export function openNeed(state: State, terms: NeedTerms): Need {
   const known = state.room.needs.get(terms.key);
   if (known !== undefined) return known;
-  const counts = { claims: 0, plans: 0 };
+  const counts = { claims: 0, plans: 0, offeredAt: state.now };
   const need: Need = { ...terms, ...counts, since: state.now, lack: {}, leaving: new Map(), failed: new Set(), planAt: state.now + SETTLE_MS };
   state.room.needs.set(need.key, need);
   state.room.byAgent.add(need.agentId, need);
@@ -80,13 +82,14 @@ export function reviewNeed(state: State, key: string): void {
   const hasExpired = need.kept === undefined && state.now >= need.since + ATTEMPT_MS;
   if (hasExpired || state.services.get(service.record.id) !== service || !need.isWanted()) return closeNeed(state, need);
   if (leaving.size > 0) need.planAt = state.now + SETTLE_MS;
-  else if (state.now >= need.planAt && !isNothing(need.lack)) plan(state, need);
+  else if (state.now >= need.planAt && need.offeredAt >= (need.staleUntil ?? 0) && !isNothing(need.lack)) plan(state, need);
   if (leaving.size > 0) need.busyAt = state.now;
   for (const [instance, { since }] of leaving) followLeaving(state, need, instance, since);
   state.deadlines.set(`room:${key}`, state.now + REVIEW_MS);
 }
 
 function plan(state: State, need: Need): void {
+  if (state.room.awaitsPriorities) return;
   need.planAt = state.now + REPLAN_MS;
   if (need.plans >= MAX_PLANS || hasDisturbedTooOften(state, need) || state.isStoreFull || state.subscribedAt === undefined) return;
   const chosen = chooseLeaving(state, need);
@@ -100,13 +103,16 @@ function plan(state: State, need: Need): void {
 
 function followLeaving(state: State, need: Need, instance: Instance, since: number): void {
   const { service, record } = instance;
-  if (instance.phase === "ended") return void need.leaving.delete(instance);
+  if (instance.phase === "ended") {
+    need.staleUntil = state.now - REVIEW_MS;
+    return void need.leaving.delete(instance);
+  }
   const successor = service.instances.values().find((other) => other !== instance && other.record.index === record.index && isStaying(other));
   if (record.stopReason !== undefined || successor?.record.launch !== undefined) noteDisturbance(state, need);
   if (record.stopReason !== undefined) return;
   const hasFailed = service.lastFailure?.index === record.index && service.lastFailure.at >= since;
   // An instance may have no successor yet, because the rollout launches only as many as the service may have extra instances.
-  const isOverdue = successor !== undefined && state.now >= successor.readinessSince + OFFER_TIMEOUT_MS;
+  const isOverdue = state.now >= (successor === undefined ? since + TURN_TIMEOUT_MS : successor.readinessSince + OFFER_TIMEOUT_MS);
   const lacksOffer = successor?.record.launch === undefined && (isOverdue || need.failed.has(service));
   if (hasFailed) noteDisturbance(state, need);
   if (hasFailed || lacksOffer) stopIfSpare(state, need, instance);

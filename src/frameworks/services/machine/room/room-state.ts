@@ -20,8 +20,8 @@ export interface NeedTerms extends Claimant {
   readonly isWanted: () => boolean;
   /** A user has started this attempt, so it does not repeat by itself. */
   readonly isCommanded?: boolean;
-  /** For an automatic recovery that has not reserved its room yet: what other tasks must leave free. */
-  readonly kept?: Amounts;
+  /** For a recovery: the room that other tasks must leave free, because it is not reserved or taken yet. */
+  readonly kept?: () => Amounts;
   /** For such a recovery: whether an attempt has failed. */
   readonly hasFailed?: () => boolean;
 }
@@ -30,6 +30,9 @@ export interface Need extends NeedTerms {
   readonly since: number;
   /** By the agent's latest offer. */
   lack: Amounts;
+  offeredAt: number;
+  /** An offer before this time may lack the room of an instance that has left. */
+  staleUntil?: number;
   readonly leaving: Map<Instance, { readonly since: number }>;
   /** The services whose instances could not leave. */
   readonly failed: Set<Service>;
@@ -50,7 +53,9 @@ export class RoomState {
   readonly byAgent = new MultiMap<string, Need>();
   /** By claimant: when its recent needs first caused a launch or a stop. */
   readonly disturbances = new WeakMap<Service, number[]>();
-  /** The feature `capacity` reads these two from the masters: the priorities that are set for roles, and the agents that have batch tasks. */
+  /** The feature `capacity` reads the rest from the masters: the priorities that are set for roles, and the agents that have batch tasks. */
   rolePriorities: ReadonlyMap<string, string | undefined> = new Map();
+  /** Nothing gives way until the priorities have been read or refused. */
+  awaitsPriorities: boolean = false;
   preemptibleAgents: ReadonlySet<string> = new Set();
 }

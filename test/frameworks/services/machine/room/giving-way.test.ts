@@ -80,6 +80,14 @@ test("guests get room beside their holder, after a recovery and for a move", (t)
   }
 });
 
+test("replacements leave the room of guests free until those have started", (t) => {
+  const cluster = TightCluster.start({ ...AUTOMATIC, cpus: 0.1 }, (each) => each.add(guest("app")), 0);
+  cluster.add({ instances: 4, cpus: 0.35 });
+  cluster.loseWriter();
+  cluster.run(70 * SECOND);
+  t.deepEqual([...outcome(cluster), cluster.hostsOf("/app")], ["1", "1 1", "1"]);
+});
+
 test("an instance gives up a fixed port", (t) => {
   const port = { requirePorts: true, portDefinitions: [{ port: 31_080 }] };
   t.deepEqual(outcome(recovered(crowded(port, { ...port, instances: 1, cpus: 0.1 }))), ["1", "2"]);

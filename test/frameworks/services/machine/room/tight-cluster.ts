@@ -76,7 +76,7 @@ export class TightCluster extends GuestCluster {
       roles: async () => query("listRoles").roles,
       quotas: async () => query("listQuotas").quotas,
     };
-    const machine = { clock: { ...clock, after: (_, run) => setImmediate(run) }, read: (use) => this.machine.command(this.now, use) };
+    const machine = { clock: { ...clock, after: (_, run: () => void) => setImmediate(run) }, read: (use) => this.machine.command(this.now, use) };
     return new Forecaster({ machine, cluster: { read: () => readSnapshot(operator) }, operator, log: console, signal: new AbortController().signal });
   }
 
