@@ -442,7 +442,8 @@ export class Agent implements Component {
   #faultChanged(fault: HostFault | undefined): void {
     const { log } = this.#ports.telemetry;
     if (fault === undefined) log.info("this host takes new tasks again");
-    else log[fault.isDiskFailed ? "error" : "warn"](`this host takes no new tasks, because ${fault.cause}`);
+    else if (fault.isDiskFailed) log.error(`this host takes no new tasks, because ${fault.cause}`);
+    else log.warn(`this host takes no new tasks, because ${fault.cause}`);
     this.#reportFault();
     for (const { run, ended, killGraceMs } of this.state.tasks.values()) if (!ended && killGraceMs !== undefined) this.#abortWriter(run.id);
   }
