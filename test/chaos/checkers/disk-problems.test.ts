@@ -19,3 +19,9 @@ test("I85: a failed disk that is listed late, only briefly, or under another nam
 test("I85: a disk that is still listed after its repair is found", (t) => {
   rejected(t, later(repaired(list(hung().after(15_000), "etcd/e2").after(20_000))), "I85", /etcd\/e2 is still listed/);
 });
+
+test("I85: an agent that is listed although its disk is only slow is found", (t) => {
+  const listedDuring = (fault) => later(list(list(calm().fault(fault, "agent/a1").after(20_000), "agent/a1").after(15_000).over(fault, "agent/a1")));
+  accepted(t, listedDuring("hang-agent-disk"), "I85");
+  rejected(t, listedDuring("slow-agent-disk"), "I85", /agent\/a1 is listed, although its disk has not failed/);
+});
