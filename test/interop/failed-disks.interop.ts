@@ -129,6 +129,7 @@ scenario("a recovery by command ends the old instance although its disk hangs", 
 });
 
 scenario("ten minutes of heavy load on all disks raise no alarm", async (t) => {
+  t.timeout(LOAD_MS + LONG_MS);
   const write = "dd if=/dev/zero of=/var/tmp/load-$n bs=1M count=256 status=none && sync /var/tmp/load-$n";
   const script = `for n in 1 2; do timeout ${LOAD_MS / 1_000} sh -c "n=$n; "'while ${write}; do :; done' & done; wait; rm /var/tmp/load-*`;
   await Promise.all(cluster.hosts.map((host) => host.sh(`(${script}; touch /run/loaded) < /dev/null > /dev/null 2>&1 &`)));
