@@ -5,8 +5,8 @@ import type { DiskFailure } from "../disk.ts";
 import type { Strike } from "../faults.ts";
 import type { DiskFaultName } from "./plan.ts";
 
-/** Disks that hung together return one after another. */
-const RETURN_GAP_MS = 400;
+/** Of disks that hung together, one returns this much before the others. */
+const RETURN_GAP_MS = 2_500;
 
 export const diskStrikes: Readonly<Record<DiskFaultName, Strike>> = {
   hangDisk: onOneHost("hung"),
@@ -26,6 +26,7 @@ function onOneHost(failure: DiskFailure): Strike {
 function strike(agents: readonly AgentHost[], failure: DiskFailure): ReturnType<Strike> {
   if (agents.some(({ disk }) => disk.failure !== undefined)) return undefined;
   for (const { disk } of agents) disk.failure = failure;
-  const undo = (): void => agents.forEach(({ disk }, index) => disk.time.after(failure === "hung" ? index * RETURN_GAP_MS : 0, () => disk.repair()));
+  const undo = (): void =>
+    agents.forEach(({ disk }, index) => disk.time.after(failure === "hung" && index > 0 ? RETURN_GAP_MS : 0, () => disk.repair()));
   return { targets: agents.map(({ name }) => `agent/${name}`), undo };
 }
