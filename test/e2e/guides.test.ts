@@ -75,6 +75,7 @@ guide("apps/services.md", async (page) => {
   await sh(`test "$(mesarch service exec web -- sh -c 'echo $TAG $TIER')" = "1.4 production"`);
   await page.run("mesarch service rollback web", /env.TAG: "1.4" -> \(none\)[^]*^\/web: 3\/3 ready$/m);
   await page.run("mesarch service scale ID NUMBER", /1\/1 ready/, { values: { ID: "web", NUMBER: "1" } });
+  await page.run("mesarch service restart web", /1\/1 ready/);
 
   const volume = "container: { volumes: [{ containerPath: data, persistent: { size: 64 } }] }";
   page.save("shop.yaml", "dependencies: [db]", (text) => text.replaceAll("cmd:", "cpus: 0.1, cmd:").replace("id: db,", `id: db, ${volume},`));

@@ -24,7 +24,12 @@ interface Flags {
   readonly yes?: boolean;
 }
 
+const FOR_SERVICES = `
+To enlarge the volume of a service, raise its size in the service's file, and run mesarch service apply.
+For the copies and backups of such a volume, see mesarch data.`;
+
 export const define: Define = (command, io) => {
+  command.addHelpText("after", FOR_SERVICES);
   const create = command.command("create <id>").description("create a persistent volume, and reserve its disk unless the role has enough");
   clientCommand(create)
     .option("--role <role>", "the role whose frameworks are offered the volume; required")
