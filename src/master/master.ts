@@ -150,7 +150,7 @@ export class Master implements AsyncDisposable {
       {
         answerStale: (request, caller) => this.#report.answerStale(request, caller, this.views.view.obstacle),
         complete: (response, caller) => this.#report.complete(response, caller),
-        stepDown: (traceparent) => void this.#roles.leadership?.handOver("operator", traceparent),
+        stepDown: (traceparent) => void this.#roles.leadership?.handover.run("operator", traceparent),
         drills: deps.drills,
       },
       telemetry,
@@ -265,7 +265,7 @@ export class Master implements AsyncDisposable {
       isStoreSilent: obstacles.store !== "",
       stalledMs: leadership?.loop.committer.stuckMs(this.#deps.clock.now()) ?? 0,
       knowsLeader: view.leader !== "",
-      isLeader: view.leading && leadership?.isReleased === false,
+      isLeader: view.leading && leadership?.handover.isReleased === false,
       isStopping: this.#stopping.signal.aborted,
     };
   }
@@ -313,7 +313,7 @@ export class Master implements AsyncDisposable {
       failedDisks: this.#report.ownFailedDisks(),
       telemetryFailure: this.#deps.telemetry.exportFailure(),
       clientWarnings: this.#report.ownClientWarnings(),
-      handingOver: this.#roles.leadership?.isReleased ?? false,
+      handingOver: this.#roles.leadership?.handover.isReleased ?? false,
       clusterId: this.#follower.tables.meta?.clusterId ?? "",
       address: this.#options.address,
     };

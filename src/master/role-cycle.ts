@@ -7,8 +7,9 @@ import type { Announcer } from "./announcer.ts";
 import type { Victory } from "./election/campaign.ts";
 import type { Candidacy } from "./election/candidacy.ts";
 import { STORE_RETRY_MS } from "./election/entrance.ts";
+import { removeKey } from "./election/own-candidate.ts";
 import type { LeadershipEnd } from "./leading/leader-contract.ts";
-import { Leadership, type LeadershipDeps, removeKey } from "./leading/leadership.ts";
+import { Leadership, type LeadershipDeps } from "./leading/leadership.ts";
 
 export interface RoleCycleDeps extends LeadershipDeps {
   readonly candidacy: Candidacy;
@@ -46,8 +47,8 @@ export class RoleCycle {
   async resign(): Promise<void> {
     const leadership = this.#leadership;
     if (leadership === undefined) return this.#deps.candidacy.withdraw();
-    await leadership.handOver("stop");
-    await leadership.yieldToSuccessor();
+    await leadership.handover.run("stop");
+    await leadership.handover.yieldToSuccessor();
   }
 
   async #followThenLead(signal: AbortSignal): Promise<void> {
@@ -109,10 +110,10 @@ export class RoleCycle {
     } finally {
       this.#leadership = undefined;
       report.ledAt = lease.provedAt;
-      report.ownHandover = leadership.isReleased ? { revision: fence.createRevision, at: clock.now() } : undefined;
+      report.ownHandover = leadership.handover.isReleased ? { revision: fence.createRevision, at: clock.now() } : undefined;
       candidacy.forgetKey();
       watchtower.beat();
-      await leadership.yieldToSuccessor();
+      await leadership.handover.yieldToSuccessor();
       await removeKey(store, fence, clock, telemetry);
     }
   }

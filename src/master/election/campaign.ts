@@ -1,344 +1,317 @@
 /**
- * One candidacy: queued behind the leader until it is this master's turn, or until its key is lost (2.2-2.6, 2.10).
+ * The election, as one candidate runs it with one key (docs/protocol/election.md). Candidates wait in a queue in etcd, and the first leads:
+ *
+ *   cand/m1  created 4711  leader            m1 is dead: m2 deletes m1's key
+ *   cand/m2  created 4712  next in line  ->  and leads, in one transaction
+ *   cand/m3  created 4720
+ *
+ * `Watchtower` decides from heartbeats which candidates are *accused*, meaning that this master may depose them: they are dead, silent or
+ * stuck, or they hand over. After each change, the campaign checks the candidates ahead of its own key:
+ *
+ *   the candidates ahead           this master
+ *   none is accused                waits
+ *   some are accused               gives the next in line 100 ms, and then deletes the accused keys (2.10)
+ *   all are accused, or gone       promotes itself (2.4), unless it passes its turn to a better candidate (2.5, 2.15)
+ *
+ * A wrong accusation costs only a change of leader, because every write of a leader is fenced (3.2).
  */
-import { type Clock, untilTick } from "../../util/async/clock.ts";
-import { anySignal, delay } from "../../util/async/abort.ts";
-import { Wakeup } from "../../util/async/wakeup.ts";
+import { type Detection, FailoverCauseTracker } from "../../core/election/failover-cause.ts";
+import type { Candidate, Fence, Store } from "../../core/interfaces/registry.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
-import type { Candidate, Fence, Store } from "../../core/interfaces/registry.ts";
-import type { Follower } from "../standby/follower.ts";
-import type { LeaseKeeper } from "./lease-keeper.ts";
+import { anySignal, delay } from "../../util/async/abort.ts";
+import { type Clock, untilTick } from "../../util/async/clock.ts";
+import { Wakeup } from "../../util/async/wakeup.ts";
 import type { MasterReport } from "../reporting/master-report.ts";
+import type { Follower } from "../standby/follower.ts";
+import { describeElection, describeQueue } from "./failover-evidence.ts";
+import type { LeaseKeeper } from "./lease-keeper.ts";
 import type { KnownCandidate, Watchtower } from "./watchtower.ts";
 
-export interface CampaignOptions {
+export interface CampaignDeps {
   readonly store: Store;
+  /** Has this master's copy of the registry. */
   readonly follower: Follower;
   readonly watchtower: Watchtower;
   readonly lease: LeaseKeeper;
+  /** Knows how recent the other masters' copies are, and how many agents they reach. */
+  readonly report: MasterReport;
   readonly clock: Clock;
   readonly log: Logger;
-  readonly canaryMs: number;
-  readonly report: MasterReport;
-  /** The candidate set as a transaction just saw it. */
+  /** The interval between idle barriers. */
+  readonly idleBarrierMs: number;
+  /** Receives the queue as a transaction has just listed it. */
   readonly onCandidates: (candidates: readonly Candidate[], revision?: number) => void;
 }
 
-export type FailoverCause = "bootstrap" | "crash" | "silence" | "stuck" | "handover" | "expiry";
-
-/** What was seen of a leader's end. */
-type Trouble = Pick<Victory, "cause" | "firstSignAt" | "detectedAt">;
-
-/** How a leadership was won, with times on the monotonic clock. `bootstrap`: there never was a leader before (5.6). */
-export interface Victory {
+/** This master leads. The times are on the monotonic clock. */
+export interface Victory extends Detection {
   readonly kind: "leading";
+  /** The store's revision at the promotion. */
   readonly revision: number;
-  readonly cause: FailoverCause;
+  /** The previous leader, if this campaign saw its key. */
   readonly previous: KnownCandidate | undefined;
-  readonly firstSignAt: number;
-  readonly detectedAt: number;
   readonly electedAt: number;
 }
 
 export type CampaignResult =
   | Victory
+  /** This master's key is gone: it was deposed, or its lease expired. */
   | { readonly kind: "lost" }
-  | { readonly kind: "setBack" }
-  /** It was this master's turn, but another one could lead sooner, or has the agents: the key was given up. What the fold lacked is there. */
-  | { readonly kind: "passed" };
+  /** This master gave up its key for a candidate that can lead sooner, or that reaches far more agents. */
+  | { readonly kind: "passed" }
+  /** The store was rolled back, so no master may lead (9.6). */
+  | { readonly kind: "setBack" };
 
-/** Not next in line: leave it to the one who is for this long (2.10). */
-const OTHERS_TURN_MS = 100;
-/** A fold that is behind may stand still for this long when it is this master's turn (2.5), and for this long before. */
-const STILL_MS = 200;
-const STILL_QUEUED_MS = 2_000;
-/** How often a fold that is behind is looked at. */
-const LOOK_MS = 20;
-/** Pause after an election transaction failed. */
+/** The campaign continues: it checks the queue again at the next change, or after `ms`. */
+interface Wait {
+  readonly kind: "wait";
+  readonly ms: number;
+}
+
+/** The time that the next in line has to take over, before the others depose for it (2.10) or it passes its turn (2.5). */
+const TURN_MS = 100;
+/** How long an outdated copy may make no progress before its watch is reopened (3.15): in this master's turn, and before that. */
+const STALL_IN_TURN_MS = 200;
+const STALL_IN_QUEUE_MS = 2_000;
+const CATCH_UP_POLL_MS = 20;
+/** The pause after a failed transaction. */
 const RETRY_MS = 50;
-/** Two barriers this far apart prove the store while the leader is stuck (2.11). */
+/** Two barriers this far apart prove that the store works while the leader is stuck (2.11). */
 const STUCK_PROOF_MS = 300;
 
 export class Campaign {
-  readonly #options: CampaignOptions;
+  readonly #deps: CampaignDeps;
+  /** This master's candidate key. */
   readonly #fence: Fence;
-  readonly #news: Wakeup;
-  #lost = false;
-  /** The first in the queue at the last check. */
-  #first: KnownCandidate | undefined;
-  /** The candidate whose end the next failover record describes. */
-  #leader: KnownCandidate | undefined;
-  #trouble: Trouble | undefined;
-  /** What seemed to be wrong with the leader when its key was last seen, though it could not be deposed yet. */
-  #sign: Omit<Trouble, "detectedAt"> | undefined;
-  #accusedAt: number | undefined;
-  /** Whom a transaction under way deposes, and what gives it up. */
-  #deposing: { readonly accused: readonly KnownCandidate[]; readonly over: AbortController } | undefined;
-  /** The last two samples of the head. A master that has folded up to the older one follows closely. */
-  #heads: readonly [number, number];
-  #headsSampledAt: number;
-  readonly #queuedAt: number;
+  readonly #wakeup: Wakeup;
+  readonly #failover: FailoverCauseTracker<KnownCandidate>;
+  #isKeyLost = false;
+  /** Since when some of the candidates ahead have been accused. */
+  #accusedSince: number | undefined;
+  /** The transaction in flight that deposes candidates. */
+  #deposal: { readonly accused: readonly KnownCandidate[]; readonly cancel: AbortController } | undefined;
+  /** The last two samples of the head's revision. A master whose copy has reached the older one follows closely. */
+  #headSamples: { readonly older: number; readonly newer: number; readonly takenAt: number };
 
-  constructor(options: CampaignOptions, fence: Fence) {
-    this.#options = options;
-    this.#queuedAt = options.clock.now();
-    this.#news = new Wakeup(options.clock);
+  constructor(deps: CampaignDeps, fence: Fence) {
+    const now = deps.clock.now();
+    const head = deps.follower.headModRevision;
+    this.#deps = deps;
     this.#fence = fence;
-    this.#heads = [options.follower.headModRevision, options.follower.headModRevision];
-    this.#headsSampledAt = this.#queuedAt;
+    this.#wakeup = new Wakeup(deps.clock);
+    this.#failover = new FailoverCauseTracker(now);
+    this.#headSamples = { older: head, newer: head, takenAt: now };
   }
 
-  /** Something changed: candidates, verdicts or the fold. */
-  poke(): void {
-    if (this.#deposing?.accused.some((one) => this.#isHeardAgain(one))) this.#deposing.over.abort();
-    this.#news.notify();
-  }
-
-  #isHeardAgain({ key }: KnownCandidate): boolean {
-    const { watchtower } = this.#options;
-    const queued = watchtower.candidates.find((one) => one.key === key);
-    return queued !== undefined && watchtower.verdictOn(queued) === "alive" && !watchtower.handingOver().has(key);
-  }
-
-  /**
-   * Sends what deposes them for as long as they are not heard again. The store may answer only much later: what kept it away
-   * may have been all there was to their silence.
-   */
-  async #depose<T>(accused: readonly KnownCandidate[], signal: AbortSignal, send: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const over = new AbortController();
-    using both = anySignal([signal, over.signal]);
-    this.#deposing = { accused, over };
-    try {
-      return await send(both.signal);
-    } finally {
-      this.#deposing = undefined;
-    }
-  }
-
-  async #remove(accused: readonly KnownCandidate[], signal: AbortSignal): Promise<void> {
-    const { store } = this.#options;
-    for (const one of accused) await this.#depose([one], signal, (inner) => store.remove(one.key, one.createRevision, inner));
-  }
-
-  /** Resolves when this master leads, its key is gone, or nobody is to lead (9.6). Rejects with the signal's reason when aborted. */
+  /** Waits in the queue until there is a result. Rejects with the signal's reason when it is aborted. */
   async run(signal: AbortSignal): Promise<CampaignResult> {
-    const ending = new AbortController();
-    using both = anySignal([signal, ending.signal]);
-    const canary = this.#canary(both.signal);
+    const finished = new AbortController();
+    using running = anySignal([signal, finished.signal]);
+    const idleBarriers = this.#sendIdleBarriers(running.signal);
     try {
       for (;;) {
         signal.throwIfAborted();
-        if (this.#lost) return { kind: "lost" };
-        if (whySetBack(this.#options.follower.tables) !== "") return { kind: "setBack" };
-        const wait = await this.#look(signal).catch((error: unknown) => {
-          if (signal.aborted) throw error;
-          this.#options.log.debug("an election transaction failed", { error: String(error) });
-          return RETRY_MS;
-        });
-        if (typeof wait === "object") return wait;
-        await this.#news.wait(wait, signal);
+        if (this.#isKeyLost) return { kind: "lost" };
+        if (whySetBack(this.#deps.follower.tables) !== "") return { kind: "setBack" };
+        const next = await this.#checkQueue(signal);
+        if (next.kind !== "wait") return next;
+        await this.#wakeup.wait(next.ms, signal);
       }
     } finally {
-      ending.abort();
-      await canary;
+      finished.abort();
+      await idleBarriers;
     }
   }
 
-  /** One look at the queue. Returns how long to wait for a change, or the outcome. */
-  async #look(signal: AbortSignal): Promise<number | CampaignResult> {
-    const { watchtower, store, follower, clock } = this.#options;
-    const candidates = watchtower.candidates;
-    const own = candidates.findIndex((one) => one.createRevision === this.#fence.createRevision);
-    // Not listed: gone, or this view is older than the key. The canary tells.
-    if (own < 0) return this.#options.canaryMs;
-    const ahead = candidates.slice(0, own);
-    const deposable = watchtower.deposable();
-    this.#noticeTrouble(ahead, deposable);
-    const accused = ahead.filter((one) => deposable.has(one.key));
-    if (accused.length < ahead.length) {
-      if (accused.length === 0) {
-        this.#accusedAt = undefined;
-        return this.#options.canaryMs;
-      }
-      this.#accusedAt ??= clock.now();
-      const left = this.#accusedAt + OTHERS_TURN_MS - clock.now();
-      if (left > 0) return left;
-      await this.#remove(accused, signal);
-      return OTHERS_TURN_MS;
+  /** Call it when the queue, a verdict or the copy of the registry has changed. */
+  wake(): void {
+    const deposal = this.#deposal;
+    if (deposal?.accused.some((one) => this.#hasRecovered(one))) deposal.cancel.abort();
+    this.#wakeup.notify();
+  }
+
+  async #checkQueue(signal: AbortSignal): Promise<CampaignResult | Wait> {
+    const { watchtower, log, idleBarrierMs } = this.#deps;
+    const position = watchtower.candidates.findIndex((one) => one.createRevision === this.#fence.createRevision);
+    // Either the key is gone, or this list is older than the key. The next idle barrier shows which.
+    if (position < 0) return { kind: "wait", ms: idleBarrierMs };
+
+    try {
+      const ahead = watchtower.candidates.slice(0, position);
+      const deposable = watchtower.deposable();
+      this.#observeLeader(ahead[0], deposable);
+
+      const accused = ahead.filter((one) => deposable.has(one.key));
+      const isOwnTurn = accused.length === ahead.length;
+      if (isOwnTurn) return await this.#promote(accused, signal);
+      return await this.#waitInLine(accused, signal);
+    } catch (error) {
+      if (signal.aborted) throw error;
+      log.debug("an election transaction failed", { error: String(error) });
+      return { kind: "wait", ms: RETRY_MS };
     }
-    if (this.#trouble?.cause === "handover" && (await this.#letReachedLead(signal))) return { kind: "passed" };
-    const result = await this.#depose(ahead, signal, (inner) =>
-      store.promote(
-        this.#fence,
-        { modRevision: follower.headModRevision },
-        ahead.map((one) => one.candidate),
-        inner,
-      ),
-    );
+  }
+
+  /** The next in line deposes by promoting itself. Any other master waits for that first, and then only deletes the keys (2.10). */
+  async #waitInLine(accused: readonly KnownCandidate[], signal: AbortSignal): Promise<Wait> {
+    const { clock, idleBarrierMs } = this.#deps;
+    if (accused.length === 0) {
+      this.#accusedSince = undefined;
+      return { kind: "wait", ms: idleBarrierMs };
+    }
+    this.#accusedSince ??= clock.now();
+    const remainingMs = this.#accusedSince + TURN_MS - clock.now();
+    if (remainingMs > 0) return { kind: "wait", ms: remainingMs };
+
+    await this.#deleteKeys(accused, signal);
+    return { kind: "wait", ms: TURN_MS };
+  }
+
+  /** One transaction deletes the accused keys and makes this master the leader, if its key exists and its copy is current (2.4). */
+  async #promote(accused: readonly KnownCandidate[], signal: AbortSignal): Promise<CampaignResult | Wait> {
+    const { store, follower, onCandidates } = this.#deps;
+    if (this.#failover.detection?.cause === "handover") {
+      const hasPassed = await this.#passToBetterConnected(signal);
+      if (hasPassed) return { kind: "passed" };
+    }
+
+    const head = { modRevision: follower.headModRevision };
+    const keys = accused.map((one) => one.candidate);
+    const result = await this.#depose(accused, signal, (inner) => store.promote(this.#fence, head, keys, inner));
     switch (result.kind) {
       case "leading":
         return this.#victory(result.revision);
       case "gone":
         return { kind: "lost" };
       case "queued":
-        this.#options.onCandidates(result.candidates);
-        return RETRY_MS;
+        // The store has an earlier key that was not in this master's list.
+        onCandidates(result.candidates);
+        return { kind: "wait", ms: RETRY_MS };
       case "behind":
-        // The accused go in a transaction of their own: whoever leads next must not wait for this fold (2.5).
-        await this.#remove(ahead, signal);
+        // The accused are deposed anyway, because the next in line must not wait for this master to catch up (2.5).
+        await this.#deleteKeys(accused, signal);
         return this.#catchUp(result.headModRevision, signal);
     }
   }
 
-  /** Nothing presses in a handover: one that agents hardly reach leaves it to one that they do (2.15). */
-  async #letReachedLead(signal: AbortSignal): Promise<boolean> {
-    const { report, store, log } = this.#options;
-    const other = report.outreachedBy(this.#heads[0], this.#leader?.record.master);
-    if (other === undefined) return false;
-    const [agents, theirs] = [report.reach().agents, report.agentsOf(other)];
-    log.info(`${other.record.master} reaches ${theirs} agents, and this master ${agents}: letting it lead`);
-    await store.remove(this.#fence.candidateKey, this.#fence.createRevision, signal);
+  /** A handover is not urgent, so a candidate that reaches more than twice as many agents goes first (2.15). Returns whether one does. */
+  async #passToBetterConnected(signal: AbortSignal): Promise<boolean> {
+    const { report, log } = this.#deps;
+    const oldLeader = this.#failover.leader?.record.master;
+    const better = report.outreachedBy(this.#headSamples.older, oldLeader);
+    if (better === undefined) return false;
+
+    log.info(`${better.record.master} reaches ${report.agentsOf(better)} agents, and this master ${report.reach().agents}: letting it lead`);
+    await this.#giveUpKey(signal);
     return true;
   }
 
-  /** Waits for as long as the fold gets on; a place that another one could take at once is not kept (2.5). */
-  async #catchUp(revision: number, signal: AbortSignal): Promise<number | CampaignResult> {
-    const { follower, clock, store, log } = this.#options;
-    const patientUntil = clock.now() + OTHERS_TURN_MS;
-    while (follower.revision < revision && !this.#lost) {
+  /** Waits until this master's copy has the revision. If that is slow and another candidate has it, this master passes its turn (2.5). */
+  async #catchUp(revision: number, signal: AbortSignal): Promise<CampaignResult | Wait> {
+    const { follower, report, clock, log } = this.#deps;
+    const turnEndsAt = clock.now() + TURN_MS;
+    while (follower.revision < revision && !this.#isKeyLost) {
       signal.throwIfAborted();
-      // Folding what is missing may take a moment; loading takes longer than any successor.
-      const isLong = follower.revision === 0 || clock.now() >= patientUntil;
-      if (isLong && this.#options.report.hasSuccessor(revision)) {
+      const isLoading = follower.revision === 0;
+      const isSlow = isLoading || clock.now() >= turnEndsAt;
+      if (isSlow && report.hasSuccessor(revision)) {
         log.info("another master has the registry already; letting it lead", { revision });
-        await store.remove(this.#fence.candidateKey, this.#fence.createRevision, signal);
+        await this.#giveUpKey(signal);
+        // The caller enqueues again, and should do so with a current copy.
         await follower.reached(revision, signal);
         return { kind: "passed" };
       }
-      follower.expect(revision, STILL_MS);
-      await this.#news.wait(LOOK_MS, signal);
+      follower.expect(revision, STALL_IN_TURN_MS);
+      await this.#wakeup.wait(CATCH_UP_POLL_MS, signal);
     }
-    return 0;
+    return { kind: "wait", ms: 0 };
   }
 
-  /** Remembers when and how the leader's end was first seen, for the record of this failover (D15). */
-  #noticeTrouble(ahead: readonly KnownCandidate[], deposable: ReadonlySet<string>): void {
-    const { watchtower, clock } = this.#options;
-    this.#trackLeader(ahead[0]);
-    const leader = this.#leader;
-    if (leader === undefined) return;
-    const now = clock.now();
-    if (leader.key !== ahead[0]?.key) {
-      // A leader that still sends heartbeats may have lost its lease, so only its own announcement makes this a handover.
-      const sign = watchtower.hasHandedOver(leader) ? { cause: "handover" as const, firstSignAt: now } : this.#sign;
-      this.#trouble ??= { ...(sign ?? { cause: "expiry", firstSignAt: this.#firstSign(leader) }), detectedAt: now };
-    } else if (deposable.has(leader.key)) {
-      const cause = watchtower.handingOver().has(leader.key) ? "handover" : causes[watchtower.verdictOn(leader)];
-      if (this.#trouble === undefined) this.#options.log.debug(`may depose ${leader.record.master}`, { cause });
-      this.#trouble ??= { cause: cause ?? "silence", firstSignAt: cause === "handover" ? now : this.#firstSign(leader), detectedAt: now };
-    } else {
-      this.#trouble = undefined;
-      const suspected = watchtower.suspected(leader);
-      this.#sign = suspected && { cause: causes[suspected]!, firstSignAt: this.#firstSign(leader) };
+  #giveUpKey(signal: AbortSignal): Promise<unknown> {
+    const { candidateKey, createRevision } = this.#fence;
+    return this.#deps.store.remove(candidateKey, createRevision, signal);
+  }
+
+  async #deleteKeys(accused: readonly KnownCandidate[], signal: AbortSignal): Promise<void> {
+    const { store } = this.#deps;
+    for (const one of accused) {
+      await this.#depose([one], signal, (inner) => store.remove(one.key, one.createRevision, inner));
     }
   }
 
   /**
-   * The first in the queue counts as the leader once it has led or failed. If m1 crashes and m2 passes its turn to m3,
-   * m3 records the crash of m1, and not the removal of m2's key.
+   * Sends a transaction that deposes the accused. `wake` cancels it if one of them recovers before the store responds, because the fault
+   * that delays the store may also be the only reason for their silence (2.10).
    */
-  #trackLeader(first: KnownCandidate | undefined): void {
-    const { watchtower, report } = this.#options;
-    // The previous first may have led and lost its key since the last check.
-    for (const candidate of [this.#first, first]) {
-      if (candidate === undefined || candidate.key === this.#leader?.key) continue;
-      const hasFailed = causes[watchtower.verdictOn(candidate)] !== undefined;
-      if (this.#leader !== undefined && !hasFailed && !report.isLastLeader(candidate)) continue;
-      this.#leader = candidate;
-      this.#trouble = undefined;
-      this.#sign = undefined;
+  async #depose<T>(accused: readonly KnownCandidate[], signal: AbortSignal, send: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const cancel = new AbortController();
+    using either = anySignal([signal, cancel.signal]);
+    this.#deposal = { accused, cancel };
+    try {
+      return await send(either.signal);
+    } finally {
+      this.#deposal = undefined;
     }
-    this.#first = first;
-    if (this.#leader !== undefined && this.#leader.key !== first?.key && this.#isHealthyStandby(this.#leader)) this.#leader = first;
   }
 
-  /** A campaign that begins between two leaders takes a standby for the leader. If that one leaves the queue, no lease has expired. */
-  #isHealthyStandby(candidate: KnownCandidate): boolean {
-    const { watchtower, report } = this.#options;
-    if (this.#trouble !== undefined || this.#sign !== undefined) return false;
-    return watchtower.verdictOn(candidate) === "alive" && !report.isLastLeader(candidate) && !watchtower.hasHandedOver(candidate);
+  #hasRecovered({ key }: KnownCandidate): boolean {
+    const { watchtower } = this.#deps;
+    const queued = watchtower.candidates.find((one) => one.key === key);
+    if (queued === undefined) return false;
+    return watchtower.verdictOn(queued) === "alive" && !watchtower.handingOver().has(key);
   }
 
-  #victory(revision: number): Victory {
-    const electedAt = this.#options.clock.now();
-    const trouble = this.#trouble ?? this.#unseen() ?? { cause: "bootstrap", firstSignAt: electedAt, detectedAt: electedAt };
-    return { kind: "leading", revision, previous: this.#leader, electedAt, ...trouble };
-  }
-
-  /** The end of a leader that was gone when this candidacy began; undefined if there never was one. */
-  #unseen(): Trouble | undefined {
-    const { follower, report } = this.#options;
-    const { head, leaders } = follower.tables;
-    if (head?.epoch === undefined && leaders.size === 0) return undefined;
-    // A master that steps down without a standby succeeds itself.
-    const { ownHandover } = report;
-    if (ownHandover !== undefined && ownHandover.revision === head?.epoch?.revision) {
-      return { cause: "handover", firstSignAt: ownHandover.at, detectedAt: this.#queuedAt };
-    }
-    return { cause: "expiry", firstSignAt: this.#lastSign(), detectedAt: this.#queuedAt };
-  }
-
-  /** Of a candidate's trouble. Who has never heard it came later than that. */
-  #firstSign(candidate: KnownCandidate): number {
-    const { watchtower } = this.#options;
-    return watchtower.lastHeardMs(candidate.record.master) === undefined ? this.#lastSign() : watchtower.firstSign(candidate);
-  }
-
-  /** When a leader was last known to be there: by this process, or by its last batch. */
-  #lastSign(): number {
-    const { clock, follower, report } = this.#options;
-    const { wallMs } = follower.tables.head ?? {};
-    const batchAt = wallMs === undefined ? -Infinity : clock.now() - (clock.wall() - wallMs);
-    const last = Math.max(report.ledAt, batchAt);
-    return last === -Infinity ? this.#queuedAt : Math.min(last, this.#queuedAt);
-  }
-
-  /**
-   * Two barriers can be moments apart: they are aligned to the wall clock, and an answer may come just before the next tick.
-   * The samples must be further apart, because the heartbeats that are compared with the older one lag behind the head.
-   */
-  #sampleHead(): void {
-    const { clock, follower, canaryMs } = this.#options;
-    if (clock.now() - this.#headsSampledAt < canaryMs / 2) return;
-    this.#headsSampledAt = clock.now();
-    this.#heads = [this.#heads[1], follower.headModRevision];
-  }
-
-  /** Proves, while queued, that the store answers and the key is there (2.6). */
-  async #canary(signal: AbortSignal): Promise<void> {
-    const { store, follower, watchtower, lease, clock, canaryMs } = this.#options;
+  /** Runs beside the election. Each barrier proves that the store responds, and that this master's key still exists (2.6). */
+  async #sendIdleBarriers(signal: AbortSignal): Promise<void> {
+    const { store, follower, watchtower, lease, report, clock, idleBarrierMs, onCandidates } = this.#deps;
     while (!signal.aborted) {
       try {
         const sentAt = clock.now();
         const result = await store.barrier(this.#fence, signal);
         if (result.kind === "deposed") {
-          this.#lost = true;
-          this.poke();
+          this.#isKeyLost = true;
+          this.wake();
           return;
         }
         lease.proved(sentAt);
         watchtower.barrierPassed();
         this.#sampleHead();
-        // The store answers, so what the leader wrote should have come by now (3.15).
-        follower.expect(this.#options.report.leaderWrote, STILL_QUEUED_MS);
-        this.#options.onCandidates(result.candidates, result.revision);
-        await delay(watchtower.leaderStuck() ? STUCK_PROOF_MS : untilTick(clock, canaryMs), signal, clock);
+        // The store responds, so the leader's writes should have reached this master's copy by now (3.15).
+        follower.expect(report.leaderWrote, STALL_IN_QUEUE_MS);
+        onCandidates(result.candidates, result.revision);
+
+        const pauseMs = watchtower.leaderStuck() ? STUCK_PROOF_MS : untilTick(clock, idleBarrierMs);
+        await delay(pauseMs, signal, clock);
       } catch {
         if (!signal.aborted) await delay(RETRY_MS, signal, clock).catch(() => {});
       }
     }
   }
-}
 
-const causes: Partial<Record<string, FailoverCause>> = { dead: "crash", silent: "silence", stuck: "stuck" };
+  /**
+   * Two barriers can be very close: they are aligned to the wall clock, and a response may come just before the next tick.
+   * The samples must be further apart, because the heartbeats that are compared with the older one lag behind the head.
+   */
+  #sampleHead(): void {
+    const { clock, follower, idleBarrierMs } = this.#deps;
+    const { newer, takenAt } = this.#headSamples;
+    if (clock.now() - takenAt < idleBarrierMs / 2) return;
+    this.#headSamples = { older: newer, newer: follower.headModRevision, takenAt: clock.now() };
+  }
+
+  /** Tracks how the leader ends, for the record of the failover. The election itself uses only who led, and whether it hands over. */
+  #observeLeader(first: KnownCandidate | undefined, deposable: ReadonlySet<string>): void {
+    const before = this.#failover.detection;
+    this.#failover.observe(describeQueue(this.#deps, first, deposable));
+    const { leader, detection } = this.#failover;
+    if (leader === undefined || detection === before) return;
+    if (deposable.has(leader.key)) this.#deps.log.debug(`may depose ${leader.record.master}`, { cause: detection?.cause });
+  }
+
+  #victory(revision: number): Victory {
+    const election = describeElection(this.#deps);
+    const detection = this.#failover.conclude(election);
+    return { kind: "leading", revision, previous: this.#failover.leader, electedAt: election.electedAt, ...detection };
+  }
+}

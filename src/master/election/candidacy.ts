@@ -3,7 +3,6 @@ import type { LeaderViews } from "../../api/leader-views.ts";
 import type { Candidate, Fence } from "../../core/interfaces/registry.ts";
 import { anySignal } from "../../util/async/abort.ts";
 import type { Announcer } from "../announcer.ts";
-import { removeKey } from "../leading/leadership.ts";
 import type { MasterDeps } from "../master.ts";
 import type { MasterOptions } from "../options.ts";
 import type { MasterReport } from "../reporting/master-report.ts";
@@ -11,7 +10,7 @@ import type { Follower } from "../standby/follower.ts";
 import { Campaign, type CampaignResult, type Victory } from "./campaign.ts";
 import { mayQueue } from "./entrance.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
-import type { OwnCandidate } from "./own-candidate.ts";
+import { type OwnCandidate, removeKey } from "./own-candidate.ts";
 import { tellReach } from "./reach.ts";
 import type { Watchtower } from "./watchtower.ts";
 
@@ -44,7 +43,7 @@ export class Candidacy {
 
   /** Call it when the queue, the state of a peer or the folded registry has changed. */
   wake(): void {
-    this.#campaign?.poke();
+    this.#campaign?.wake();
   }
 
   async watchQueue(signal: AbortSignal): Promise<void> {
@@ -90,7 +89,7 @@ export class Candidacy {
     this.#fence = fence;
     watchtower.beat();
     const onCandidates = this.#updateQueue.bind(this);
-    this.#campaign = new Campaign({ ...this.#deps, log: telemetry.log, canaryMs: options.canaryMs, onCandidates }, fence);
+    this.#campaign = new Campaign({ ...this.#deps, log: telemetry.log, idleBarrierMs: options.canaryMs, onCandidates }, fence);
     const over = new AbortController();
     using both = anySignal([signal, over.signal]);
     const publishing = this.#publishReach(fence, both.signal);

@@ -1,10 +1,10 @@
 /** The candidate keys of this process, one after the other: what they say, and that none is left behind (2.1, 2.8). */
+import { withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import type { Candidate, Fence, Store } from "../../core/interfaces/registry.ts";
 import { LeaseLost } from "../../core/interfaces/store-errors.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { CandidateRecord } from "../../wire/gen/mesarch/v1/registry.ts";
-import { removeKey } from "../leading/leadership.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
 import { NEWEST_FORMAT } from "../../core/registry/formats.ts";
 
@@ -85,4 +85,12 @@ export class OwnCandidate {
     const own = `cand/${master}.${incarnation}.`;
     return candidates.filter(({ key }) => key.startsWith(own) && key !== this.key);
   }
+}
+
+/** Deletes a candidate key for good; where the store does not answer in time, it is a leftover, or the lease ends it. */
+export async function removeKey(store: Store, fence: Fence, clock: Clock, telemetry: Telemetry): Promise<void> {
+  using bounded = withDeadline(undefined, 2_000, clock);
+  await store.remove(fence.candidateKey, fence.createRevision, bounded.signal).catch((error: unknown) => {
+    telemetry.log.warn("the candidate key could not be deleted; it expires with its lease", { error });
+  });
 }

@@ -1,7 +1,7 @@
 /**
  * One leadership as a lifetime: its loop, its record, its housekeeping and its handover begin and end together.
  */
-import { anySignal, delay, onAbort, withDeadline } from "../../util/async/abort.ts";
+import { onAbort } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import type { AgentSessions } from "../../api/agent-sessions.ts";
 import type { LeadershipAccess, Numbers } from "../../api/leadership.ts";
@@ -18,7 +18,6 @@ import type { Compatibility } from "../../core/master/step/settings.ts";
 import { NEWEST_FORMAT } from "../../core/registry/formats.ts";
 import type { Fence, Store } from "../../core/interfaces/registry.ts";
 import type { Sealer, TaskSeal } from "../../core/interfaces/task-seal.ts";
-import type { HandoverOrder } from "../../telemetry/traces/handover.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import type { OperatorRequest } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
@@ -27,7 +26,7 @@ import { BatchMarks } from "./batch-marks.ts";
 import type { Victory } from "../election/campaign.ts";
 import { FailoverRecord, TOLD_AFTER_MS, traceparentOfLeadership } from "../reporting/failover-record.ts";
 import type { Follower } from "../standby/follower.ts";
-import { HandoverRecord } from "../reporting/handover-record.ts";
+import { Handover } from "./handover.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import type { LeadershipEnd } from "./leader-contract.ts";
 import { LeaderLoop } from "./leader-loop.ts";
@@ -36,7 +35,6 @@ import type { MasterReport } from "../reporting/master-report.ts";
 import type { MasterOptions } from "../options.ts";
 import { isOutreached, REACH_LOOK_MS } from "../election/reach.ts";
 import { UpdateTraces } from "../reporting/task-traces.ts";
-import { startWatchdog } from "./watchdog.ts";
 import { TraceRelay } from "../reporting/trace-relay.ts";
 import type { KnownCandidate, Watchtower } from "../election/watchtower.ts";
 import { reportVerdict } from "../reporting/agent-verdicts.ts";
@@ -71,29 +69,18 @@ export interface LeadershipDeps {
 
 /** The record of a failover is written when all agents are confirmed, or after this. */
 const RECORD_AFTER_MS = 500;
-/** How long a handover leaves its key to the successor. */
-const SUCCESSION_MS = 100;
-/** How long a master that has handed over stays idle. A takeover in a small cluster is complete by then. */
-const YIELD_MS = 300;
-/** How often it is looked whether the store still answers who hands over. */
-const LOOK_MS = 50;
 
 export class Leadership {
   readonly loop: LeaderLoop;
+  readonly handover: Handover;
   readonly #deps: LeadershipDeps;
-  readonly #fence: Fence;
   readonly #marks: BatchMarks;
   readonly #failover: FailoverRecord;
   readonly #updates: UpdateTraces | undefined;
-  #handingOver = false;
   /** Where the head stood at the last two looks: who has folded up to the older one follows closely. */
   #heads: readonly [number, number];
-  /** From here on only streams end, which its successor need not know. */
-  #drained = false;
-  #isReleased = false;
 
   constructor(deps: LeadershipDeps, victory: Victory, fence: Fence) {
-    this.#fence = fence;
     const { options, follower, clock, store, random, lease } = deps;
     const meta = follower.tables.meta!;
     const epoch = epochText({ generation: meta.generation, revision: fence.createRevision });
@@ -144,14 +131,10 @@ export class Leadership {
       onProof: (sentAt) => lease.proved(sentAt),
     });
     this.#heads = [this.loop.committer.headModRevision, this.loop.committer.headModRevision];
+    this.handover = new Handover({ ...this.#deps, loop: this.loop, fence, recentHead: () => this.#heads[0] });
     const { tables } = follower;
     const wasHandedOver = (): boolean => victory.previous !== undefined && deps.watchtower.hasHandedOver(victory.previous);
     this.#failover = new FailoverRecord({ clock, telemetry, victory, epoch: this.loop.epoch, master: options.name, tables, wasHandedOver });
-  }
-
-  /** On purpose passing on: peers may replace this master without further proof. */
-  get handingOver(): boolean {
-    return this.#handingOver;
   }
 
   /** Serves until the leadership is over. Aborting ends it where it stands. */
@@ -182,7 +165,7 @@ export class Leadership {
     try {
       let end = await ended;
       // Its successor was quicker than its own word of it, and that is no deposal (2.12).
-      if (end.kind === "deposed" && this.#handingOver) end = { kind: "handedOver" };
+      if (end.kind === "deposed" && this.handover.hasStarted) end = { kind: "handedOver" };
       logEnd(telemetry, end);
       return end;
     } finally {
@@ -198,73 +181,6 @@ export class Leadership {
       doors.mesosOperator.end();
       doors.views.leaderIs(undefined);
     }
-  }
-
-  /**
-   * Passes leadership on: admits nothing new, says all that is durable, lets the next in line go first (2.15). `traceparent`:
-   * of the call that orders it.
-   */
-  async handOver(order: HandoverOrder, traceparent?: string): Promise<void> {
-    const { loop } = this;
-    if (this.#handingOver) {
-      await loop.ended;
-      return;
-    }
-    const { clock, telemetry, options, watchtower, store } = this.#deps;
-    this.#handingOver = true;
-    const record = new HandoverRecord({ clock, telemetry, order, parent: traceparent, epoch: loop.epoch, master: options.name });
-    await this.#successor();
-    record.reached("successor");
-    try {
-      await this.#drain();
-      this.#drained = true;
-      record.reached("drained");
-    } catch {
-      telemetry.log.warn("handing over leadership before all calls were answered: etcd is slow");
-    }
-    this.#isReleased = true;
-    watchtower.beat();
-    if (this.#drained) await this.#succession();
-    if (this.#queued()) await removeKey(store, this.#fence, clock, telemetry);
-    record.reached("key_removed");
-    loop.end({ kind: "handedOver" });
-    record.close();
-  }
-
-  /**
-   * Call it after a handover, before queueing again or exiting. Both would give etcd, the other masters and the agents more work
-   * during the takeover. It waits only while the same successor is first in the queue and has a standby (2.15).
-   */
-  async yieldToSuccessor(): Promise<void> {
-    if (!this.#drained || this.#queued()) return;
-    const { clock, watchtower } = this.#deps;
-    const until = clock.now() + YIELD_MS;
-    const successor = watchtower.candidates[0]?.key;
-    while (watchtower.candidates.length > 1 && watchtower.candidates[0]!.key === successor && clock.now() < until)
-      await delay(LOOK_MS, undefined, clock);
-  }
-
-  /** What was admitted is waited for as long as the store answers, within the grace; a second without an answer ends that. */
-  async #drain(): Promise<void> {
-    const { clock, options } = this.#deps;
-    const orderedAt = clock.now();
-    using bounded = withDeadline(undefined, options.stopGraceMs, clock);
-    const silence = new AbortController();
-    using either = anySignal([bounded.signal, silence.signal]);
-    const look = (now: number): void => {
-      if (Math.min(this.loop.committer.stuckMs(now), now - orderedAt) >= options.stallAfterMs * 2) silence.abort();
-    };
-    const stopLooking = startWatchdog(clock, LOOK_MS, look, () => silence.abort());
-    try {
-      await this.loop.drain(either.signal);
-    } finally {
-      stopLooking();
-    }
-  }
-
-  /** True once peers should take over: a handover has drained the admitted calls, or has given up on them. */
-  get isReleased(): boolean {
-    return this.#isReleased;
   }
 
   #access(): LeadershipAccess {
@@ -355,28 +271,6 @@ export class Leadership {
     doors.agents.restart();
   }
 
-  /** Waits, within the grace, for somebody who could lead at once; alone in the queue there is nobody to wait for. */
-  async #successor(): Promise<void> {
-    const { clock, options, watchtower, report } = this.#deps;
-    const until = clock.now() + options.stopGraceMs;
-    const [closely] = this.#heads;
-    while (!report.mayHaveSuccessor(closely) && watchtower.candidates.length > 1 && clock.now() < until) await delay(20, undefined, clock);
-  }
-
-  /**
-   * The next in line deletes this key in the very transaction by which it leads. Deleting it here as well would only make
-   * that one wait, so it is left to it for a while.
-   */
-  async #succession(): Promise<void> {
-    const { clock, watchtower } = this.#deps;
-    const until = clock.now() + SUCCESSION_MS;
-    while (this.#queued() && watchtower.candidates.length > 1 && clock.now() < until) await delay(10, undefined, clock);
-  }
-
-  #queued(): boolean {
-    return this.#deps.watchtower.candidates.some(({ createRevision }) => createRevision === this.#fence.createRevision);
-  }
-
   /** Hands over once others have reached far more for a while (2.16, 2.20), or a disk has failed (2.22). */
   #watchReach(): () => void {
     const { clock, telemetry, report, options } = this.#deps;
@@ -394,12 +288,12 @@ export class Leadership {
           own,
           ...others,
         });
-        void this.handOver("reach");
+        void this.handover.run("reach");
         return;
       }
       if (report.ownFailedDisks() !== undefined && report.hasSoundSuccessor(this.#heads[0]) && report.mayHandOver()) {
         telemetry.log.warn("handing over leadership: a disk of this master has failed");
-        void this.handOver("disk");
+        void this.handover.run("disk");
         return;
       }
       cancel = clock.after(REACH_LOOK_MS, look);
@@ -437,12 +331,4 @@ function logEnd({ log }: Telemetry, end: LeadershipEnd): void {
   log.info("leadership ended", { end: end.kind });
   if (end.kind === "failed") log.error("an internal error ended this leadership", { error: end.error });
   if (end.kind === "intruder") log.error("another program writes to the registry", { detail: end.detail });
-}
-
-/** Deletes a candidate key for good; where the store does not answer in time, it is a leftover, or the lease ends it. */
-export async function removeKey(store: Store, fence: Fence, clock: Clock, telemetry: Telemetry): Promise<void> {
-  using bounded = withDeadline(undefined, 2_000, clock);
-  await store.remove(fence.candidateKey, fence.createRevision, bounded.signal).catch((error: unknown) => {
-    telemetry.log.warn("the candidate key could not be deleted; it expires with its lease", { error });
-  });
 }
